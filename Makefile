@@ -9,6 +9,7 @@
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
 # make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour
 # make model       every state of a message, in larger worlds than the other tests explore
+# make histories   the promises of failover, on 10,000 generated histories of faults
 # make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
@@ -25,7 +26,7 @@ MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help postgres run demo test test-peers check lint-tests dist sqlx openapi \
-  endurance fuzz model simulation newest bench
+  endurance fuzz model histories simulation newest bench
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -91,6 +92,9 @@ fuzz: postgres
 
 model:
 	cargo test --locked --test it $(MODEL_TEST) -- --ignored --nocapture
+
+histories:
+	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test it generated_histories
 
 simulation:
 	cargo test --release --locked --test it $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1

@@ -762,7 +762,8 @@ CREATE TABLE postrider.provider_check (
     next_check_at timestamp with time zone,
     refused_logins integer DEFAULT 0 NOT NULL,
     first_login_refused_at timestamp with time zone,
-    last_login_refused_at timestamp with time zone
+    last_login_refused_at timestamp with time zone,
+    is_failure_costly boolean DEFAULT false NOT NULL
 )
 WITH (vacuum_truncate='false');
 
@@ -809,7 +810,9 @@ CREATE TABLE postrider.provider_traffic (
     failed_messages uuid[] DEFAULT '{}'::uuid[] NOT NULL,
     last_event_at timestamp with time zone,
     suspended_at timestamp with time zone,
-    post_refused_at timestamp with time zone
+    post_refused_at timestamp with time zone,
+    failing_since timestamp with time zone,
+    is_failure_costly boolean DEFAULT false NOT NULL
 )
 WITH (vacuum_truncate='false');
 

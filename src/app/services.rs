@@ -151,7 +151,6 @@ impl<'a> Services<'a> {
             policies: self.parts.policies.clone(),
             settings: settings.clone(),
             retry: RetryPolicy::from(&self.settings.retry),
-            longest_wait: self.settings.retry.longest_wait,
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
             problems: self.problems.clone(),

@@ -49,8 +49,9 @@ section! {
         /// `breaker.consecutive_failures`, a message can use up its rounds and fail before that provider's circuit
         /// opens.
         max_rounds: u32 = 10 => within(1..=1000),
-        /// The backoff after the first round.
-        pause: Duration = MINUTE => within(millis(10)..=DAY),
+        /// The backoff after the first round. By default a minute, and a message is retried within seconds if its
+        /// provider is at fault.
+        pause: Option<Duration> => optional_within(millis(10)..=DAY),
         /// How the backoff grows from round to round.
         growth: Growth = Growth::Linear => any,
         /// The longest backoff.
@@ -59,6 +60,12 @@ section! {
         jitter: f64 = 0.1 => within(0.0..=1.0),
         /// How long a message may wait in total before it fails.
         longest_wait: Duration = 3 * DAY => within(SECOND..=90 * DAY),
+    }
+}
+
+impl Retry {
+    pub(crate) fn first_backoff(&self) -> Duration {
+        self.pause.unwrap_or(MINUTE)
     }
 }
 
@@ -87,6 +94,6 @@ pub(super) fn check(Settings { dispatch, retry, .. }: &Settings, problems: &mut 
         &lease_renewal,
         &error_text,
     );
-    problems.require_at_most(("retry.pause", retry.pause), ("retry.ceiling", retry.ceiling));
-    problems.require_at_most(("retry.pause", retry.pause), ("retry.longest_wait", retry.longest_wait));
+    problems.require_at_most(("retry.pause", retry.first_backoff()), ("retry.ceiling", retry.ceiling));
+    problems.require_at_most(("retry.pause", retry.first_backoff()), ("retry.longest_wait", retry.longest_wait));
 }

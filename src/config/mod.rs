@@ -66,8 +66,7 @@ pub(crate) use database::SentContent;
 pub use database::{Database, Pooling, Retention};
 pub(crate) use database_url::{ClientIdentity, DatabaseTls, DatabaseUrl, PemSource, SslMode, Target, Verification};
 pub(crate) use dev::{DevSettings, dev_key, load_for_dev};
-pub(crate) use dispatch::Retry;
-pub use dispatch::{Dispatch, Growth};
+pub use dispatch::{Dispatch, Growth, Retry};
 pub use events::{ComplaintScope, Events, Suppression};
 pub(crate) use log_filter::read_log_filter;
 pub use policy::{ClientPolicy, Policy};
@@ -78,7 +77,7 @@ pub use providers::{
     ApiProvider, ApiService, Dkim, GraphAccount, HttpProvider, MailgunRegion, OAuth, Provider, ProviderKind, Proxy,
     SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
-pub(crate) use providers::{AwsPartition, AwsRole, Breaker, ProviderEvents, SendgridRegion};
+pub(crate) use providers::{AwsPartition, AwsRole, Breaker, PROBE_INTERVAL, ProviderEvents, SendgridRegion};
 pub use reader::{SettingsErrors, pem::Pem};
 pub(crate) use reader::{paths::show_file, pem::read_pem, source::read_secret};
 pub use reload::Reloadable;

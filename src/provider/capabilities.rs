@@ -136,7 +136,7 @@ impl From<ConversionError> for MissingCapability {
 
 impl Capabilities {
     /// Capabilities without any limit, and without support for original MIME emails or idempotency keys.
-    pub(crate) fn unlimited() -> Self {
+    pub fn unlimited() -> Self {
         Self {
             max_bytes: None,
             encoding: Encoding::Json,

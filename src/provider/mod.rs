@@ -24,8 +24,8 @@ mod suppression_lists;
 mod template_tags;
 mod wording;
 
-pub use capabilities::MissingCapability;
-pub(crate) use capabilities::{AttachmentNames, Capabilities, Encoding, OtherRecipients, RepeatedHeaders};
+pub(crate) use capabilities::{AttachmentNames, Encoding, OtherRecipients, RepeatedHeaders};
+pub use capabilities::{Capabilities, MissingCapability};
 pub(crate) use check::CHECK_TIMEOUT;
 pub(crate) use form::ConversionCache;
 pub use form::missing_for_all_providers;

@@ -220,7 +220,7 @@ fn the_environment_overrides_the_file() {
     .unwrap();
     assert_eq!(settings.retry.max_rounds, 7);
     assert_eq!(settings.retry.jitter, 0.0);
-    assert_eq!(settings.retry.pause, Duration::from_secs(10));
+    assert_eq!(settings.retry.pause, Some(Duration::from_secs(10)));
     assert_eq!(settings.policy.document_types, ["INVOICE", "REMINDER"]);
     assert_eq!(settings.providers["relay"].breaker.min_calls, 20);
 }
@@ -448,6 +448,8 @@ fn the_retry_policy_follows_the_settings() {
             ceiling: Duration::from_secs(7200),
             jitter: 0.1,
             max_deferral_retries: 3,
+            has_quick_retries: true,
+            longest_wait: Duration::from_hours(72),
         }
     );
 }

@@ -4,5 +4,6 @@ mod demotion;
 mod dispatcher;
 mod endurance;
 mod faults;
+mod histories;
 mod routing;
 mod simulation;

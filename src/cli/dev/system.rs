@@ -85,7 +85,7 @@ impl LocalSystem {
         let limits = InboxLimits { mails: usize::MAX, ..InboxLimits::CONTENT };
         let backends = Backends::start(PostgresOptions::default(), limits, &mut settings).await?;
         for provider in settings.providers.values_mut() {
-            provider.throttle_rest = interval / 4;
+            provider.throttle_rest = Some(interval / 4);
         }
         let spare = add_spare(&mut settings).await?;
         let app = App::start(&settings).await?;
@@ -119,7 +119,7 @@ impl LocalSystem {
 /// Default settings with which a retry takes seconds, and a demotion begins and ends after `interval`.
 pub(super) fn quick_settings(interval: Duration) -> Settings {
     let mut settings = Settings::default();
-    settings.retry.pause = Duration::from_secs(2);
+    settings.retry.pause = Some(Duration::from_secs(2));
     settings.events.slow_after = interval;
     settings.events.trial_interval = interval;
     settings
@@ -205,8 +205,8 @@ fn provider(kind: ProviderKind, event_secret: &str) -> Provider {
     let breaker = Breaker {
         window: Duration::from_secs(3),
         open_for: Duration::from_secs(1),
-        open_longest: Duration::from_secs(10),
-        slow_call: Duration::from_secs(5),
+        open_longest: Some(Duration::from_secs(10)),
+        slow_call: Some(Duration::from_secs(5)),
         ..Breaker::default()
     };
     Provider { breaker, events: Some(ProviderEvents::with_secret(event_secret)), ..Provider::new(kind) }

@@ -33,6 +33,9 @@ pub use oauth::OAuth;
 pub use proxy::Proxy;
 pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
 
+/// By default, a provider that refuses all emails is probed this often. So email flows within 20 seconds of a recovery.
+pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(15);
+
 section! {
     /// When a provider's circuit opens and closes.
     #[derive(Clone, Debug)]
@@ -46,13 +49,14 @@ section! {
         /// How many consecutive failures open the circuit regardless of the ratio, so that traffic quickly moves away
         /// from a provider that stops answering.
         consecutive_failures: u32 = 5 => within(1..=10_000),
-        /// A call that takes longer counts as failed.
-        slow_call: Duration = 20 * SECOND => within(millis(1)..=HOUR),
+        /// A call that takes longer counts as failed. By default 15 seconds, or twice as long as the last successful call.
+        slow_call: Option<Duration> => optional_within(millis(1)..=HOUR),
         /// How long the circuit stays open the first time. The time doubles after each failed probe (a call made while
         /// the circuit is half-open).
         open_for: Duration = 5 * SECOND => within(millis(10)..=DAY),
-        /// The longest time the circuit stays open, unless the provider asks for a longer wait.
-        open_longest: Duration = 5 * MINUTE => within(millis(10)..=7 * DAY),
+        /// The longest time the circuit stays open, unless the provider asks for a longer wait. By default
+        /// [`PROBE_INTERVAL`], counted from the start of the last probe.
+        open_longest: Option<Duration> => optional_within(millis(10)..=7 * DAY),
         /// How many calls may run concurrently while the circuit is half-open. It closes when that many have succeeded.
         probes: u32 = 2 => within(1..=100),
     }
@@ -66,14 +70,15 @@ pub struct Provider {
     /// How many messages all processes together send through it concurrently; each process gets its share.
     pub concurrency: usize,
     /// How many messages per second all processes together send through it; no limit by default.
-    pub rate_per_second: Option<u32>,
+    pub rate_per_second: Option<f64>,
     /// To how many recipients all processes together send through it on one day (UTC); no limit by default.
     pub messages_per_day: Option<u64>,
-    /// The cooldown after the provider throttled us without saying how long to wait.
-    pub throttle_rest: Duration,
+    /// The cooldown after the provider throttled us without saying how long to wait. By default the calls are
+    /// paced instead.
+    pub throttle_rest: Option<Duration>,
     /// The cooldown after the quota was used up or the credentials were refused, if the provider did not say how long
-    /// to wait.
-    pub account_rest: Duration,
+    /// to wait. The default depends on what is refused.
+    pub account_rest: Option<Duration>,
     /// Whether a message waits or goes to the next provider when `concurrency` or `rate_per_second` is reached.
     pub when_busy: WhenBusy,
     /// Its circuit breaker.
@@ -104,12 +109,22 @@ impl Provider {
             kind,
             rate_per_second: None,
             messages_per_day: None,
-            throttle_rest: Duration::from_secs(10),
-            account_rest: Duration::from_secs(300),
+            throttle_rest: None,
+            account_rest: None,
             when_busy: WhenBusy::default(),
             breaker: Breaker::default(),
             events: None,
         }
+    }
+
+    /// The cooldown after an email was refused for our quota, account or sender.
+    pub(crate) fn account_cooldown(&self) -> Duration {
+        self.account_rest.unwrap_or(PROBE_INTERVAL)
+    }
+
+    /// The first delay after a refused login. It is longer, since a server may ban us for them.
+    pub(crate) fn login_delay(&self) -> Duration {
+        self.account_rest.unwrap_or(5 * MINUTE)
     }
 
     /// Whether a delivery event is expected for each message. SMTP relays and Graph report only bounces.
@@ -163,10 +178,10 @@ impl Section for Provider {
         let concurrency = if is_blank { kind.default_concurrency() } else { self.concurrency };
         Self {
             concurrency: v.within("concurrency", concurrency, 1..=10_000),
-            rate_per_second: v.optional_within("rate_per_second", self.rate_per_second, 1..=1_000_000),
+            rate_per_second: v.optional_within("rate_per_second", self.rate_per_second, 0.01..=1_000_000.0),
             messages_per_day: v.optional_within("messages_per_day", self.messages_per_day, 1..=1_000_000_000_000),
-            throttle_rest: v.within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
-            account_rest: v.within("account_rest", self.account_rest, millis(10)..=DAY),
+            throttle_rest: v.optional_within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
+            account_rest: v.optional_within("account_rest", self.account_rest, millis(10)..=DAY),
             when_busy: v.any("when_busy", self.when_busy),
             breaker: v.section("breaker", self.breaker),
             events: events::visit(Kind::from_settings(&kind), self.events, v),
@@ -180,7 +195,9 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
         let path = format!("providers.{name}");
         check_name("providers", name, &settings.providers, problems);
         let [open_for, longest] = ["open_for", "open_longest"].map(|key| format!("{path}.breaker.{key}"));
-        problems.require_at_most((&open_for, provider.breaker.open_for), (&longest, provider.breaker.open_longest));
+        if let Some(open_longest) = provider.breaker.open_longest {
+            problems.require_at_most((&open_for, provider.breaker.open_for), (&longest, open_longest));
+        }
         match &provider.kind {
             ProviderKind::Http(http) => http::check(&path, http, problems),
             ProviderKind::Smtp(smtp) => smtp::check(&path, smtp, problems),

@@ -1,14 +1,18 @@
-//! Finds the block reason that keeps a message from every provider, and checks whether it still applies.
+//! Names the reason why a message is blocked, and says when the messages with that reason may be claimed again. Both use
+//! the same [`Answer`]s as a round.
 
-use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::{
-    Chain,
-    failover::FailoverRound,
+    Chain, DemotionPolicy, Offer,
+    decision::{self, Answer, Candidate, Situation, Trial},
+    demotions::{DemotedProviders, tolerates_trial},
     managed_provider::{ManagedProvider, health_tracker::CallContext},
 };
 use crate::email::{
-    delivery::{Attempt, BlockReason, OutcomeClass, SkipEnd},
+    delivery::{BlockReason, DailyDemand, DemotionWait},
     message::Priority,
 };
 
@@ -24,176 +28,141 @@ pub(crate) enum BlockState {
 }
 
 impl Chain {
-    /// Checks whether the block reason still applies, and how many of its messages may be claimed.
-    pub(crate) fn check_block(&self, block_reason: &BlockReason) -> BlockState {
-        self.check_providers(block_reason, call_context_of(block_reason), ManagedProvider::free_capacity)
-    }
-
-    /// Whether the provider may get the messages with this block reason, once it is available.
-    pub(super) fn is_candidate(&self, provider: &ManagedProvider, block_reason: &BlockReason) -> bool {
-        let is_bound_elsewhere = block_reason.bound_to.as_ref().is_some_and(|name| name != provider.name());
-        !is_bound_elsewhere && !block_reason.incapable.contains(provider.name()) && !self.excludes(provider)
-    }
-
-    /// Adds up how many messages the available providers take. `room` gives that number for each.
-    pub(super) fn check_providers(
+    /// The reason that blocks an offer of this many recipients. `blocked_by` are the providers that could send it.
+    pub(super) fn block_reason(
         &self,
-        block_reason: &BlockReason,
-        call_context: CallContext<'_>,
-        room: impl Fn(&ManagedProvider) -> usize,
-    ) -> BlockState {
-        // `bound_to` is the only provider that may be tried, because it may already have the messages.
-        let bound_to = block_reason.bound_to.as_ref();
-        if bound_to.is_some_and(|name| self.providers().all(|provider| provider.name() != name)) {
-            // The only provider that these messages may use was removed from the chain. The next round of each message
-            // reports that.
+        offer: &Offer,
+        recipients: usize,
+        candidates: &[Candidate],
+        blocked_by: &[usize],
+        demoted: &DemotedProviders,
+    ) -> BlockReason {
+        let others = candidates.iter().enumerate().filter(|(index, _)| !blocked_by.contains(index));
+        let mut incapable: Vec<_> = others.map(|(_, candidate)| candidate.name.clone()).collect();
+        incapable.sort();
+
+        let call = CallContext { recipients: recipients as u64, ..CallContext::for_message(&offer.message) };
+        let mut capable = blocked_by.iter().filter_map(|&index| self.provider(&candidates[index].name));
+        // Messages are still claimed for a chain with a sandbox account (see `sandboxes.rs`), so the reason must not
+        // say that the whole chain is unavailable. One that names a sender domain never says that.
+        let is_about_sender =
+            capable.clone().any(|provider| provider.health.refuses_sender(call) || self.excludes(provider));
+        let exceeds_daily_limit = capable.any(|provider| {
+            provider.health.fits_daily_limit(call).is_err()
+                && provider.health.fits_daily_limit(CallContext::ANY_MESSAGE).is_ok()
+        });
+        let is_kept = candidates.iter().any(|candidate| candidate.is_kept_from_email(candidates));
+        let demotion_wait = is_kept.then(|| DemotionWait {
+            demotions: demoted.keys(),
+            is_for_better_provider: candidates.iter().any(Candidate::is_withheld_for_a_time),
+            tolerates_trial: tolerates_trial(offer),
+            priority: offer.message.priority,
+            client: offer.message.client.clone(),
+        });
+        let demand = DailyDemand { recipients: call.recipients, is_bulk: call.priority == Priority::Bulk };
+        BlockReason {
+            chain: self.name().to_owned(),
+            bound_to: offer.try_first.clone().filter(|_| offer.only_first),
+            incapable,
+            sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
+            demotion_wait: demotion_wait.map(Box::new),
+            daily_demand: exceeds_daily_limit.then_some(demand),
+        }
+    }
+
+    /// Checks whether the block reason still applies, and how many of its messages may be claimed.
+    pub(crate) fn check_block(&self, reason: &BlockReason, policy: DemotionPolicy) -> BlockState {
+        if reason.bound_to.as_ref().is_some_and(|name| self.provider(name).is_none()) {
+            // The only provider that these messages may use has left the chain. The next round of each reports that.
             return BlockState::Clear(usize::MAX);
         }
 
-        let mut clear = 0;
-        let mut probes = 0;
-        for provider in self.providers().filter(|provider| self.is_candidate(provider, block_reason)) {
-            let health = &provider.health;
-            if health.admits(call_context).is_err() {
-                continue;
-            }
+        let (now, call) = (Instant::now(), call_context_of(reason));
+        let demoted = DemotedProviders::still_demoted(self, reason.demotion_wait.as_deref());
+        let candidates = self.candidates_for_blocked(reason, &demoted, policy, now);
+        let situation = Situation {
+            attempts: &[],
+            may_continue: true,
+            is_impatient: false,
+            expires_in: None,
+            slow_after: policy.slow_after,
+            deadline: now,
+            now,
+        };
 
-            // If the provider is misconfigured for the sender domain, one message at a time tests whether that was
-            // fixed.
-            let probes_domain =
-                block_reason.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
-            let is_being_probed = health.probe_capacity().is_some();
-            if probes_domain {
-                probes += room(provider).min(1);
-            } else if is_being_probed {
-                probes += room(provider);
+        let (mut clear, mut probes) = (0, 0);
+        for (index, candidate) in candidates.iter().enumerate() {
+            let Some(provider) = self.provider(&candidate.name) else { continue };
+            let room = match reason.demotion_wait {
+                Some(_) if provider.health.calls_left().is_none() => {
+                    provider.free_places(&demoted, call.priority, policy)
+                }
+                _ => provider.free_capacity(),
+            };
+            match decision::answer(&candidates, index, &situation) {
+                Answer::AsTrial => probes += 1,
+                Answer::Yes if provider.health.refuses_sender(call) => probes += room.min(1),
+                Answer::Yes if provider.health.probe_capacity().is_some() => probes += room,
+                Answer::Yes => clear += room,
+                Answer::Full | Answer::Withheld | Answer::Unavailable(_) | Answer::Never(_) => {}
+            }
+        }
+        match (clear, probes) {
+            (0, 0) => BlockState::Blocked,
+            (0, probes) => BlockState::Probe(probes),
+            (clear, _) => BlockState::Clear(clear),
+        }
+    }
+
+    /// The providers that may get the messages with this block reason, in order.
+    fn candidates_for_blocked(
+        &self,
+        reason: &BlockReason,
+        demoted: &DemotedProviders,
+        policy: DemotionPolicy,
+        now: Instant,
+    ) -> Vec<Candidate> {
+        let wait = reason.demotion_wait.as_deref();
+        // Each message has its own end of the wait, and is due then.
+        let time_to_wait =
+            if wait.is_some_and(|wait| wait.is_for_better_provider) { policy.slow_after } else { Duration::ZERO };
+        let may_get_them = |provider: &ManagedProvider| {
+            reason.bound_to.as_ref().is_none_or(|name| name == provider.name())
+                && !reason.incapable.contains(provider.name())
+        };
+
+        let mut candidates = Vec::new();
+        for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
+            let mut candidate = self.candidate(provider, position, call_context_of(reason), demoted);
+            if let Some(suspension) = demoted.suspension(provider.name()) {
+                let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);
+                let is_due = policy.wants_as_trial(suspension, tolerates_trial, provider.now());
+                candidate.trial = if is_due && reason.bound_to.is_none() { Trial::Due } else { Trial::No };
             } else {
-                clear += room(provider);
+                candidate.wait_end = Some(now + time_to_wait);
             }
+            candidates.push(candidate);
         }
-
-        if clear > 0 {
-            BlockState::Clear(clear)
-        } else if probes > 0 {
-            BlockState::Probe(probes)
-        } else {
-            BlockState::Blocked
-        }
+        decision::sort(&mut candidates);
+        candidates
     }
 }
 
 /// What a provider's admission needs to know about the messages with this block reason.
-pub(super) fn call_context_of(block_reason: &BlockReason) -> CallContext<'_> {
-    let demand = block_reason.daily_demand;
+fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
+    let demand = reason.daily_demand;
+    let by_demand = if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal };
     CallContext {
-        domain: block_reason.sender_domain.as_deref(),
-        client: None,
-        priority: if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal },
+        sender: reason.sender_domain.as_deref(),
+        priority: reason.demotion_wait.as_ref().map_or(by_demand, |wait| wait.priority),
         recipients: demand.map_or(1, |demand| demand.recipients),
-        is_retry: block_reason.bound_to.is_some(),
+        is_retry: reason.bound_to.is_some(),
+        ..CallContext::ANY_MESSAGE
     }
-}
-
-impl FailoverRound {
-    /// Sets the block reason of the round if all providers that can send the message are unavailable, or a demotion
-    /// keeps it from them.
-    ///
-    /// This includes a provider that became unavailable during this round, because an attempt started a cooldown or
-    /// showed that it fails for every message. A provider that declined the message counts as unable to send it, and is
-    /// not offered it again while the message waits.
-    pub(super) fn find_block_reason(&mut self) {
-        let (declined, failed): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| is_declined(attempt));
-        if self.offered.is_empty() || !failed.iter().all(|attempt| self.is_provider_fault(attempt)) {
-            return;
-        }
-
-        let declined: Vec<_> = declined.into_iter().filter_map(|attempt| attempt.provider.clone()).collect();
-        let others = self.other_recipients(&self.offered);
-        let (capable, incapable): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(|provider| {
-            !declined.contains(provider.name()) && self.incapable_reason(provider, &self.offered, others).is_none()
-        });
-        if capable.is_empty() || capable.iter().any(|provider| self.is_available_after(provider, &failed)) {
-            return;
-        }
-
-        let mut incapable: Vec<_> = incapable.into_iter().map(|provider| provider.name().clone()).collect();
-        incapable.sort();
-        let domain = self.offer.message.email.from.address.domain();
-        let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
-        // A sandbox account accepts emails and discards them, so it is excluded from sending. Messages are still
-        // claimed for its chain (see `sandboxes.rs`), so the block reason must not say that the whole chain is
-        // unavailable. A block reason that names a sender domain never says that, so name the domain. Such a block
-        // reason also clears when the account stops being a sandbox.
-        let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
-        self.round.block_reason = Some(BlockReason {
-            chain: self.chain.name().to_owned(),
-            bound_to: if self.offer.only_first { self.offer.try_first.clone() } else { None },
-            incapable,
-            sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
-            demotion_wait: self.demotion_wait().map(Box::new),
-            daily_demand: self.unmet_daily_demand(&capable),
-        });
-
-        if !declined.is_empty() || !self.withheld.is_empty() {
-            self.record_skips_again(&capable);
-            for provider in &declined {
-                // `SkipEnd::Never` means that the message does not wait for this provider.
-                self.skip(provider, "declined it", SkipEnd::Never);
-            }
-        }
-    }
-
-    /// Whether the provider would take the message, after these failed attempts of the round.
-    fn is_available_after(&self, provider: &ManagedProvider, failed: &[&Attempt]) -> bool {
-        // A provider that is down may already admit another probe, but this message has just failed there.
-        let was_down = failed
-            .iter()
-            .any(|attempt| attempt.used_provider(provider.name()) && attempt.has_class(OutcomeClass::Unavailable));
-        provider.admission.has_slots()
-            && !self.chain.excludes(provider)
-            && !was_down
-            && !self.is_kept_from(provider.name())
-            && provider.health.admits(self.call_context(provider)).is_ok()
-    }
-
-    /// Whether an attempt failed only because of the provider: it is in a cooldown, our account is misconfigured, or it
-    /// fails for every message. The message then waits as if the provider had been skipped.
-    fn is_provider_fault(&self, attempt: &Attempt) -> bool {
-        attempt.outcome.verdicts.iter().all(|(_, verdict)| {
-            !verdict.counts_as_round() || (verdict.class == OutcomeClass::Unavailable && self.is_provider_down(attempt))
-        })
-    }
-
-    fn is_provider_down(&self, attempt: &Attempt) -> bool {
-        let provider = self.provider_order.iter().find(|provider| attempt.used_provider(provider.name()));
-        provider.is_some_and(|provider| provider.health.is_down())
-    }
-
-    /// Records again why these providers are unavailable. The history attaches each earlier skip to the attempt that
-    /// followed it, so the providers that the message waits for must be listed again after the last attempt.
-    fn record_skips_again(&mut self, waited_for: &[Arc<ManagedProvider>]) {
-        for provider in waited_for {
-            if self.round.skipped_since_last_attempt().iter().any(|skip| skip.provider == *provider.name()) {
-                continue;
-            }
-            if self.chain.excludes(provider) {
-                self.skip_sandbox(provider);
-            } else {
-                self.skip_busy_or_unavailable(provider);
-            }
-        }
-    }
-}
-
-/// Whether the provider declined the message for all offered recipients.
-fn is_declined(attempt: &Attempt) -> bool {
-    attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Declined)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use tokio::time::advance;
 
     use super::*;
@@ -236,20 +205,20 @@ mod tests {
             daily_demand: None,
         };
         assert_eq!(block_reason, expected);
-        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
 
         advance(Duration::from_secs(300)).await;
-        assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(1));
+        assert_eq!(test.check_block(&block_reason), BlockState::Probe(1));
         test.mock("a").will([takes(5)]);
         let probe = test.send(offer(2));
         let during = async {
             tokio::task::yield_now().await;
             advance(Duration::from_secs(2)).await;
-            (test.chain.check_block(&block_reason), test.send(offer(2)).await.block_reason)
+            (test.check_block(&block_reason), test.send(offer(2)).await.block_reason)
         };
         let (probe, (state, second_reason)) = tokio::join!(probe, during);
         assert_eq!((probe.attempts.len(), state, second_reason), (1, BlockState::Blocked, Some(expected)));
-        assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)));
+        assert!(matches!(test.check_block(&block_reason), BlockState::Clear(2..)));
     }
 
     #[tokio::test(start_paused = true)]
@@ -259,14 +228,14 @@ mod tests {
         let bound = Offer { try_first: Some(name("a")), only_first: true, ..offer(1) };
         let block_reason = test.send(bound).await.block_reason.unwrap();
         assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
-        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
         // A draining provider still gets a message that it may already have received.
         for (version, mode) in [(2, ProviderMode::Drain), (3, ProviderMode::On)] {
             test.set_mode("a", mode, version);
-            assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)), "{mode:?}");
+            assert!(matches!(test.check_block(&block_reason), BlockState::Clear(2..)), "{mode:?}");
         }
         let gone = BlockReason { bound_to: Some(name("gone")), ..block_reason };
-        assert_eq!(test.chain.check_block(&gone), BlockState::Clear(usize::MAX));
+        assert_eq!(test.check_block(&gone), BlockState::Clear(usize::MAX));
     }
 
     #[tokio::test(start_paused = true)]
@@ -274,9 +243,9 @@ mod tests {
         let test = test_chain();
         test.open_circuit("a").await;
         let block_reason = test.send(offer(2)).await.block_reason.unwrap();
-        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
         advance(Duration::from_secs(10)).await;
-        assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
+        assert_eq!(test.check_block(&block_reason), BlockState::Probe(2));
         assert_eq!(test.send(offer(1)).await.block_reason, None, "others were sent all the time");
     }
 }

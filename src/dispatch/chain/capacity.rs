@@ -107,14 +107,14 @@ impl Chain {
     }
 
     /// The first available provider for this message.
-    pub(crate) fn first_for(&self, id: MessageId) -> Option<ProviderName> {
+    pub fn first_for(&self, id: MessageId) -> Option<ProviderName> {
         let first = self.provider_order(id).find(|provider| self.should_claim_for(provider))?;
         Some(first.name().clone())
     }
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
     /// since it then counts as waiting for a slot or as in flight.
-    pub(crate) fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<CapacityReservation> {
+    pub fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<CapacityReservation> {
         let provider = self.provider(provider)?;
         Some(provider.admission.reservations.for_priority(priority).add_one())
     }

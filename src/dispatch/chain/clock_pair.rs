@@ -8,7 +8,7 @@ use crate::email::message::Clock;
 /// One moment, as read from the monotonic clock and from the database's clock.
 pub(super) struct ClockPair {
     pub(super) instant: Instant,
-    time: OffsetDateTime,
+    pub(super) time: OffsetDateTime,
 }
 
 impl ClockPair {

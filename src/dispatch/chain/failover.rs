@@ -1,12 +1,7 @@
-//! Failover: one round of a message through the providers of a chain, as a tower service.
-//! [`crate::email::delivery::next`] decides what happens after the round.
-//!
-//! A provider is *busy* when it is at the concurrency limit or rate limit that Postrider applies to it ("our own
-//! limits"). A provider *may have* a message when an attempt there ended with an unknown outcome. A *slot* is the right
-//! to make one concurrent call, and a provider's *admission* hands out its slots.
+//! Failover: one round of a message through the providers of a chain, as a tower service. It carries out the steps that
+//! `decision.rs` makes, and records them. [`crate::email::delivery::next`] decides what happens after the round.
 
 use std::{
-    borrow::Cow,
     convert::Infallible,
     sync::Arc,
     task::{Context, Poll},
@@ -17,25 +12,30 @@ use tokio::time::Instant;
 use tower::Service;
 
 use super::{
-    CapacityReservation, Chain, Offer, Proceed,
-    demoted_providers::DemotedProviders,
+    Chain, Offer, Proceed,
+    clock_pair::ClockPair,
+    daily_limit::DailyCharge,
+    decision::{self, Answer, Candidate, Preference, Queue, Situation, Step, Trial, Turn, Wait},
+    demotions::{DemotedProviders, EMAILS_PER_TRIAL, describe, tolerates_trial},
     managed_provider::{ManagedProvider, admission::Permits, cooldown::Unavailable, health_tracker::CallContext},
 };
 use crate::{
-    config::WhenBusy,
     email::{
         delivery::{Attempt, HealthCause, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
-        message::{RecipientIndex, mime::MimeCache},
+        message::{RecipientIndex, UnknownOutcome, mime::MimeCache},
     },
     monitoring::telemetry::{self, log},
-    provider::{ConversionCache, OtherRecipients, SendRequest, health::UnavailableReason},
+    provider::{
+        ConversionCache, OtherRecipients, Patience, SendRequest,
+        health::{Rank, UnavailableReason},
+    },
 };
 
 /// How many attempts a round makes at a provider that keeps refusing because of too many connections. The provider is
 /// not down in that case: it still takes messages over the connections that are open.
 const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
 
-/// How many attempts a round makes at a provider that throttles briefly, before the message goes to the next one.
+/// How many attempts a round makes at a provider that throttles briefly.
 const MAX_ATTEMPTS_WHILE_THROTTLED: usize = 10;
 
 impl Service<Offer> for Chain {
@@ -55,48 +55,44 @@ impl Service<Offer> for Chain {
 }
 
 /// A round in progress.
-pub(super) struct FailoverRound {
-    pub(super) chain: Chain,
-    pub(super) offer: Offer,
-    pub(super) provider_order: Vec<Arc<ManagedProvider>>,
-    pub(super) demoted: DemotedProviders,
-    /// If this message is a trial, the demoted provider that it tests.
-    pub(super) trial_of: Option<ProviderName>,
-    /// The demoted providers whose turn has come, and that do not get the message.
-    pub(super) withheld: Vec<ProviderName>,
-    /// The recipients to offer to the next provider.
-    pub(super) offered: Vec<RecipientIndex>,
-    /// Providers that were skipped because of our own limits. They are tried if no other takes the message.
-    pub(super) busy: Vec<Arc<ManagedProvider>>,
-    /// Providers that were skipped because of their daily limit.
-    at_daily_limit: Vec<ProviderName>,
-    pub(super) round: Round,
-    pub(super) conversion: ConversionCache,
+struct FailoverRound {
+    chain: Chain,
+    offer: Offer,
+    /// In their usual order for this message, so that a candidate's `position` is an index here.
+    providers: Vec<Progress>,
+    demoted: DemotedProviders,
+    /// The recipients to offer to the next provider. The round is over when there are none.
+    offered: Vec<RecipientIndex>,
+    round: Round,
+    conversion: ConversionCache,
     mime: MimeCache,
 }
 
-/// How the round goes on after a provider.
-pub(super) enum NextStep {
-    /// Tries the same provider again, for the recipients that it refused only because of another recipient, or
-    /// after a brief throttle.
-    SameProvider,
-    NextProvider,
-    EndRound,
+/// What a round has done about one provider.
+struct Progress {
+    provider: Arc<ManagedProvider>,
+    turn: Turn,
+    /// `None` until the message has asked to be its trial.
+    trial: Option<Trial>,
+    /// If it is blocked or slow, until when the message waits for a better provider.
+    wait_end: Option<Instant>,
+    /// Whether it was left for another provider because something is wrong with it.
+    has_failed: bool,
 }
 
 impl FailoverRound {
     fn new(chain: Chain, offer: Offer) -> Self {
         let demoted = DemotedProviders::find(&chain, &offer);
+        let progress = |provider: Arc<ManagedProvider>| {
+            let wait_end = chain.wait_end(&provider, &demoted, &offer);
+            Progress { provider, turn: Turn::Open, trial: None, wait_end, has_failed: false }
+        };
         Self {
-            provider_order: provider_order(&chain, &offer, &demoted),
+            providers: chain.usual_order(&offer).into_iter().map(progress).collect(),
             offered: offer.open.clone(),
             chain,
             offer,
             demoted,
-            trial_of: None,
-            withheld: Vec::new(),
-            busy: Vec::new(),
-            at_daily_limit: Vec::new(),
             round: Round::default(),
             conversion: ConversionCache::default(),
             mime: MimeCache::default(),
@@ -104,146 +100,140 @@ impl FailoverRound {
     }
 
     async fn run(mut self) -> Round {
-        // `try_first` is the provider that deferred the message or may have it. It may have left the chain since.
-        // `SkipEnd` says when a skipped provider can be tried again; with `Never`, the message does not wait for it.
-        if let Some(first) = self.offer.try_first.clone()
-            && self.chain.providers().all(|provider| *provider.name() != first)
-        {
+        if let Some(first) = self.offer.try_first.clone().filter(|first| self.chain.provider(first).is_none()) {
             self.skip(&first, "not in this chain", SkipEnd::Never);
         }
+        self.offer_as_trial().await;
 
-        self.start_trial().await;
-        // If a provider is withheld, the message has already waited for the busy ones.
-        if let NextStep::NextProvider = self.try_in_order().await
-            && self.withheld.is_empty()
-        {
-            self.wait_for_busy_providers(self.offer.deadline).await;
+        while !self.round.still_open(&self.offer.open).is_empty() {
+            let candidates = self.candidates();
+            match decision::next_step(&candidates, &self.situation()) {
+                Step::Try(queue) => self.try_providers(&candidates, queue).await,
+                Step::ClaimTrial(index) => self.claim_trial(&candidates, index).await,
+                Step::Skip(index, answer) => self.pass_over(&candidates[index], answer),
+                Step::OutOfTime(index) => self.stop(&candidates[index].name, "no time left in this round"),
+                // A judgment can start a cooldown, which changes what the message waits for.
+                Step::Wait(_) if self.judge_refusals() => {}
+                Step::Wait(wait) => {
+                    self.record_wait(&candidates, &wait);
+                    break;
+                }
+            }
         }
         self.judge_refusals();
-        self.record_withheld();
-
         telemetry::end_round(&self.round);
-        self.round.ready_at = self.ready_at();
-        self.find_block_reason();
         self.round
     }
 
-    async fn try_in_order(&mut self) -> NextStep {
-        for provider in self.provider_order.clone() {
-            // A demoted provider is the last resort. Before using it, wait for the providers that were only busy.
-            if self.busy.iter().any(|busy| self.demoted.is_better(busy.name(), provider.name()))
-                && let NextStep::EndRound = self.wait_for_busy_providers(self.deadline_before(&provider)).await
-            {
-                return NextStep::EndRound;
-            }
-            loop {
-                match self.try_provider(&provider).await {
-                    NextStep::SameProvider => {}
-                    NextStep::NextProvider => break,
-                    NextStep::EndRound => return NextStep::EndRound,
-                }
-            }
+    /// The providers as the message finds them at this moment, in order.
+    fn candidates(&self) -> Vec<Candidate> {
+        let is_over = self.offered.is_empty();
+        let recipients = if is_over { &self.round.still_open(&self.offer.open) } else { &self.offered };
+        let mut candidates = Vec::with_capacity(self.providers.len());
+        for (position, Progress { provider, turn, trial, wait_end, .. }) in self.providers.iter().enumerate() {
+            let candidate = self.chain.candidate(provider, position, self.call_context(provider), &self.demoted);
+            let places =
+                || provider.free_places(&self.demoted, self.offer.message.priority, self.offer.demotion_policy);
+            candidates.push(Candidate {
+                incapable: self.incapable_reason(provider, recipients),
+                preference: self.offer.preference(provider.name()),
+                turn: *turn,
+                trial: trial.unwrap_or_else(|| self.due_trial(provider)),
+                has_place: self.demoted.is_empty() || places() > 0,
+                wait_end: *wait_end,
+                ..candidate
+            });
         }
-        NextStep::NextProvider
+        decision::sort(&mut candidates);
+        candidates
     }
 
-    /// Offers the message to a provider, if the provider is capable of sending it and admits the call.
-    async fn try_provider(&mut self, provider: &Arc<ManagedProvider>) -> NextStep {
-        if Instant::now() >= self.offer.deadline {
-            self.skip(provider.name(), "no time left in this round", SkipEnd::Unknown);
-            return NextStep::EndRound;
-        }
-        self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
-        if !self.check_capable(provider) {
-            return NextStep::NextProvider;
-        }
-        if self.chain.excludes(provider) {
-            self.skip_sandbox(provider);
-            return NextStep::NextProvider;
-        }
-
-        if self.withholds_from(provider).await {
-            return NextStep::NextProvider;
-        }
-
-        let skips_if_busy = self.skips_when_busy(provider);
-        if skips_if_busy && !provider.admission.has_slots() {
-            // The provider's whole concurrency limit is assigned to other processes.
-            self.busy.push(provider.clone());
-            self.skip(provider.name(), UnavailableReason::ConcurrencyLimit, SkipEnd::Unknown);
-            return NextStep::NextProvider;
-        }
-
-        let diverted_from = self.diverted_from(provider);
-        let place = diverted_from.as_ref().and_then(|_| self.take_place(provider));
-        if diverted_from.is_some() && place.is_none() {
-            self.busy.push(provider.clone());
-            self.skip_busy_or_unavailable(provider);
-            return NextStep::NextProvider;
-        }
-
-        let wait_until = match &diverted_from {
-            _ if skips_if_busy => Instant::now(),
-            Some(demoted) => self.deadline_before(demoted),
-            None => self.offer.deadline,
-        };
-        match provider.admission.admit(self.call_context(provider), wait_until).await {
-            Ok(permits) => self.make_attempt(provider, permits).await,
-            Err(unavailable) => {
-                if wait_until < self.offer.deadline && unavailable.reason.is_our_limit() {
-                    self.busy.push(provider.clone());
-                }
-                self.skip_unavailable(provider, &unavailable);
-                NextStep::NextProvider
-            }
+    fn situation(&self) -> Situation<'_> {
+        let message = &self.offer.message;
+        let now = self.chain.clock.now();
+        Situation {
+            attempts: &self.round.attempts,
+            may_continue: !self.offered.is_empty(),
+            is_impatient: message.unknown_outcome == UnknownOutcome::Resend && self.offer.is_urgent(now),
+            expires_in: self.offer.times.expire_at.map(|at| (at - now).try_into().unwrap_or_default()),
+            slow_after: self.offer.demotion_policy.slow_after,
+            deadline: self.offer.deadline,
+            now: Instant::now(),
         }
     }
 
-    /// Whether the message goes to the next provider while this one is busy.
-    fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
-        provider.when_busy() == WhenBusy::Next && !self.is_preferred(provider.name())
-    }
-
-    /// Whether the provider deferred the message or may have it, or the message is its trial. Our own limits do not
-    /// justify switching providers then.
-    pub(super) fn is_preferred(&self, provider: &ProviderName) -> bool {
-        self.offer.try_first.as_ref() == Some(provider) || self.trial_of.as_ref() == Some(provider)
-    }
-
-    /// Returns whether a provider can send the message to the remaining recipients. If not, it is skipped.
-    fn check_capable(&mut self, provider: &ManagedProvider) -> bool {
-        let others = self.other_recipients(&self.offered);
-        let Some(reason) = self.incapable_reason(provider, &self.offered, others) else { return true };
-        self.skip(provider.name(), reason, SkipEnd::Never);
-        false
+    /// What the provider's admission needs to know about this message.
+    fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
+        let is_counted = self.offer.counted_at.as_ref() == Some(provider.name());
+        CallContext {
+            is_retry: self.offer.preference(provider.name()) == Preference::First,
+            is_urgent: self.offer.is_urgent(provider.now()),
+            recipients: if is_counted { 0 } else { self.offered.len().max(1) as u64 },
+            ..CallContext::for_message(&self.offer.message)
+        }
     }
 
     /// Why a provider can never send the message to these recipients.
-    pub(super) fn incapable_reason(
-        &self,
-        provider: &ManagedProvider,
-        offered: &[RecipientIndex],
-        others: OtherRecipients,
-    ) -> Option<String> {
+    fn incapable_reason(&self, provider: &ManagedProvider, offered: &[RecipientIndex]) -> Option<String> {
         if self.offer.avoids(provider.name()) {
             return Some("this copy must go through another provider".to_owned());
         }
+        // If another recipient was accepted or is still open, the headers must name all, although the email goes only
+        // to `offered`. Some providers cannot send such an email.
+        let is_accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
+        let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
+        let others =
+            if is_accepted || is_left_open { OtherRecipients::MayHaveEmail } else { OtherRecipients::NoneOrRejected };
         let missing = self.conversion.missing(&self.offer.message, provider.capabilities(), offered, others);
-        missing.map(|missing| missing.to_string()).or_else(|| self.never_fits_daily_limit(provider, offered.len()))
+        let exceeds_limit = || provider.never_fits_daily_limit(self.offer.message.priority, offered.len());
+        missing.map(|missing| missing.to_string()).or_else(exceeds_limit)
     }
 
-    /// Calls the provider without regard to its daily limit. Use [`Self::make_attempt`].
-    pub(super) async fn call_provider(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
-        self.record_demotions_before(provider.name());
+    /// Converts a MIME email for a provider, and returns whether the provider can send the result.
+    async fn prepare(&self, provider: &ManagedProvider) -> bool {
+        self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
+        self.offer.message.email.original().is_none() || self.incapable_reason(provider, &self.offered).is_none()
+    }
+
+    /// Queues for these providers concurrently, and calls the first that admits the call.
+    async fn try_providers(&mut self, candidates: &[Candidate], queue: Queue) {
+        let mut admissions = FuturesUnordered::new();
+        for (index, patience) in queue.providers {
+            let provider = &self.providers[candidates[index].position].provider;
+            if !self.prepare(provider).await {
+                return;
+            }
+            let place = queue.needs_place.then(|| provider.admission.diverted.add_one());
+            let call = CallContext { has_alternative: queue.has_alternative, ..self.call_context(provider) };
+            admissions.push(async move { (provider.admission.admit(call, queue.until).await, index, patience, place) });
+        }
+        let first = admissions.next().await;
+        drop(admissions);
+
+        match first {
+            Some((Ok(permits), index, patience, _place)) => {
+                self.record_providers_before(candidates, index);
+                self.attempt(candidates[index].position, permits, patience).await;
+            }
+            Some((Err(unavailable), index, ..)) => self.pass_over(&candidates[index], Answer::Unavailable(unavailable)),
+            None => {}
+        }
+    }
+
+    /// Calls the provider, unless its daily limit has no room or the attempt log ends the round.
+    async fn attempt(&mut self, position: usize, permits: Permits, patience: Patience) {
+        let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
+        let charge = match DailyCharge::add(&provider, self.call_context(&provider), &*log).await {
+            Ok(charge) => charge,
+            Err(Some(unavailable)) => return self.skip_unavailable(position, &unavailable),
+            Err(None) => return self.stop(provider.name(), "the round was ended"),
+        };
+
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
-        let finished = &self.round.attempts;
-        let proceed = self.offer.attempt_log.before_attempt(finished, &open, provider.name(), &skipped).await;
-        if let Proceed::Stop = proceed {
-            // The attempt log, which records each attempt beforehand, has ended the round. Record a skip, or the round
-            // would look as if no provider were capable of sending the message.
-            self.skip(provider.name(), "the round was ended", SkipEnd::Unknown);
-            return NextStep::EndRound;
+        if log.before_attempt(&self.round.attempts, &open, provider.name(), &skipped).await == Proceed::Stop {
+            charge.refund(&provider, None, &*log).await;
+            return self.stop(provider.name(), "the round was ended");
         }
 
         let request = SendRequest {
@@ -252,41 +242,71 @@ impl FailoverRound {
             mime: self.mime.clone(),
             recipients: self.offered.clone(),
             deadline: self.offer.deadline,
-            patience: Default::default(),
+            patience,
             traceparent: String::new(),
         };
         let attempt = provider.send(permits, request, skipped).await;
-
-        let is_at_connection_limit = matches!(attempt.outcome.signal, ProviderSignal::ConnectionLimit { .. });
-        if is_at_connection_limit && self.attempts_by(provider.name()) < MAX_ATTEMPTS_AT_CONNECTION_LIMIT {
-            self.busy.push(provider.clone());
-        }
-        let waits_for_throttle = provider.health.throttle().brief_delay(&attempt.outcome).is_some()
-            && self.attempts_by(provider.name()) + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
-        match self.add_attempt(attempt) {
-            NextStep::NextProvider if waits_for_throttle => NextStep::SameProvider,
-            next_step => next_step,
-        }
+        self.add_attempt(position, attempt);
+        charge.refund(&provider, self.round.attempts.last(), &*log).await;
     }
 
-    /// Decides about the round's unconfirmed refusals. That has to wait until the round ends, because a refusal that
-    /// follows the message from provider to provider is about the message.
-    fn judge_refusals(&mut self) {
+    /// Records an attempt, which recipients are left, and whether its provider is asked again.
+    fn add_attempt(&mut self, position: usize, attempt: Attempt) {
+        let provider = self.providers[position].provider.clone();
+        let verdicts = &attempt.outcome.verdicts;
+        // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
+        // database can name only one provider that may have the message. The round also ends when a second provider
+        // declines the content.
+        let ends_round = attempt.has_class(OutcomeClass::MessageRejected)
+            || attempt.has_class(OutcomeClass::OutcomeUnknown)
+            || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
+        let failing_over = verdicts.iter().filter(|(_, verdict)| !ends_round && verdict.class.fails_over());
+        self.offered = failing_over.map(|(recipient, _)| *recipient).collect();
+
+        // This cannot loop forever: each such retry follows the final rejection of at least one recipient.
+        let refuses_with_another = attempt.has_class(OutcomeClass::RecipientRejected)
+            && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
+        let earlier = self.round.attempts.iter().filter(|earlier| earlier.used_provider(provider.name())).count();
+        let is_throttled =
+            provider.health.throttle().is_brief(&attempt.outcome) && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
+        let progress = &mut self.providers[position];
+        progress.turn = match attempt.outcome.signal {
+            _ if refuses_with_another => Turn::Open,
+            ProviderSignal::Cooldown { retry_after: Some(_) } if is_throttled => Turn::Open,
+            ProviderSignal::Cooldown { .. } if is_throttled => Turn::Busy,
+            ProviderSignal::ConnectionLimit { .. } if earlier < MAX_ATTEMPTS_AT_CONNECTION_LIMIT => Turn::Busy,
+            _ => Turn::Over,
+        };
+        // A provider that declines has not failed.
+        progress.has_failed |=
+            verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined);
+
+        if attempt.has_class(OutcomeClass::Accepted) {
+            self.log_failover(provider.name());
+        }
+        self.round.attempts.push(attempt);
+        self.offer.attempt_log.after_attempt(&self.round.attempts);
+    }
+
+    /// Decides about the round's unconfirmed refusals, and returns whether there were any. That has to wait until the
+    /// round ends, because a refusal that follows the message from provider to provider is about the message.
+    fn judge_refusals(&mut self) -> bool {
         let mut refusals = Vec::new();
-        for provider in &self.provider_order {
+        for Progress { provider, .. } in &self.providers {
             let is_refusal =
                 |attempt: &Attempt| attempt.used_provider(provider.name()) && attempt.outcome.is_unconfirmed_refusal();
             refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
         }
         let is_only_refusal = refusals.len() == 1;
-        for (provider, index) in refusals {
+        for &(provider, index) in &refusals {
             let is_taken =
                 |later: &Attempt| later.has_class(OutcomeClass::Accepted) && !later.used_provider(provider.name());
             let has_failed_over = is_only_refusal && self.round.attempts[index..].iter().any(is_taken);
-            let attempt = &mut self.round.attempts[index];
-            for (_, verdict) in &mut attempt.outcome.verdicts {
+            let own_attempts = self.round.attempts.iter_mut().filter(|attempt| attempt.used_provider(provider.name()));
+            for (_, verdict) in own_attempts.flat_map(|attempt| &mut attempt.outcome.verdicts) {
                 verdict.is_unconfirmed = false;
             }
+            let attempt = &mut self.round.attempts[index];
             let judgment = provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), has_failed_over);
             // Operators see what may be a fault of the account, even before it is believed.
             let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;
@@ -295,252 +315,200 @@ impl FailoverRound {
             }
             attempt.outcome = judgment.outcome;
         }
+        !refusals.is_empty()
+    }
+}
+
+/// Trials.
+impl FailoverRound {
+    /// Whether the message may be the trial of a provider that it has come to, because no better one has taken it. A
+    /// retry says too little to be the trial of a provider that gets the message anyway.
+    fn due_trial(&self, provider: &ManagedProvider) -> Trial {
+        let Some(demotion) = self.demoted.get(provider.name()) else { return Trial::No };
+        let is_suitable = if demotion.is_suspension() { !self.offer.only_first } else { !self.offer.has_preference() };
+        let is_due = self.offer.demotion_policy.wants_as_trial(demotion, tolerates_trial(&self.offer), provider.now());
+        if is_suitable && is_due { Trial::Due } else { Trial::No }
     }
 
-    fn attempts_by(&self, provider: &ProviderName) -> usize {
-        self.round.attempts.iter().filter(|attempt| attempt.used_provider(provider)).count()
-    }
-
-    /// Records an attempt, and decides whether another follows and for which recipients.
-    fn add_attempt(&mut self, attempt: Attempt) -> NextStep {
-        let verdicts = &attempt.outcome.verdicts;
-        // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
-        // database can name only one provider that may have the message. The round also ends when a second provider
-        // declines the content.
-        let ends_round = attempt.has_class(OutcomeClass::MessageRejected)
-            || attempt.has_class(OutcomeClass::OutcomeUnknown)
-            || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
-        self.offered = if ends_round {
-            Vec::new()
-        } else {
-            let failing_over = verdicts.iter().filter(|(_, verdict)| verdict.class.fails_over());
-            failing_over.map(|(recipient, _)| *recipient).collect()
-        };
-        // This cannot loop forever: each retry follows the final rejection of at least one recipient.
-        let retries_same_provider = attempt.has_class(OutcomeClass::RecipientRejected)
-            && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
-
-        if attempt.has_class(OutcomeClass::Accepted)
-            && let Some(provider) = &attempt.provider
-        {
-            self.log_failover(provider);
+    /// Moves the message to a demoted provider as its trial, if one is due and the message may be moved for it.
+    async fn offer_as_trial(&mut self) {
+        if self.demoted.is_empty() || self.offer.has_preference() {
+            return;
         }
-        self.round.attempts.push(attempt);
-        self.offer.attempt_log.after_attempt(&self.round.attempts);
-
-        if self.offered.is_empty() {
-            NextStep::EndRound
-        } else if retries_same_provider {
-            NextStep::SameProvider
-        } else {
-            NextStep::NextProvider
-        }
-    }
-
-    /// Describes the recipients outside `offered`. Returns `MayHaveEmail` if any of them was accepted or is still open,
-    /// and `NoneOrRejected` otherwise. With `MayHaveEmail`, the headers must name all recipients, although the email
-    /// goes only to `offered`. Some providers cannot send such an email.
-    pub(super) fn other_recipients(&self, offered: &[RecipientIndex]) -> OtherRecipients {
-        let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
-        let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
-        if accepted || is_left_open { OtherRecipients::MayHaveEmail } else { OtherRecipients::NoneOrRejected }
-    }
-
-    /// The earliest time at which a provider is available that can send the message to the open recipients. Leaves out
-    /// providers that were tried in this round and are available now: a message that they declined would otherwise be
-    /// retried without backoff.
-    fn ready_at(&self) -> Option<time::OffsetDateTime> {
-        let open = self.round.still_open(&self.offer.open);
-        let others = self.other_recipients(&open);
-
-        let mut earliest: Option<time::OffsetDateTime> = None;
-        for provider in &self.provider_order {
-            let is_left_out = self.chain.excludes(provider) || self.is_kept_from(provider.name());
-            if is_left_out || self.incapable_reason(provider, &open, others).is_some() {
-                continue;
+        let candidates = self.candidates();
+        for (index, candidate) in candidates.iter().enumerate() {
+            let Some(demotion) = self.demoted.get(&candidate.name) else { continue };
+            let diverted = self.providers[candidate.position].provider.health.count_demoted_email(&demotion.scope);
+            let would_get_it = candidate.trial == Trial::Due && candidate.availability.unavailable.is_none();
+            if would_get_it && diverted >= EMAILS_PER_TRIAL && tolerates_trial(&self.offer) {
+                self.claim_trial(&candidates, index).await;
             }
-            let available_at = match provider.health.admits(self.call_context(provider)) {
-                Ok(()) if self.attempts_by(provider.name()) > 0 => continue,
-                Ok(()) => Instant::now(),
-                Err(unavailable) => unavailable.until,
-            };
-            let available_at = provider.database_time(available_at);
-            earliest = Some(earliest.map_or(available_at, |earliest| earliest.min(available_at)));
+            if self.providers[candidate.position].trial == Some(Trial::Claimed) {
+                return;
+            }
         }
-        earliest
     }
 
-    /// What the provider's admission needs to know about this message.
-    pub(super) fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
-        let is_retry = self.offer.try_first.as_ref() == Some(provider.name());
-        let recipients = self.offered.len().max(1) as u64;
-        CallContext { is_retry, recipients, ..CallContext::for_message(&self.offer.message) }
-    }
+    /// Tries to make the message the trial that is due.
+    async fn claim_trial(&mut self, candidates: &[Candidate], index: usize) {
+        let Candidate { name, position, incapable, .. } = &candidates[index];
+        let provider = self.providers[*position].provider.clone();
+        self.providers[*position].trial = Some(Trial::No);
+        let Some(demotion) = self.demoted.get(name) else { return };
+        let is_claimed = incapable.is_none()
+            && self.prepare(&provider).await
+            && provider.health.reserve_trial_claim(&demotion.scope)
+            && self.offer.attempt_log.claim_trial(name, &demotion.scope).await;
+        if !is_claimed {
+            return;
+        }
+        provider.health.record_trial(&demotion.scope);
+        self.providers[*position].trial = Some(Trial::Claimed);
 
-    pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
+        // The history has the trial only if the provider would not get the message without it.
+        let is_untouched = self.round.attempts.is_empty() && self.round.skipped.is_empty();
+        let first = candidates.iter().find(|candidate| candidate.availability.unavailable.is_none());
+        let displaced = first.map(|first| &first.name).filter(|first| is_untouched && *first != name);
+        if let Some(noted_at) = displaced.or(demotion.is_suspension().then_some(name)) {
+            let reason = format!("this email is a trial of {name}, which is {}", describe(demotion));
+            self.skip(noted_at, reason, SkipEnd::Never);
+        }
+    }
+}
+
+/// The record of the providers that were not tried.
+impl FailoverRound {
+    fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
         self.round.skipped.push(Skip { provider: provider.clone(), reason: reason.to_string(), until, cause: None });
     }
 
-    /// Records that the provider was skipped because its account is a sandbox, which would discard the email.
-    pub(super) fn skip_sandbox(&mut self, provider: &ManagedProvider) {
-        self.round.skipped.push(Skip {
-            provider: provider.name().clone(),
-            reason: UnavailableReason::Misconfigured.to_string(),
-            until: SkipEnd::Unknown,
-            cause: Some(HealthCause::SANDBOX),
-        });
+    /// Ends the round before this provider. Without the skip, it would look as if no provider could send the message.
+    fn stop(&mut self, provider: &ProviderName, reason: &str) {
+        self.skip(provider, reason, SkipEnd::Unknown);
+        self.offered.clear();
     }
 
-    /// Records why a provider is unavailable. If it is available, one of our own limits keeps the message from it.
-    pub(super) fn skip_busy_or_unavailable(&mut self, provider: &ManagedProvider) {
-        let unavailable = match provider.health.admits(self.call_context(provider)) {
-            Err(unavailable) => unavailable,
-            Ok(()) => Unavailable::recheck_at(Instant::now(), provider.admission.tighter_limit()),
-        };
-        self.skip_unavailable(provider, &unavailable);
-    }
-
-    pub(super) fn skip_unavailable(&mut self, provider: &ManagedProvider, unavailable: &Unavailable) {
-        if unavailable.reason.is_daily_limit() {
-            self.at_daily_limit.push(provider.name().clone());
+    fn pass_over(&mut self, candidate: &Candidate, answer: Answer) {
+        let position = candidate.position;
+        match answer {
+            Answer::Never(reason) => {
+                self.providers[position].turn = Turn::Over;
+                self.skip(&candidate.name, reason, SkipEnd::Never);
+            }
+            Answer::Withheld => self.providers[position].turn = Turn::Withheld,
+            Answer::Unavailable(unavailable) => self.skip_unavailable(position, &unavailable),
+            Answer::Yes | Answer::AsTrial | Answer::Full => {
+                let limit = self.providers[position].provider.admission.tighter_limit();
+                self.skip_unavailable(position, &Unavailable::recheck_at(Instant::now(), limit));
+            }
         }
-        let until = if unavailable.has_known_end {
-            SkipEnd::At(provider.database_time(unavailable.until))
-        } else {
-            SkipEnd::Unknown
-        };
+    }
+
+    fn skip_unavailable(&mut self, position: usize, unavailable: &Unavailable) {
+        let is_busy = unavailable.reason.is_our_limit() && Instant::now() < self.offer.deadline;
+        let progress = &mut self.providers[position];
+        let was_busy = progress.turn == Turn::Busy;
+        progress.turn = if is_busy { Turn::Busy } else { Turn::Over };
+        progress.has_failed |= !is_busy && !unavailable.reason.is_daily_limit();
+        if !(is_busy && was_busy) {
+            self.record_unavailable(position, unavailable);
+        }
+    }
+
+    fn record_unavailable(&mut self, position: usize, unavailable: &Unavailable) {
+        let provider = &self.providers[position].provider;
+        let is_sandbox = unavailable.reason == UnavailableReason::Misconfigured && self.chain.excludes(provider);
+        let end = SkipEnd::At(provider.database_time(unavailable.until));
         self.round.skipped.push(Skip {
             provider: provider.name().clone(),
             reason: unavailable.reason.to_string(),
-            until,
-            cause: provider.health.cause(&unavailable.reason),
+            until: if unavailable.has_known_end { end } else { SkipEnd::Unknown },
+            cause: if is_sandbox { Some(HealthCause::SANDBOX) } else { provider.health.cause(&unavailable.reason) },
         });
     }
 
-    /// Tries the busy providers if no other took the message, beginning with the first that has a free slot.
-    async fn wait_for_busy_providers(&mut self, deadline: Instant) -> NextStep {
-        while !self.busy.is_empty() {
-            let Some((provider, permits, _place)) = self.first_available(deadline).await else { break };
-            self.busy.retain(|busy| busy.name() != provider.name());
-            match self.make_attempt(&provider, permits).await {
-                NextStep::SameProvider => self.busy.insert(0, provider),
-                NextStep::NextProvider => {}
-                NextStep::EndRound => return NextStep::EndRound,
+    /// Records the failing and demoted providers that would have been tried before this one.
+    ///
+    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
+    /// for a provider that may still decline it in this round.
+    fn record_providers_before(&mut self, candidates: &[Candidate], index: usize) {
+        let next = &candidates[index];
+        for earlier in candidates[index..].iter().filter(|other| other.position < next.position) {
+            let reason = match self.demoted.get(&earlier.name) {
+                Some(demotion) => describe(demotion),
+                None if earlier.availability.rank == Rank::Failing => "failing, so it is asked last".to_owned(),
+                None => continue,
+            };
+            self.providers[earlier.position].has_failed |= next.availability.rank < earlier.availability.rank;
+            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.used_provider(&earlier.name))
+                || self.round.skipped.iter().any(|skip| skip.provider == earlier.name);
+            if !is_recorded {
+                self.skip(&earlier.name, reason, SkipEnd::Never);
             }
         }
-        NextStep::NextProvider
     }
 
-    /// Waits for all busy providers concurrently. Returns the first that admits the call. Providers that become
-    /// unavailable meanwhile are skipped. A message that has a demoted provider waits only where it gets a place.
-    async fn first_available(
-        &mut self,
-        deadline: Instant,
-    ) -> Option<(Arc<ManagedProvider>, Permits, Option<CapacityReservation>)> {
-        let message = self.offer.message.clone();
-        self.busy = std::mem::take(&mut self.busy).into_iter().filter(|busy| self.check_capable(busy)).collect();
-        self.busy.sort_by_key(|provider| !provider.admission.has_slots());
-
-        let mut admissions = FuturesUnordered::new();
-        for provider in self.busy.iter().filter(|provider| provider.admission.has_slots()).cloned() {
-            let needs_place = !self.demoted.is_empty() && !self.is_preferred(provider.name());
-            let place = if needs_place { self.take_place(&provider) } else { None };
-            if needs_place && place.is_none() {
-                continue;
-            }
-            let call = CallContext::for_message(&message);
-            admissions.push(async move { (provider.admission.admit(call, deadline).await, provider, place) });
+    /// Records what the message waits for. The outbox keeps only the skips after the last attempt, so those that the
+    /// status and the next round need are listed again.
+    fn record_wait(&mut self, candidates: &[Candidate], wait: &Wait) {
+        let clocks = ClockPair::now(&self.chain.clock);
+        self.round.ready_at = wait.ready_at.map(|at| clocks.to_time(at));
+        let is_offered = !self.offered.is_empty();
+        let withheld: Vec<_> = candidates.iter().filter(|one| is_offered && one.turn == Turn::Withheld).collect();
+        for candidate in &withheld {
+            let until = candidate.wait_end.map_or(SkipEnd::Unknown, |end| SkipEnd::AfterWait(clocks.to_time(end)));
+            let reason = self.demoted.get(&candidate.name).map(describe).unwrap_or_default();
+            self.skip(&candidate.name, reason, until);
+        }
+        if wait.blocked_by.is_empty() {
+            return;
         }
 
-        while let Some((admission, provider, place)) = admissions.next().await {
-            match admission {
-                Ok(permits) => return Some((provider, permits, place)),
-                // Only the wait before a demoted provider is over. If that one fails, this one is waited for again.
-                Err(unavailable) if deadline < self.offer.deadline && unavailable.reason.is_our_limit() => {}
-                Err(unavailable) => {
-                    self.busy.retain(|busy| busy.name() != provider.name());
-                    self.skip_unavailable(&provider, &unavailable);
-                }
+        let reason =
+            self.chain.block_reason(&self.offer, self.offered.len(), candidates, &wait.blocked_by, &self.demoted);
+        self.round.block_reason = Some(reason);
+        let declined = self.round.attempts.iter().filter(|attempt| attempt.is_declined());
+        let declined: Vec<_> = declined.filter_map(|attempt| attempt.provider.clone()).collect();
+        if declined.is_empty() && withheld.is_empty() {
+            return;
+        }
+        for Candidate { name, position, availability, .. } in wait.blocked_by.iter().map(|&index| &candidates[index]) {
+            if self.round.skipped_since_last_attempt().iter().all(|skip| skip.provider != *name) {
+                let limit = self.providers[*position].provider.admission.tighter_limit();
+                let unavailable = availability.unavailable.clone();
+                self.record_unavailable(
+                    *position,
+                    &unavailable.unwrap_or(Unavailable::recheck_at(clocks.instant, limit)),
+                );
             }
         }
-        None
+        for provider in &declined {
+            self.skip(provider, "declined it", SkipEnd::Never);
+        }
     }
 
     /// Counts messages that were sent without the chain's first provider, and logs the first such message of each
     /// outage: working failover must not hide a broken provider. A provider that an operator turned off, or that is at
     /// its daily limit, is not broken; the next provider then counts as the first.
     fn log_failover(&self, accepted_by: &ProviderName) {
-        let order = self.usual_order();
-        let mut within_limit = order.iter().filter(|provider| !self.at_daily_limit.contains(provider.name()));
-        let first = within_limit.find(|provider| provider.name() == accepted_by || provider.health.is_on());
-        let Some(first) = first.filter(|first| first.name() != accepted_by) else { return };
-        if !self.has_failed(first.name()) && !self.is_last_resort(first.name()) {
+        let is_in_use = |provider: &ManagedProvider| {
+            provider.health.is_on() && provider.health.fits_daily_limit(self.call_context(provider)).is_ok()
+        };
+        let mut earlier = self.providers.iter().take_while(|progress| progress.provider.name() != accepted_by);
+        let Some(Progress { provider, has_failed: true, .. }) = earlier.find(|first| is_in_use(&first.provider)) else {
             return;
-        }
-        telemetry::count_failover(&self.chain.name, first.name(), accepted_by);
-        if first.health.record_failover() {
+        };
+        telemetry::count_failover(&self.chain.name, provider.name(), accepted_by);
+        if provider.health.record_failover() {
             log::warn!(
                 chain = &*self.chain.name,
-                provider = first.name().as_str(),
+                provider = provider.name().as_str(),
                 by = accepted_by.as_str(),
                 message_id = %self.offer.message.id,
                 "first message that went on through another provider"
             );
         }
     }
-
-    /// The order that the providers would have without demotions.
-    pub(super) fn usual_order(&self) -> Cow<'_, [Arc<ManagedProvider>]> {
-        if self.demoted.is_empty() {
-            return Cow::Borrowed(&self.provider_order);
-        }
-        Cow::Owned(provider_order(&self.chain, &self.offer, &DemotedProviders::default()))
-    }
-
-    /// Whether a provider failed or was skipped in this round, other than for its capabilities or our own limits.
-    fn has_failed(&self, provider: &ProviderName) -> bool {
-        let was_busy = self.busy.iter().any(|busy| busy.name() == provider);
-        let was_skipped =
-            self.round.skipped.iter().any(|skip| skip.provider == *provider && skip.until != SkipEnd::Never);
-        if was_skipped && !was_busy {
-            return true;
-        }
-        self.round.attempts.iter().any(|attempt| attempt.used_provider(provider) && is_provider_failure(attempt))
-    }
-}
-
-/// Whether a recipient failed over because the provider failed. A provider that declines has not failed.
-fn is_provider_failure(attempt: &Attempt) -> bool {
-    let verdicts = &attempt.outcome.verdicts;
-    verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined)
-}
-
-/// The order in which the providers are tried, each at most once. `try_first` comes first. The others follow in the
-/// chain's order for this message, with the demoted providers at the end, the weakest demotion first. A suspended
-/// provider comes last in any case.
-///
-/// `try_last` names a provider that repeatedly deferred the message or left its outcome unknown. The order is rotated
-/// so that this provider comes last. Rotating, unlike moving it to the end, gives every provider its turn in some
-/// round, even if two of them keep failing.
-///
-/// With `only_first`, no provider but `try_first` is tried, because another could send a duplicate.
-fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
-    let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
-    let is_last = |provider: &Arc<ManagedProvider>| offer.try_last.as_ref() == Some(provider.name());
-    if let Some(last) = order.iter().position(is_last) {
-        order.rotate_left(last + 1);
-    }
-
-    if offer.only_first {
-        order.retain(|provider| offer.try_first.as_ref() == Some(provider.name()));
-    } else {
-        order.sort_by_key(|provider| {
-            let name = provider.name();
-            let is_first = offer.try_first.as_ref() == Some(name);
-            (demoted.suspension(name).is_some(), !is_first, is_last(provider), demoted.strength(name))
-        });
-    }
-    order
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::{
 };
 
 use futures_util::future::join_all;
+use time::OffsetDateTime;
 use tokio::time::sleep;
 
 use super::{
@@ -19,7 +20,7 @@ use crate::{
     monitoring::telemetry::log,
     provider::{
         Provider, guarded_check,
-        health::{DailyUsage, HealthChange, LimitShare, ProviderStatus},
+        health::{DailyUsage, Evidence, HealthChange, LimitShare, ProviderStatus},
     },
 };
 
@@ -43,7 +44,7 @@ impl ManagedProviders {
     }
 
     /// Takes the health changes that are not shared yet.
-    pub(crate) fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
+    pub fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
         let clocks = ClockPair::now(&self.context.clock);
         let providers = self.providers.get();
         let mut unshared = Vec::new();
@@ -82,7 +83,7 @@ impl ManagedProviders {
     }
 
     /// Merges the shared status of a provider and the mode set by an operator. Outdated versions are ignored.
-    pub(crate) fn merge(&self, status: ProviderStatus) {
+    pub fn merge(&self, status: ProviderStatus) {
         let clocks = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(&status.provider) {
             let known = status.known.map(|time| clocks.to_instant(time));
@@ -93,8 +94,10 @@ impl ManagedProviders {
     /// Applies the result of a check that was made outside this module. The check shows whether the account is a
     /// sandbox, which accepts emails and delivers none. It can also end any other misconfiguration, or correct the
     /// recorded cause. It never starts or extends such a misconfiguration.
-    pub(crate) fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
+    pub fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check, began_at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
+        let duration = (provider.now() - began_at).unsigned_abs();
+        provider.health.update_evidence(|evidence| evidence.record_check(check, began_at, duration));
         let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
         if is_sandbox || check.signal == ProviderSignal::Healthy {
             self.record_sandbox(adapter, is_sandbox, self.context.clock.now());
@@ -106,15 +109,26 @@ impl ManagedProviders {
         }
     }
 
+    /// Merges the stored results of a provider's checks and emails, and returns them with those of this process.
+    pub fn merge_evidence(&self, adapter: &Arc<dyn Provider>, stored: Evidence) -> Evidence {
+        let Some(provider) = self.with_adapter(adapter) else { return stored };
+        if let Some((is_sandbox, at)) = stored.sandbox_finding() {
+            self.record_sandbox(adapter, is_sandbox, at);
+        }
+        provider.health.update_evidence(|evidence| {
+            evidence.merge(stored);
+            evidence.clone()
+        })
+    }
+
     /// The number of calls to the current providers.
     pub fn calls(&self) -> u64 {
         self.providers.get().values().map(|provider| provider.call_count.load(Ordering::Relaxed)).sum()
     }
 }
 
-/// A misconfigured account is checked this many times during its cooldown (the setting `account_rest`). If the cooldown
-/// runs out, a real message tests the account.
-const CHECKS_PER_COOLDOWN: u32 = 5;
+/// A misconfigured account is checked this many times during the delay after a refused login (`account_rest`).
+const CHECKS_PER_DELAY: u32 = 5;
 
 /// The shortest time between two account checks.
 const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
@@ -140,7 +154,7 @@ impl ManagedProviders {
 
 async fn check_account(provider: &ManagedProvider) {
     let health = &provider.health;
-    let delay = (provider.settings.account_rest / CHECKS_PER_COOLDOWN).max(MIN_CHECK_DELAY);
+    let delay = (provider.settings.login_delay() / CHECKS_PER_DELAY).max(MIN_CHECK_DELAY);
     loop {
         sleep(delay).await;
         // One of the processes that share the account checks it and tells the others.

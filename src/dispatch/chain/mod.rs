@@ -1,15 +1,16 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
-//! `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
+//! `decision.rs` has the rules, and `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
 //!
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
 //! applies to a provider. A provider *may have* a message when an attempt there ended with an unknown outcome.
 
 mod block_reason;
+mod candidates;
 mod capacity;
 mod clock_pair;
 mod daily_limit;
-mod demoted_providers;
+mod decision;
 mod demotions;
 mod failover;
 mod health_sync;
@@ -18,7 +19,6 @@ mod reload;
 mod reservations;
 mod sandboxes;
 mod wait_rule;
-mod waiting;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,14 +27,14 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use time::Date;
+use time::{Date, OffsetDateTime};
 use tokio::time::Instant;
 
 use crate::{
     config,
     email::{
         delivery::{Attempt, ProviderName, Skip},
-        message::{Email, Message, MessageId, RecipientIndex},
+        message::{Clock, Email, Message, MessageId, Priority, RecipientIndex},
     },
     primitives::sha256,
     provider::{
@@ -44,7 +44,8 @@ use crate::{
     },
 };
 pub(crate) use block_reason::BlockState;
-pub(crate) use capacity::{ChainCapacity, ReadyChain};
+pub use capacity::{ChainCapacity, ReadyChain};
+use decision::Preference;
 pub use demotions::DemotionPolicy;
 use managed_provider::ManagedProvider;
 pub use managed_provider::ManagedProviders;
@@ -58,8 +59,8 @@ pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
-/// Providers that share a position are ordered by weight, separately for each message. Providers that are demoted for a
-/// message come after the others, and the message may wait rather than go to them.
+/// Providers that share a position are ordered by weight, separately for each message. Failing and demoted providers come
+/// after the others, and a message may wait rather than go to a demoted one.
 ///
 /// An unavailable provider is skipped. A provider is *busy* if it has reached one of our own limits. The message waits
 /// for a busy provider until the deadline of the offer. Being busy does not mean that the provider is unhealthy, and
@@ -72,6 +73,7 @@ pub type Chains = BTreeMap<String, Chain>;
 pub struct Chain {
     name: Arc<str>,
     positions: Arc<[ChainPosition]>,
+    clock: Clock,
 }
 
 /// A chain names a provider that is not configured.
@@ -103,7 +105,7 @@ impl Chain {
             }
         }
 
-        let chain = Self { name: name.into(), positions: positions.into() };
+        let chain = Self { name: name.into(), positions: positions.into(), clock: providers.context.clock.clone() };
         providers.context.registry.set_chain(name, chain.providers().map(|provider| provider.name().clone()).collect());
         Ok(chain)
     }
@@ -173,12 +175,13 @@ pub struct Offer {
     /// if it is unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
     pub try_first: Option<ProviderName>,
     /// The provider to try after the others. The order then starts with the provider that follows it in the chain. A
-    /// provider is tried last if it deferred the message repeatedly. It is also tried last if both an attempt there and
-    /// the retry ended with an unknown outcome.
+    /// provider is tried last if it deferred the message repeatedly, or if its reply was lost and it is not `try_first`.
     pub try_last: Option<ProviderName>,
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
+    /// The provider whose daily count has the message already, from an attempt that it will recognize.
+    pub counted_at: Option<ProviderName>,
     pub times: MessageTimes,
     pub demotion_policy: DemotionPolicy,
     /// When the round must end.
@@ -187,7 +190,30 @@ pub struct Offer {
     pub attempt_log: Arc<dyn AttemptLog>,
 }
 
+/// A message that expires this soon is urgent.
+const URGENT_WITHIN: Duration = Duration::from_hours(1);
+
 impl Offer {
+    fn is_urgent(&self, now: OffsetDateTime) -> bool {
+        let expires_soon = self.times.expire_at.is_some_and(|at| at <= now + URGENT_WITHIN);
+        self.message.priority == Priority::High || self.message.sensitive || expires_soon
+    }
+
+    fn preference(&self, provider: &ProviderName) -> Preference {
+        if self.try_first.as_ref() == Some(provider) {
+            Preference::First
+        } else if self.try_last.as_ref() == Some(provider) {
+            Preference::Last
+        } else {
+            Preference::Usual
+        }
+    }
+
+    /// Whether an earlier round has fixed which provider comes first or last.
+    fn has_preference(&self) -> bool {
+        self.try_first.is_some() || self.try_last.is_some()
+    }
+
     /// Whether the message is a copy that must not go through this provider.
     fn avoids(&self, provider: &ProviderName) -> bool {
         self.message.not_through.as_deref() == Some(provider.as_str())

@@ -12,7 +12,7 @@ use crate::email::message::Priority;
 pub(super) struct Counter(Arc<AtomicUsize>);
 
 /// Counts one message until it is dropped.
-pub(crate) struct CapacityReservation(Counter);
+pub struct CapacityReservation(Counter);
 
 impl Counter {
     pub(super) fn add_one(&self) -> CapacityReservation {

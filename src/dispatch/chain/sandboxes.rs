@@ -22,7 +22,7 @@ impl ManagedProviders {
 
     /// Records whether the check at time `at`, which may have run in any process, found the account to be a sandbox.
     /// Does nothing if the result of a later check is already recorded.
-    pub(crate) fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
+    pub(super) fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let mut known = provider.sandbox.lock();
         if known.is_none_or(|known| known.checked_at <= at) {
@@ -53,7 +53,6 @@ impl Chain {
         if provider.discards_emails() && self.providers().any(|other| !other.discards_emails() && other.is_ready()) {
             return false;
         }
-        // The chain bypasses a provider that is demoted for all emails, if another provider can take them.
         !self.bypasses(provider)
     }
 }
@@ -99,9 +98,9 @@ mod tests {
         let block_reason = test.send(offer(1)).await.block_reason.unwrap();
         assert!(!block_reason.blocks_whole_chain(), "the message would be claimed again and again");
         record_finding(&test, false, -1);
-        assert_eq!((test.chain.check_block(&block_reason), test.mock("a").calls()), (BlockState::Blocked, 0));
+        assert_eq!((test.check_block(&block_reason), test.mock("a").calls()), (BlockState::Blocked, 0));
         record_finding(&test, false, 1);
-        assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
+        assert!(matches!(test.check_block(&block_reason), BlockState::Clear(_)));
         assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
     }
 

@@ -17,15 +17,14 @@ use tokio::time::{Instant, sleep};
 use tower::ServiceExt;
 
 use super::{
-    AttemptLog, Chain, ChainCapacity, DemotionPolicy, ManagedProviders, MessageTimes, Offer, Proceed,
-    managed_provider::health_tracker::TrackerContext,
+    AttemptLog, BlockState, Chain, ChainCapacity, DemotionPolicy, ManagedProviders, MessageTimes, Offer, Proceed,
 };
 use crate::{
     config,
     email::{
         delivery::{
-            Attempt, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip,
-            StepResult, Verdict,
+            Attempt, BlockReason, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
+            Round, Skip, StepResult, Verdict,
         },
         message::{
             Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, Origin, Original, RecipientIndex,
@@ -200,8 +199,8 @@ pub(super) fn settings() -> config::Provider {
     let relay = config::SmtpProvider::new("mail.example.org");
     let mut settings = config::Provider::new(config::ProviderKind::Smtp(relay));
     // The cooldowns after throttling, and after a misconfigured account or a used-up quota.
-    settings.throttle_rest = Duration::from_secs(7);
-    settings.account_rest = Duration::from_secs(300);
+    settings.throttle_rest = Some(Duration::from_secs(7));
+    settings.account_rest = Some(Duration::from_secs(300));
     settings.breaker = breaker_settings();
     settings
 }
@@ -212,9 +211,9 @@ pub(super) fn breaker_settings() -> config::Breaker {
         window: Duration::from_secs(30),
         min_calls: 4,
         consecutive_failures: 100,
-        slow_call: Duration::from_secs(20),
+        slow_call: Some(Duration::from_secs(20)),
         open_for: Duration::from_secs(10),
-        open_longest: Duration::from_secs(60),
+        open_longest: Some(Duration::from_secs(60)),
         probes: 2,
     }
 }
@@ -239,9 +238,8 @@ impl TestChain {
         let registry = ProviderRegistry::default();
         let mocks: Vec<_> = mocks.into_iter().map(|(mock, settings)| (Arc::new(mock), settings)).collect();
         let order: config::Chain = mocks.iter().map(|(mock, _)| mock.name.as_str()).collect();
-        let context = TrackerContext { registry, clock: Clock::default(), changed: Arc::default(), random: 0.0 };
         let adapters = mocks.iter().map(|(mock, settings)| (mock.clone() as Arc<dyn Provider>, settings.clone()));
-        let providers = ManagedProviders::with_context(adapters, context);
+        let providers = ManagedProviders::with_jitter(adapters, &registry, &Clock::default(), 0.0);
         let chain = Chain::new("default", &order, &providers).unwrap();
         let mocks = mocks.into_iter().map(|(mock, _)| (mock.name.to_string(), mock)).collect();
         Self { chain, providers, mocks }
@@ -279,6 +277,10 @@ impl TestChain {
     /// `version` counts the changes to the shared status, and must be higher than in the last call.
     pub(super) fn set_mode(&self, provider: &str, mode: ProviderMode, version: i64) {
         self.providers.merge(ProviderStatus { mode, ..shared(provider, ProviderHealth::default(), version) });
+    }
+
+    pub(super) fn check_block(&self, reason: &BlockReason) -> BlockState {
+        self.chain.check_block(reason, DEMOTION_POLICY)
     }
 
     pub(super) fn waiting_for(&self) -> Option<String> {
@@ -398,6 +400,7 @@ pub(super) fn offer_of(message: Message) -> Offer {
         try_first: None,
         try_last: None,
         only_first: false,
+        counted_at: None,
         demotion_policy: DEMOTION_POLICY,
         deadline: Instant::now() + Duration::from_secs(3600),
         attempt_log: Arc::new(MockAttemptLog::default()),

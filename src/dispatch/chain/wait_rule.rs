@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::provider::health::{Demotion, UnavailableReason};
+use crate::provider::health::{Demotion, DemotionStrength, UnavailableReason};
 
 /// The times of a message that limit its wait for a better provider.
 #[derive(Clone, Copy, Debug)]
@@ -30,24 +30,37 @@ pub struct BetterProvider {
 }
 
 impl MessageTimes {
-    /// When the provider with this demotion may get the message, however the better providers are doing.
-    pub fn wait_end(&self, demotion: &Demotion, slow_after: Duration, now: OffsetDateTime) -> OffsetDateTime {
+    /// When the provider with this demotion may get the message. `progress_at` is when a better provider last accepted
+    /// an email.
+    pub fn wait_end(
+        &self,
+        demotion: &Demotion,
+        progress_at: Option<OffsetDateTime>,
+        slow_after: Duration,
+        now: OffsetDateTime,
+    ) -> OffsetDateTime {
         // While a provider is demoted for all emails, messages are claimed only as fast as the better provider takes
         // them, so their time in the queue is part of the wait. With a narrower demotion, that time says nothing about
         // the better provider: the last emails of a mailing may be hours old when they are first offered to it.
         let start = if demotion.covers_all() { self.due_since.max(demotion.demoted_at).min(now) } else { now };
-        let half_time = self.expire_at.map(|expire_at| self.due_since + (expire_at - self.due_since) / 2);
-        [self.wait_ends_at, half_time].into_iter().flatten().fold(start + slow_after, OffsetDateTime::min)
+        let end = self.wait_ends_at.map_or(start + slow_after, |earlier| earlier.min(start + slow_after));
+        // Under a confirmed block the message would certainly bounce, so it waits while the backup makes progress.
+        let would_bounce = demotion.is_confirmed && demotion.strength() == DemotionStrength::Blocked;
+        let end = progress_at.filter(|_| would_bounce).map_or(end, |at| end.max(at + slow_after));
+        self.expire_at.map_or(end, |expire_at| end.min(self.due_since + (expire_at - self.due_since) / 2))
     }
 }
 
 impl BetterProvider {
     /// Whether it may well take a message that can wait for `time_left`.
     pub fn is_worth_waiting_for(&self, time_left: Duration, slow_after: Duration) -> bool {
-        use UnavailableReason::{Draining, Misconfigured, MisconfiguredForSenderDomain, TurnedOff};
-        let needs_operator =
-            matches!(self.reason, Some(TurnedOff | Draining | Misconfigured | MisconfiguredForSenderDomain(_)));
-        !needs_operator && self.down_for < slow_after && self.unavailable_for < time_left
+        use UnavailableReason::{Draining, Misconfigured, MisconfiguredForSenderDomain, QuotaUsedUp, TurnedOff};
+        // These may be probed soon, but seldom end soon.
+        let is_lasting = matches!(
+            self.reason,
+            Some(TurnedOff | Draining | Misconfigured | MisconfiguredForSenderDomain(_) | QuotaUsedUp)
+        );
+        !is_lasting && self.down_for < slow_after && self.unavailable_for < time_left
     }
 }
 
@@ -88,7 +101,18 @@ mod tests {
                 expire_at: expire_at.map(at),
                 wait_ends_at: wait_ends_at.map(at),
             };
-            assert_eq!(times.wait_end(&demotion, SLOW_AFTER, at(0)), at(expected), "{domain:?} {times:?}");
+            assert_eq!(times.wait_end(&demotion, Some(at(0)), SLOW_AFTER, at(0)), at(expected), "{domain:?} {times:?}");
+        }
+    }
+
+    #[test]
+    fn under_a_confirmed_block_the_wait_lasts_while_the_backup_makes_progress() {
+        let reason = DemotionReason::Cause(crate::email::delivery::EventCause::Ip);
+        let block = Demotion::new(DemotionScope::default(), reason, at(-900), Duration::ZERO);
+        let times = MessageTimes { due_since: at(-600), expire_at: None, wait_ends_at: Some(at(-300)) };
+        for (is_confirmed, progress_at, expected) in [(true, -10, 290), (true, -700, -300), (false, -10, -300)] {
+            let block = Demotion { is_confirmed, ..block.clone() };
+            assert_eq!(times.wait_end(&block, Some(at(progress_at)), SLOW_AFTER, at(0)), at(expected));
         }
     }
 

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    dispatch::chain::{BlockState, Chain, DemotionPolicy},
+    dispatch::chain::{BlockState, Chains, DemotionPolicy},
     email::delivery::BlockReason,
 };
 
@@ -21,7 +21,7 @@ pub(super) const DEMOTION_BATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The known block reasons. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct BlockReasonTracker(Arc<Mutex<BTreeMap<BlockReason, BlockedMessages>>>);
+pub struct BlockReasonTracker(Arc<Mutex<BTreeMap<BlockReason, BlockedMessages>>>);
 
 /// What is known about the messages with one block reason.
 #[derive(Default)]
@@ -36,14 +36,14 @@ struct BlockedMessages {
 
 /// Messages that may be unblocked.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct UnblockedMessages {
-    pub(super) block_reason: BlockReason,
-    pub(super) count: usize,
+pub struct UnblockedMessages {
+    pub block_reason: BlockReason,
+    pub count: usize,
     report_count: u64,
 }
 
 impl BlockReasonTracker {
-    pub(super) fn record(&self, block_reason: BlockReason) {
+    pub fn record(&self, block_reason: BlockReason) {
         self.0.lock().entry(block_reason).or_default().report_count += 1;
     }
 
@@ -55,27 +55,8 @@ impl BlockReasonTracker {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.lock().is_empty()
-    }
-
-    /// Returns how many messages to unblock for each block reason, up to `max` each.
-    pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, max: usize) -> Vec<UnblockedMessages> {
-        let now = Instant::now();
-        let mut known = self.0.lock();
-        let mut unblocked = Vec::new();
-        for (block_reason, blocked) in known.iter_mut().filter(|(reason, _)| reason.demotion_wait.is_none()) {
-            let Some(chain) = chains.get(&block_reason.chain) else { continue };
-            let awaits_result = blocked.was_unblocked_recently(now);
-            let was_blocked_again = blocked.report_count != blocked.report_count_at_unblock;
-            let count = match chain.check_block(block_reason) {
-                BlockState::Clear(count) if !awaits_result || !was_blocked_again => count,
-                BlockState::Probe(count) if !awaits_result => count,
-                BlockState::Blocked | BlockState::Probe(_) | BlockState::Clear(_) => continue,
-            };
-            unblocked.push(blocked.unblock(block_reason, count.min(max), now));
-        }
-        unblocked
     }
 
     /// Whether any messages wait because of a demotion.
@@ -83,36 +64,42 @@ impl BlockReasonTracker {
         self.0.lock().keys().any(|reason| reason.demotion_wait.is_some())
     }
 
-    /// Returns the next batch of the messages that wait because of a demotion. Their lanes compete for the same
-    /// providers, so only one gets a batch: the most urgent, and of those the one whose last batch is the oldest.
-    pub(super) fn take_demotion_batch(
-        &self,
-        chains: &BTreeMap<String, Chain>,
-        policy: DemotionPolicy,
-        max: usize,
-    ) -> Option<UnblockedMessages> {
+    /// Returns how many messages to unblock for each block reason, up to `max` each.
+    ///
+    /// The lanes that wait because of a demotion compete for the same providers, so only one of them gets a batch: the
+    /// most urgent, and of those the one whose last batch is the oldest.
+    pub fn take_unblocked(&self, chains: &Chains, policy: DemotionPolicy, max: usize) -> Vec<UnblockedMessages> {
         let now = Instant::now();
         let mut known = self.0.lock();
-        let mut ready = Vec::new();
+        let mut demotion_waits = known.iter().filter(|(reason, _)| reason.demotion_wait.is_some());
+        let has_fresh_batch =
+            demotion_waits.any(|(_, blocked)| blocked.was_unblocked_within(DEMOTION_BATCH_INTERVAL, now));
+
+        let (mut unblocked, mut competing) = (Vec::new(), Vec::new());
         for (reason, blocked) in known.iter_mut() {
-            let (Some(wait), Some(chain)) = (&reason.demotion_wait, chains.get(&reason.chain)) else { continue };
-            if blocked.unblocked_at.is_some_and(|last| now - last < DEMOTION_BATCH_INTERVAL) {
-                return None;
-            }
-            let count = match chain.check_wait(reason, wait, policy) {
-                BlockState::Clear(count) => count,
-                BlockState::Probe(count) if !blocked.was_unblocked_recently(now) => count,
-                BlockState::Blocked | BlockState::Probe(_) => continue,
+            let Some(chain) = chains.get(&reason.chain) else { continue };
+            let awaits_result = blocked.was_unblocked_within(RESULT_WAIT, now);
+            let was_blocked_again = blocked.report_count != blocked.report_count_at_unblock;
+            let count = match chain.check_block(reason, policy) {
+                BlockState::Clear(count) if !awaits_result || !was_blocked_again || reason.demotion_wait.is_some() => {
+                    count
+                }
+                BlockState::Probe(count) if !awaits_result => count,
+                BlockState::Blocked | BlockState::Probe(_) | BlockState::Clear(_) => continue,
             };
-            ready.push(((wait.priority, blocked.unblocked_at), reason, blocked, count));
+            match &reason.demotion_wait {
+                None => unblocked.push(blocked.unblock(reason, count.min(max), now)),
+                Some(wait) => competing.push(((wait.priority, blocked.unblocked_at), reason, blocked, count)),
+            }
         }
-        let (_, reason, blocked, count) = ready.into_iter().min_by_key(|(turn, ..)| *turn)?;
-        Some(blocked.unblock(reason, count.min(max), now))
+        let next = competing.into_iter().min_by_key(|(turn, ..)| *turn).filter(|_| !has_fresh_batch);
+        unblocked.extend(next.map(|(_, reason, blocked, count)| blocked.unblock(reason, count.min(max), now)));
+        unblocked
     }
 
     /// Forgets a block reason that has no messages left, unless another message was reported as blocked by it
     /// meanwhile.
-    pub(super) fn forget(&self, unblocked: &UnblockedMessages) {
+    pub fn forget(&self, unblocked: &UnblockedMessages) {
         let mut known = self.0.lock();
         if known.get(&unblocked.block_reason).is_some_and(|blocked| blocked.report_count == unblocked.report_count) {
             known.remove(&unblocked.block_reason);
@@ -127,7 +114,7 @@ impl BlockedMessages {
         UnblockedMessages { block_reason: block_reason.clone(), count, report_count: self.report_count }
     }
 
-    fn was_unblocked_recently(&self, now: Instant) -> bool {
-        self.unblocked_at.is_some_and(|last| now - last < RESULT_WAIT)
+    fn was_unblocked_within(&self, time: Duration, now: Instant) -> bool {
+        self.unblocked_at.is_some_and(|last| now - last < time)
     }
 }

@@ -325,9 +325,7 @@ impl ClaimLoop<'_> {
         if max == 0 || self.block_reasons.is_empty() {
             return Ok(());
         }
-        let mut batches = self.block_reasons.take_unblocked(&self.chains, max);
-        batches.extend(self.block_reasons.take_demotion_batch(&self.chains, self.dispatcher.trials.policy(), max));
-        for unblocked in batches {
+        for unblocked in self.block_reasons.take_unblocked(&self.chains, self.dispatcher.trials.policy(), max) {
             let lanes = self.dispatcher.outbox.unblock(&unblocked.block_reason, unblocked.count).await?;
             let unblocked_count: usize = lanes.iter().map(|lane| lane.count).sum();
             if unblocked_count < unblocked.count {

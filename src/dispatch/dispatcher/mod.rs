@@ -38,11 +38,11 @@ use crate::{
     store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
 };
 
+pub use self::block_reasons::BlockReasonTracker;
 pub(crate) use self::express::ExpressSlot;
 pub use self::express::{ExpressPath, ExpressReceiver};
 pub(crate) use self::trials::Trials;
 use self::{
-    block_reasons::BlockReasonTracker,
     claim_loop::ClaimLoop,
     hanging_calls::HangingCalls,
     leases::{DatabaseOutage, Leases},
@@ -72,8 +72,6 @@ pub struct Dispatcher {
     pub settings: config::Dispatch,
     /// How often and how long a message is tried.
     pub retry: RetryPolicy,
-    /// The maximum time that a message may wait in total.
-    pub longest_wait: Duration,
     /// Whether an address that a provider refuses with 5.1.1 is added to the suppression list.
     pub suppresses_refusals: bool,
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
@@ -121,7 +119,6 @@ impl Dispatcher {
             chains: self.chains.clone(),
             policies: self.policies.clone(),
             retry: self.retry.clone(),
-            longest_wait: self.longest_wait,
             suppresses_refusals: self.suppresses_refusals,
             round_timeout: self.settings.attempt_timeout,
             leases: leases.clone(),

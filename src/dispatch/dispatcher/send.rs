@@ -23,7 +23,7 @@ use crate::{
     dispatch::chain::{CapacityReservation, Chain, Chains, MessageTimes, Offer},
     email::{
         delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
-        message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
+        message::{Message, MessageId, Priority, RecipientIndex},
         policy::Policies,
     },
     monitoring::telemetry::{self, log},
@@ -41,9 +41,6 @@ pub(super) struct Sender {
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
-    /// The maximum time that a message may wait in total. It is subtracted from `give_up_at` to find when a message
-    /// first became due.
-    pub(super) longest_wait: Duration,
     pub(super) round_timeout: Duration,
     pub(super) suppresses_refusals: bool,
     pub(super) leases: Leases,
@@ -183,7 +180,7 @@ impl Sender {
         if !self.ensure_same_account(chain, &claimed, &recipients.open).await {
             return;
         }
-        if recipients.rejection.is_some() && must_not_duplicate(&claimed) {
+        if recipients.rejection.is_some() && claimed.state.is_bound() {
             return self.hold_for_operator(&claimed, recipients).await;
         }
 
@@ -195,7 +192,8 @@ impl Sender {
             accepted_before: claimed.state.accepted_before,
             try_first: claimed.try_first.then(|| claimed.provider.clone()),
             try_last: claimed.state.try_last(&self.retry).cloned(),
-            only_first: must_not_duplicate(&claimed),
+            only_first: claimed.state.is_bound(),
+            counted_at: chain.has_counted(&claimed.state),
             times: MessageTimes {
                 due_since: timing.since,
                 expire_at: claimed.state.expire_at,
@@ -220,8 +218,10 @@ impl Sender {
         let state = DeliveryState { cancel_requested: renewal.lease().cancel_requested(), ..claimed.state };
         let now = self.outbox.clock().now();
         let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
+        let round_spent = delivery::uses_up_round(&state, &round, &self.retry, now);
         let next = self.avoid_reported_failure(claimed.lease.id, &round, next).await;
-        let mut settlement = Settlement::new(claimed.lease, state.rounds + 1, round, next);
+        let mut settlement =
+            Settlement { round_spent, ..Settlement::new(claimed.lease, state.rounds + 1, round, next) };
         recipients.add_rejection(&mut settlement);
         settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.recorded_count()).collect();
         self.settler.settle(settlement, claimed.lane, Some(timing)).await;
@@ -253,7 +253,7 @@ impl Sender {
     /// at the last attempt. The provider may have the message, but the other account does not know its idempotency key.
     /// Always false for a message that may be duplicated.
     async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
-        if !must_not_duplicate(claimed) {
+        if !claimed.state.is_bound() {
             return Ok(false);
         }
         let recorded = self.outbox.recorded_account(claimed.lease.id).await?;
@@ -280,7 +280,7 @@ impl Sender {
     fn timing(&self, claimed: &ClaimedMessage, message: &Message) -> SendTiming {
         // The time is measured from when the message was to be sent. That is later than its acceptance if it was
         // scheduled, or if an operator retried it.
-        let longest_wait = self.longest_wait.try_into().unwrap_or(time::Duration::MAX);
+        let longest_wait = self.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX);
         let since = claimed.state.give_up_at.saturating_sub(longest_wait).max(message.accepted_at);
         SendTiming { priority: message.priority, since, span: Span::current() }
     }
@@ -364,16 +364,11 @@ impl Sender {
     }
 }
 
-/// Whether a provider may have the message and the caller asked not to risk a duplicate.
-fn must_not_duplicate(claimed: &ClaimedMessage) -> bool {
-    claimed.state.unknown_since.is_some() && claimed.state.unknown_outcome == UnknownOutcome::Hold
-}
-
 /// How long the provider that may have the message will still recognize its idempotency key; `None` if it will not.
 /// Unlimited if no provider may have the message, or the caller accepts duplicates.
 fn resend_window(chain: &Chain, claimed: &ClaimedMessage, now: OffsetDateTime) -> Option<Duration> {
     let since = match claimed.state.unknown_since {
-        Some(since) if must_not_duplicate(claimed) => since,
+        Some(since) if claimed.state.is_bound() => since,
         _ => return Some(Duration::MAX),
     };
     let window = chain.idempotency_window(&claimed.provider)?;

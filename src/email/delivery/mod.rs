@@ -39,6 +39,7 @@ mod check;
 mod events;
 mod mailbox_deferral;
 mod outcome;
+mod quick_retry;
 mod recipient;
 mod retry;
 mod round;
@@ -49,8 +50,8 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, NoticeEmail, SenderDomains, StepResult, TestAddresses};
-pub(crate) use check::{CheckStep, ProviderRequest, TestEmail, TestEmailKind};
+pub use check::{Check, CheckStep, NoticeEmail, SenderDomains, StepResult, TestAddresses};
+pub(crate) use check::{ProviderRequest, TestEmail, TestEmailKind};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, SuppressionReason,
 };
@@ -67,5 +68,5 @@ pub use status::Status;
 pub(crate) use status_event::{RecipientResult, recipient_results};
 pub use status_event::{StatusEvent, StatusEventKind};
 pub(crate) use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
-pub use transition::{DeliveryState, Next, next};
+pub use transition::{DeliveryState, Next, next, uses_up_round};
 pub(crate) use transition::{EndReason, ReclaimDecision, ReclaimFacts, reclaim};

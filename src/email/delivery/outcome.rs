@@ -214,8 +214,8 @@ pub enum ProviderSignal {
         /// How long it asked us to wait.
         retry_after: Option<Duration>,
     },
-    /// It deferred the message, for a reason that has nothing to do with the message. Several such answers in a row
-    /// mean that it is unhealthy.
+    /// It deferred the message, for a reason that has nothing to do with the message. That counts as a failure,
+    /// unless it accepts other messages.
     Deferring,
     /// It refused the message because of our account or because of the message: the reply does not say which. Several
     /// such answers in a row mean that our account is not set up.
@@ -235,7 +235,8 @@ pub enum ProviderSignal {
     Misconfigured,
     /// One sender domain is not set up: the provider gets no traffic for that domain.
     MisconfiguredForSenderDomain,
-    /// The attempt says nothing about its health: we ended it before the provider could answer.
+    /// The attempt says nothing about its health: we ended it before the provider could answer, or the message is at
+    /// fault.
     Neutral,
 }
 
@@ -263,6 +264,11 @@ impl Outcome {
         }
     }
 
+    /// Whether a recipient's verdict has that class.
+    pub(crate) fn has_class(&self, class: OutcomeClass) -> bool {
+        self.verdicts.iter().any(|(_, verdict)| verdict.class == class)
+    }
+
     /// Whether it would start a cooldown because of words that the provider may have from a receiver.
     pub(crate) fn is_unconfirmed_refusal(&self) -> bool {
         use ProviderSignal::{Cooldown, Misconfigured, MisconfiguredForSenderDomain};
@@ -283,7 +289,7 @@ impl Outcome {
         }
     }
 
-    /// Turns deferrals into unavailability, for a provider that defers every message: waiting for it would not help.
+    /// Turns deferrals into unavailability, for a provider that is at fault: another one should get the message.
     pub(crate) fn with_deferrals_as_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             if verdict.class == OutcomeClass::Deferred {

@@ -20,22 +20,33 @@ pub struct RetryPolicy {
     pub jitter: f64,
     /// How often a provider that defers a message is retried before the other providers are tried first.
     pub max_deferral_retries: u32,
+    /// Whether a message whose provider is at fault is retried within seconds, in extra rounds.
+    pub has_quick_retries: bool,
+    /// How long a message may wait in total.
+    pub longest_wait: Duration,
 }
 
 impl From<&config::Retry> for RetryPolicy {
     fn from(retry: &config::Retry) -> Self {
         Self {
             max_rounds: retry.max_rounds,
-            base_delay: retry.pause,
+            base_delay: retry.first_backoff(),
             growth: retry.growth,
             ceiling: retry.ceiling,
             jitter: retry.jitter,
             max_deferral_retries: MAX_DEFERRAL_RETRIES,
+            has_quick_retries: retry.pause.is_none(),
+            longest_wait: retry.longest_wait,
         }
     }
 }
 
 impl RetryPolicy {
+    /// How long all rounds take with their backoff.
+    pub(super) fn total_backoff(&self) -> Duration {
+        (1..self.max_rounds).map(|rounds| self.delay_after(rounds, 0.5)).sum()
+    }
+
     /// The retry delay after `rounds` rounds. `random`, from 0 to 1, determines the jitter.
     pub(super) fn delay_after(&self, rounds: u32, random: f64) -> Duration {
         let rounds = rounds.max(1);

@@ -30,7 +30,12 @@ impl Attempt {
 
     /// Whether a recipient's outcome has that class.
     pub fn has_class(&self, class: OutcomeClass) -> bool {
-        self.outcome.verdicts.iter().any(|(_, verdict)| verdict.class == class)
+        self.outcome.has_class(class)
+    }
+
+    /// Whether the provider declined the message for all offered recipients.
+    pub(crate) fn is_declined(&self) -> bool {
+        self.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Declined)
     }
 
     /// Whether the provider declined the message because of its content. After that, only one more provider is tried.
@@ -108,7 +113,7 @@ impl Round {
     }
 
     /// When a demoted provider may get the message, if the round has left it waiting for a better one.
-    pub(crate) fn wait_end(&self) -> Option<OffsetDateTime> {
+    pub fn wait_end(&self) -> Option<OffsetDateTime> {
         wait_end(&self.skipped)
     }
 

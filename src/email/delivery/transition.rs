@@ -20,6 +20,7 @@ use time::OffsetDateTime;
 
 use super::{
     Attempt, BlockReason, Deferral, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
+    quick_retry,
 };
 use crate::email::message::{RecipientIndex, UnknownOutcome};
 
@@ -106,8 +107,8 @@ pub(crate) struct ReclaimFacts {
     pub interrupted_at: Option<OffsetDateTime>,
     /// Whether the provider of that attempt recognizes the message by its idempotency key.
     pub recognizes_key: bool,
-    /// Whether the maximum waiting time may begin again. That happens once at most, and only if none of the message's
-    /// rounds has counted.
+    /// Whether the maximum waiting time may begin again. That happens only if none of the message's rounds has
+    /// counted, and once at most if it was ever tried.
     pub may_wait_again: bool,
     pub max_rounds: u32,
 }
@@ -186,14 +187,22 @@ pub fn next(
         return end(status_without_provider(round, &open, sent), open);
     }
 
-    let rounds = state.rounds + u32::from(round.counts());
+    let is_used_up = uses_up_round(state, round, policy, now);
+    let rounds = state.rounds + u32::from(is_used_up);
     let backoff_steps = if round.counts() { rounds } else { uncounted_backoff_steps(state, round) };
-    let due_at = next_try_at(round, backoff_steps, policy, now, random);
-    let due_at = round.wait_end().map_or(due_at, |wait_end| due_at.min(wait_end));
+    let mut due_at = quick_retry::retry_at(state, round, policy, now)
+        .unwrap_or_else(|| next_try_at(round, backoff_steps, policy, now, random));
+    if is_used_up && rounds >= policy.max_rounds {
+        // Quick retries have shortened the backoff, and must not make the message fail sooner.
+        due_at = state.give_up_at - policy.longest_wait + policy.total_backoff();
+        if !policy.has_quick_retries || policy.max_rounds == 1 || due_at <= now {
+            return end(state.end_status(EndReason::NoRoundLeft, sent), open);
+        }
+    }
+    let before_expiry = quick_retry::before_expiry(state, round, due_at, now).filter(|_| policy.has_quick_retries);
+    let due_at = before_expiry.into_iter().chain(round.wait_end()).fold(due_at, OffsetDateTime::min);
     let must_not_duplicate = state.must_not_duplicate(sent);
-    let risks_duplicate = must_not_duplicate && !key_is_valid_at(state, round, due_at);
-    let was_last_round = round.counts() && rounds >= policy.max_rounds;
-    if risks_duplicate || was_last_round {
+    if must_not_duplicate && !key_is_valid_at(state, round, due_at) {
         return end(state.end_status(EndReason::NoRoundLeft, sent), open);
     }
     // A message is not given up here if none of its rounds has counted, as during an outage. It becomes due once more,
@@ -202,13 +211,17 @@ pub fn next(
         return end(state.end_status(EndReason::GaveUp, sent), open);
     }
 
-    let deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
+    let mut deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
+    if let Some(deferral) = deferral.as_mut().filter(|_| before_expiry.is_some()) {
+        deferral.rounds = deferral.rounds.max(policy.max_deferral_retries + 1);
+    }
+    let is_exhausted = deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
     let try_first = if must_not_duplicate {
         provider_bound_to(round, &open)
-    } else if deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries)) {
+    } else if is_exhausted || before_expiry.is_some() {
         None
     } else {
-        provider_to_try_first(state, round, &open)
+        provider_to_try_first(state, round, &open, policy, due_at)
     };
     Next::Retry {
         status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
@@ -218,6 +231,12 @@ pub fn next(
         deferral,
         block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.blocks_whole_chain()),
     }
+}
+
+/// Whether the round counts towards the message's maximum number of rounds. Of the rounds that are followed by a quick
+/// retry, only a message's first does.
+pub fn uses_up_round(state: &DeliveryState, round: &Round, policy: &RetryPolicy, now: OffsetDateTime) -> bool {
+    round.counts() && (state.rounds == 0 || quick_retry::retry_at(state, round, policy, now).is_none())
 }
 
 /// The updated deferral, if a provider deferred an open recipient in this round.
@@ -324,8 +343,8 @@ impl DeliveryState {
     }
 
     /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
-    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: after its first
-    /// unknown outcome, a provider gets one retry before the others (see `provider_to_try_first`).
+    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: a provider that
+    /// recognizes the retry is asked again before the others (see `provider_to_try_first`).
     pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);
@@ -336,6 +355,16 @@ impl DeliveryState {
         }
         let deferral = self.deferral.as_ref()?;
         deferral.is_exhausted(policy.max_deferral_retries).then_some(&deferral.by)
+    }
+
+    /// Whether only the provider that may have the message may be asked, because the caller accepts no duplicate.
+    pub fn is_bound(&self) -> bool {
+        self.must_not_duplicate(Sent::new(self.accepted_before, self.unknown_since.is_some()))
+    }
+
+    pub(super) fn is_bound_after(&self, round: &Round) -> bool {
+        self.is_bound()
+            || (self.unknown_outcome == UnknownOutcome::Hold && round.has_class(OutcomeClass::OutcomeUnknown))
     }
 
     /// Whether a provider may have the message and the caller asked not to risk a duplicate.
@@ -417,16 +446,24 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
     attempt.or(round.attempts.last())?.provider.clone()
 }
 
-/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message or may have
-/// it.
+/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message, or that may
+/// have it and recognizes a retry.
 ///
-/// A provider that may have the message is retried first only once. If the outcome is unknown again, that provider may
-/// never work for this message. Its circuit can stay closed all the same, because other messages succeed or there is
-/// little traffic. So after the backoff, the next provider is tried first, and this one last.
-fn provider_to_try_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
+/// Such a provider is retried first once, and further only within the first moments of the doubt. It may never work for
+/// this message, although its circuit stays closed because other messages succeed or there is little traffic.
+fn provider_to_try_first(
+    state: &DeliveryState,
+    round: &Round,
+    open: &[RecipientIndex],
+    policy: &RetryPolicy,
+    due_at: OffsetDateTime,
+) -> Option<ProviderName> {
     let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,
-        OutcomeClass::OutcomeUnknown => state.unknown_provider != attempt.provider,
+        OutcomeClass::OutcomeUnknown => {
+            let is_in_doubt = policy.has_quick_retries && quick_retry::is_in_doubt(state, attempt, due_at);
+            attempt.recognizes_key_for.is_some() && (state.unknown_provider != attempt.provider || is_in_doubt)
+        }
         _ => false,
     })?;
     attempt.provider.clone()

@@ -10,23 +10,35 @@ use std::{
 };
 
 use time::{Duration, OffsetDateTime};
+use tokio::time::Instant;
 
 /// The local clock, corrected by the measured offset to the database's clock. Ids and stored times come from here, so
 /// that a wrong local clock cannot put a message into the table partition of another day.
 #[derive(Clone, Debug, Default)]
-pub struct Clock {
-    offset_us: Arc<AtomicI64>,
+pub struct Clock(Arc<Shared>);
+
+#[derive(Debug, Default)]
+struct Shared {
+    offset_us: AtomicI64,
+    /// If set, this moment and Tokio's clock take the place of the local clock.
+    origin: Option<(OffsetDateTime, Instant)>,
 }
 
 impl Clock {
+    /// A clock that follows Tokio's, so that it can be paused and advanced.
+    pub fn starting_at(time: OffsetDateTime) -> Self {
+        Self(Arc::new(Shared { origin: Some((time, Instant::now())), ..Shared::default() }))
+    }
+
     pub fn now(&self) -> OffsetDateTime {
-        OffsetDateTime::now_utc() + Duration::microseconds(self.offset_us.load(Ordering::Relaxed))
+        let local = self.0.origin.map_or_else(OffsetDateTime::now_utc, |(time, instant)| time + instant.elapsed());
+        local + Duration::microseconds(self.0.offset_us.load(Ordering::Relaxed))
     }
 
     /// Sets the offset: the database's time minus the local time.
     pub fn correct(&self, offset: Duration) {
         let us = i64::try_from(offset.whole_microseconds()).unwrap_or(0);
-        self.offset_us.store(us, Ordering::Relaxed);
+        self.0.offset_us.store(us, Ordering::Relaxed);
     }
 
     /// Corrects the clock from one query of the database's time, `at`. `between` holds this clock's readings from
@@ -38,7 +50,7 @@ impl Clock {
         let behind = (*between.end() - at).min(Duration::ZERO);
         let skew = ahead + behind;
         let us = i64::try_from(skew.whole_microseconds()).unwrap_or(0);
-        self.offset_us.fetch_sub(us, Ordering::Relaxed);
+        self.0.offset_us.fetch_sub(us, Ordering::Relaxed);
         skew
     }
 }
@@ -53,7 +65,7 @@ mod tests {
             let (clock, at) = (Clock::default(), OffsetDateTime::now_utc());
             let time = |ms| at + Duration::milliseconds(ms);
             assert_eq!(clock.correct_from_query(at, time(from_ms)..=time(to_ms)), Duration::milliseconds(wrong_ms));
-            let offset = Duration::microseconds(clock.offset_us.load(Ordering::Relaxed));
+            let offset = Duration::microseconds(clock.0.offset_us.load(Ordering::Relaxed));
             assert_eq!(offset, Duration::milliseconds(-wrong_ms));
         }
     }

@@ -29,7 +29,7 @@ pub use address::{EmailAddress, Mailbox};
 pub use attachment::Attachment;
 pub(crate) use attachment::{EMAIL_TYPE, MediaType};
 pub(crate) use attachment::{MAX_CONTENT_ID_BYTES, is_content_id, safe_filename, split_extension};
-pub(crate) use clock::Clock;
+pub use clock::Clock;
 pub use id::MessageId;
 pub(crate) use origin::{ConversionError, Converted};
 pub use origin::{Origin, Original, Requirement};

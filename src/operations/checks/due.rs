@@ -20,7 +20,7 @@ const CLAIM_DURATION: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs
 /// A provider may fail for only one process, for example one with an old key or in another network. A check by another
 /// process would then pass, and hide the failure. So the process that saw the failure should retry first. To let it go
 /// first, the other processes double their interval while the last stored check is a failure.
-pub(super) fn should_check(
+pub fn should_check(
     interval: Duration,
     local_failure_age: Option<Duration>,
     provider: &config::Provider,
@@ -76,7 +76,11 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
     if provider.may_ban_for_failed_logins() && record.failed_step == "login" {
         return !happened_within(evidence.checked_at(), interval, now);
     }
-    !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
+    // A check ends an outage only from a certain time on. Traffic should not have to wait for a later one.
+    let could_end_outage = evidence
+        .outage_ends_from(now)
+        .is_some_and(|from| from < now && evidence.checked_at().is_none_or(|checked_at| checked_at <= from));
+    could_end_outage || !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
 }
 
 /// Whether a process has claimed a check, and has saved no result yet.
@@ -108,7 +112,7 @@ mod tests {
     }
 
     fn failure(second: u64) -> Failure {
-        Failure { at: at(second), cause: String::new(), reply: String::new() }
+        Failure::new(at(second), false)
     }
 
     fn relay() -> config::Provider {

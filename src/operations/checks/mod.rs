@@ -36,6 +36,7 @@ use crate::{
     store::{Store, StoreError, TestEmailAnswer},
 };
 pub(crate) use direct_send::DirectSender;
+pub use due::should_check;
 pub use notices::notice_message;
 pub(crate) use notices::{NOTICE_STEP, send_notice};
 pub(crate) use requests::ANSWER_TIMEOUT;
@@ -94,7 +95,7 @@ impl Checker {
         // that retries a refused login proves the same if it passes, so it is saved as a first check too.
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter, &self.settings()).await;
-        self.providers.record_check(adapter, &check);
+        self.providers.record_check(adapter, &check, began_at);
         // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
         // and they need that number to decide whether they may log in.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
@@ -115,7 +116,7 @@ impl Checker {
             return Ok(());
         }
         let account_cooldown =
-            self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
+            self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.login_delay());
         let max_gap_in_series = refused_logins::max_gap_in_series(account_cooldown.unwrap_or_default());
         let added = self.store.checks.add_refused_logins(adapter.name(), count, max_gap_in_series).await;
         added.inspect_err(|_| gate.restore_unshared(count))

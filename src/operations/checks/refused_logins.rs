@@ -19,10 +19,10 @@ const MAX_REFUSALS_PER_HOUR: u32 = 4;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
-/// A series ends if no login is refused for this long. Here and below, `account_cooldown` is the cooldown of a
-/// misconfigured account (the setting `account_rest`). It is the first delay of the backoff.
-pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
-    longest_delay(account_cooldown) * 2
+/// A series ends if no login is refused for this long. Here and below, `first_delay` is the first delay of the
+/// backoff (the setting `account_rest`).
+pub(super) fn max_gap_in_series(first_delay: Duration) -> Duration {
+    longest_delay(first_delay) * 2
 }
 
 /// Whether this process must stop logging in because the logins of other processes were refused. It must stop when one
@@ -31,7 +31,7 @@ pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
 /// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, the
 /// process may have a different password from the refused one. It then need not stop.
 pub(super) fn must_stop_logins(
-    account_cooldown: Duration,
+    first_delay: Duration,
     trusted_at: OffsetDateTime,
     record: &ProviderRecord,
     now: OffsetDateTime,
@@ -39,13 +39,13 @@ pub(super) fn must_stop_logins(
     let Some(refused) = &record.refused_logins else { return false };
     refused.count + 1 >= MAX_REFUSALS_PER_HOUR
         && trusted_at < refused.first_at
-        && now < retry_at(account_cooldown, refused, record)
+        && now < retry_at(first_delay, refused, record)
 }
 
 /// Whether a process that has stopped logging in should retry the login with a check. `last_check_at` is when its last
 /// check began.
 pub(super) fn is_retry_due(
-    account_cooldown: Duration,
+    first_delay: Duration,
     last_check_at: Option<OffsetDateTime>,
     record: &ProviderRecord,
     now: OffsetDateTime,
@@ -54,7 +54,7 @@ pub(super) fn is_retry_due(
         return false;
     }
     if let Some(refused) = &record.refused_logins {
-        let retry_at = retry_at(account_cooldown, refused, record);
+        let retry_at = retry_at(first_delay, refused, record);
         if now < retry_at {
             return false;
         }
@@ -64,26 +64,26 @@ pub(super) fn is_retry_due(
     }
     // The backoff is over, or there is none. If a check has run since the backoff ended, it must have failed before the
     // login, or the login would have been accepted or have begun another backoff. Retry a short time after that check.
-    !happened_within(last_check_at, account_cooldown / RETRY_DIVISOR, now)
+    !happened_within(last_check_at, first_delay / RETRY_DIVISOR, now)
 }
 
 /// When the next login may be tried. An operator can end the backoff early by setting the provider to `on`.
-fn retry_at(account_cooldown: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
+fn retry_at(first_delay: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
     match record.evidence.cleared_at {
         Some(cleared_at) if cleared_at > refused.last_at => cleared_at,
-        _ => refused.last_at + retry_delay(account_cooldown, refused.count),
+        _ => refused.last_at + retry_delay(first_delay, refused.count),
     }
 }
 
-fn retry_delay(account_cooldown: Duration, refusals: u32) -> Duration {
+fn retry_delay(first_delay: Duration, refusals: u32) -> Duration {
     if refusals >= MAX_REFUSALS_PER_HOUR {
-        return longest_delay(account_cooldown);
+        return longest_delay(first_delay);
     }
-    doubled(account_cooldown, refusals.saturating_sub(1)).min(longest_delay(account_cooldown))
+    doubled(first_delay, refusals.saturating_sub(1)).min(longest_delay(first_delay))
 }
 
-fn longest_delay(account_cooldown: Duration) -> Duration {
-    account_cooldown.max(HOUR)
+fn longest_delay(first_delay: Duration) -> Duration {
+    first_delay.max(HOUR)
 }
 
 #[cfg(test)]

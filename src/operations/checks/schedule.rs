@@ -131,19 +131,15 @@ impl Schedule {
             self.checker.share_refused_logins(&*provider.adapter).await?;
         }
         let names: Vec<&str> = providers.iter().map(|provider| provider.adapter.name().as_str()).collect();
-        let records = self.checker.store.checks.records(&names).await?;
+        let mut records = self.checker.store.checks.records(&names).await?;
         self.reporter.update(settings, &records, &self.checker.registry);
         for provider in providers {
             let name = provider.adapter.name();
-            let Some(record) = records.get(name.as_str()) else { continue };
+            let Some(record) = records.get_mut(name.as_str()) else { continue };
+            self.share_evidence(&settings.checks, provider, record);
             let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
             let chains = chains_with(settings, name.as_str());
             self.stop_logins_if_needed(provider, record);
-            // Tell the chains whether a check, by any process, found the account to be a sandbox (a provider's
-            // restricted test account).
-            if let Some((is_sandbox, at)) = record.evidence.sandbox_finding() {
-                self.checker.providers.record_sandbox(&provider.adapter, is_sandbox, at);
-            }
             // Do not check a provider that is in no chain: the operator expects no calls to it.
             if !chains.is_empty() && mode != ProviderMode::Off {
                 self.check_if_due(&settings.checks, provider, record).await?;
@@ -154,7 +150,7 @@ impl Schedule {
                 && !is_at_daily_limit
                 && !has_stopped_logins(&*provider.adapter)
             {
-                self.send_email_if_due(&settings.checks, provider, record).await?;
+                self.send_email_if_due(settings, provider, record).await?;
             }
             if record.has_request {
                 self.answer_requests(name).await?;
@@ -162,6 +158,15 @@ impl Schedule {
             self.save_chains(name, chains, record).await?;
         }
         Ok(())
+    }
+
+    /// Tells the chains what all processes know about the provider, and adds to the record what only they know so far.
+    fn share_evidence(&self, settings: &config::Checks, provider: &ProviderInUse, record: &mut ProviderRecord) {
+        let mut evidence = std::mem::take(&mut record.evidence);
+        evidence.has_checks = !settings.interval.is_zero() && record.next_check_at.is_none();
+        // Only a test email could end this failure.
+        evidence.failed_delivery = evidence.failed_delivery.filter(|_| settings.to.is_some());
+        record.evidence = self.checker.providers.merge_evidence(&provider.adapter, evidence);
     }
 
     /// Saves the fingerprint of the provider's account: the hashes of the settings that identify it. Saving a different
@@ -188,7 +193,7 @@ impl Schedule {
         // The last time at which our password could be assumed right: our last accepted login, or else the time when
         // this process began to use these settings.
         let trusted_at = now - gate.accepted_at().unwrap_or(provider.since).elapsed();
-        if must_stop_logins(provider.settings.account_rest, trusted_at, record, now) {
+        if must_stop_logins(provider.settings.login_delay(), trusted_at, record, now) {
             gate.close();
         }
     }
@@ -206,7 +211,8 @@ impl Schedule {
         let last_check_age = progress.checked_at.map(|at| at.elapsed());
         let (is_first, is_due) = if has_stopped_logins(&**adapter) {
             // Only a check reopens the login gate, so this check runs even if regular checks are off.
-            let is_due = is_retry_due(provider.settings.account_rest, last_check_age.map(|age| now - age), record, now);
+            let is_due =
+                is_retry_due(provider.settings.login_delay(), last_check_age.map(|age| now - age), record, now);
             (false, is_due && !has_unshared_refusals(provider))
         } else if settings.interval.is_zero() {
             return Ok(());
@@ -235,16 +241,20 @@ impl Schedule {
 
     async fn send_email_if_due(
         &mut self,
-        settings: &config::Checks,
+        settings: &Settings,
         provider: &ProviderInUse,
         record: &ProviderRecord,
     ) -> Result<(), StoreError> {
-        let adapter = &provider.adapter;
-        let Some((from, to)) = settings.from.clone().zip(settings.to.clone()) else { return Ok(()) };
+        let (adapter, checks) = (&provider.adapter, &settings.checks);
+        let Some((from, to)) = checks.from.clone().zip(checks.to.clone()) else { return Ok(()) };
         let store = &self.checker.store;
         let now = store.database.clock().now();
         let demotions = self.checker.registry.provider(adapter.name()).unwrap_or_default().demotions;
-        if (is_email_due(settings.email_interval, record, now) || is_trial_due(&demotions, record, now))
+        // Emails avoid a provider that has lost a test email until another one arrives.
+        let retry_interval = settings.events.report_timeout.min(checks.email_interval);
+        let interval =
+            if record.evidence.current_delivery_failure().is_some() { retry_interval } else { checks.email_interval };
+        if (is_email_due(interval, record, now) || is_trial_due(&demotions, record, now))
             && store.checks.claim_test_email(adapter.name(), record).await?
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());

@@ -1,5 +1,5 @@
-//! Decides from checks, emails and test emails whether a provider works. The result has no effect on which provider
-//! gets a message.
+//! Decides from checks, emails and test emails whether a provider works. `avoidance.rs` says what that means for the
+//! order of a chain.
 
 use time::{Duration, OffsetDateTime};
 
@@ -14,8 +14,11 @@ const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 /// that logins work, while emails still fail.
 ///
 /// This time plus the wait for the next check is shorter than the default delay before a notice (`alerts.after`). So
-/// the problem that a single failed email causes ends before a notice is sent.
+/// the problem that a few failed emails cause ends before a notice is sent.
 const MIN_OUTAGE: Duration = Duration::minutes(3);
+
+/// Replaces [`MIN_OUTAGE`] after a stray failure: no email has failed for longer than [`RECENT_SUCCESS_WINDOW`].
+const MIN_STRAY_OUTAGE: Duration = Duration::seconds(30);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
 const SAME_CAUSE_WINDOW: Duration = Duration::MINUTE;
@@ -23,7 +26,7 @@ const SAME_CAUSE_WINDOW: Duration = Duration::MINUTE;
 named_enum! {
     /// Whether a provider is known to work.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub(crate) enum Condition {
+    pub enum Condition {
         /// It has passed a check or accepted an email, and nothing has failed since.
         Working = "working",
         /// It has a [`ProviderProblem`].
@@ -104,6 +107,8 @@ pub struct Failure {
     pub cause: String,
     /// The provider's reply with its text; may be empty.
     pub reply: String,
+    /// Whether it took time, or left the outcome unknown.
+    pub is_costly: bool,
 }
 
 /// The recorded results of a provider's checks, emails and test emails. In the comments on its fields, "it" is the
@@ -126,6 +131,8 @@ pub struct Evidence {
     pub accepted_at: Option<OffsetDateTime>,
     /// The last email that failed through the provider's fault. The reply is in the history of the message.
     pub failed_email: Option<(FailureKind, Failure)>,
+    /// When the first email failed that no accepted one has followed.
+    pub failing_since: Option<OffsetDateTime>,
     /// The failure of the last test email, if the provider did not accept it.
     pub failed_test_email: Option<(FailureKind, Failure)>,
     /// The failed delivery of the last test email that has a final result. That email bounced, or its delivery was not
@@ -135,21 +142,23 @@ pub struct Evidence {
     pub cleared_at: Option<OffsetDateTime>,
     /// When its settings last changed to another account, or to other credentials.
     pub account_changed_at: Option<OffsetDateTime>,
+    /// Whether it is checked regularly. The process that runs the checks sets this; it is not stored.
+    pub has_checks: bool,
 }
 
 /// Whether a provider works, and when it last did.
 #[derive(Clone)]
-pub(crate) struct Assessment {
+pub struct Assessment {
     pub condition: Condition,
     /// When it last passed a check or accepted an email with its present account.
     pub worked_at: Option<OffsetDateTime>,
     /// The problem. It is set exactly when `condition` is `Failing`.
-    pub problem: Option<ProviderProblem>,
+    pub(crate) problem: Option<ProviderProblem>,
 }
 
 impl Evidence {
     /// Decides whether the provider works. `health` is the state of its circuit breaker and cooldowns.
-    pub(crate) fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
+    pub fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
             .or_else(|| self.sandbox_problem())
@@ -193,11 +202,33 @@ impl Evidence {
         self.cleared_at.is_some_and(|cleared_at| self.checked_at().is_none_or(|at| at < cleared_at))
     }
 
+    /// When a check could end the outage that its emails show; `None` if they show none.
+    pub(crate) fn outage_ends_from(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
+        self.current_outage(now).map(|failure| failure.at + self.min_outage(failure))
+    }
+
+    /// The last failed email, if the provider was down for it and is still shown as failing.
+    pub(super) fn current_outage(&self, now: OffsetDateTime) -> Option<&Failure> {
+        let is_outage = matches!(self.failed_email, Some((FailureKind::Outage, _)));
+        self.current_email_failure().filter(|_| is_outage && !self.accepted_since(now - RECENT_SUCCESS_WINDOW))
+    }
+
+    pub(super) fn min_outage(&self, failure: &Failure) -> Duration {
+        let is_stray = self.failing_since.is_some_and(|since| failure.at - since <= RECENT_SUCCESS_WINDOW);
+        if is_stray { MIN_STRAY_OUTAGE } else { MIN_OUTAGE }
+    }
+
+    pub(super) fn current_check_failure(&self) -> Option<&Failure> {
+        self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.is_current(failure))
+    }
+
+    /// Accepted emails do not end the failure of a delivery, since they do not show that the provider delivers them.
+    pub(crate) fn current_delivery_failure(&self) -> Option<&Failure> {
+        self.failed_delivery.as_ref().filter(|failure| !self.is_cleared_or_outdated(failure))
+    }
+
     fn check_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_check.as_ref()?;
-        if !self.last_check_failed() || !self.is_current(failure) {
-            return None;
-        }
+        let failure = self.current_check_failure()?;
         Some(failure.problem(ProblemOrigin::Check, check_summary(&failure.cause)))
     }
 
@@ -218,13 +249,8 @@ impl Evidence {
         Some(failure.problem(ProblemOrigin::TestEmail, summary))
     }
 
-    /// The problem of a test email that was not delivered. Accepted emails do not end this problem, since they do not
-    /// show that the provider delivers them.
     fn delivery_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_delivery.as_ref()?;
-        if self.is_cleared_or_outdated(failure) {
-            return None;
-        }
+        let failure = self.current_delivery_failure()?;
         Some(failure.problem(ProblemOrigin::TestEmail, failure.cause.clone()))
     }
 
@@ -260,7 +286,7 @@ impl Evidence {
     /// Whether a later check shows that the cause of a failed email is gone, even if no check noticed the failure.
     fn is_ended_by_check(&self, kind: FailureKind, failure: &Failure) -> bool {
         match kind {
-            FailureKind::Outage => self.answered_after(failure.at + MIN_OUTAGE),
+            FailureKind::Outage => self.answered_after(failure.at + self.min_outage(failure)),
             // A start or a reload may have corrected the settings.
             FailureKind::Setup => self.first_passed_at.is_some_and(|at| at > failure.at),
             FailureKind::Refusal => false,
@@ -295,7 +321,7 @@ impl Evidence {
     }
 
     /// An inconclusive check shows that the provider answers, and some accounts allow no better one.
-    fn answered_after(&self, time: OffsetDateTime) -> bool {
+    pub(super) fn answered_after(&self, time: OffsetDateTime) -> bool {
         let answered_at = self.checked_at().filter(|_| !self.last_check_failed());
         self.passed_at.into_iter().chain(answered_at).any(|at| at > time)
     }
@@ -305,7 +331,7 @@ impl Evidence {
         self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= failure.at)
     }
 
-    fn accepted_since(&self, time: OffsetDateTime) -> bool {
+    pub(super) fn accepted_since(&self, time: OffsetDateTime) -> bool {
         self.accepted_at.is_some_and(|at| at >= time)
     }
 
@@ -407,7 +433,7 @@ mod tests {
     fn condition_after(history: &[(i64, &str)]) -> Condition {
         let mut evidence = Evidence::default();
         for &(second, what) in history {
-            let (now, failure) = (at(second), Failure { at: at(second), cause: "503".into(), reply: String::new() });
+            let (now, failure) = (at(second), Failure::new(at(second), false));
             match what.split_once(' ').unwrap_or((what, "")) {
                 ("passed", first) => {
                     (evidence.check, evidence.passed_at) = (Some((now, StepResult::Passed)), Some(now));
@@ -420,6 +446,7 @@ mod tests {
                 ("sandbox", _) => evidence.sandbox_at = Some(now),
                 ("accepted", _) => evidence.accepted_at = Some(now),
                 ("email", kind) => evidence.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
+                ("stray", _) => evidence.record_failed_email(FailureKind::Outage, failure),
                 ("test", kind) => evidence.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
                 ("bounced", _) => evidence.failed_delivery = Some(failure),
                 ("changed", _) => evidence.account_changed_at = Some(now),
@@ -450,6 +477,10 @@ mod tests {
             (&[(0, "email REFUSAL"), (1, "bounced"), (2, "changed"), (3, "passed")], Working),
             (&[(0, "email OUTAGE"), (60, "passed")], Failing),
             (&[(0, "email OUTAGE"), (301, "passed")], Working),
+            (&[(0, "stray"), (20, "passed")], Failing),
+            (&[(0, "stray"), (31, "passed")], Working),
+            (&[(0, "stray"), (20, "stray"), (60, "passed")], Failing),
+            (&[(0, "stray"), (10, "accepted"), (20, "stray"), (60, "passed")], Working),
             (&[(0, "email OUTAGE"), (60, "inconclusive")], Failing),
             (&[(0, "email OUTAGE"), (301, "inconclusive")], Unknown),
             (&[(0, "email OUTAGE"), (1, "failed"), (60, "passed")], Working),

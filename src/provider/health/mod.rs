@@ -2,6 +2,7 @@
 //! know to be down.
 
 mod availability;
+mod avoidance;
 mod condition;
 mod daily_limit;
 pub mod demotion;
@@ -13,10 +14,11 @@ use std::{collections::BTreeMap, fmt};
 use time::OffsetDateTime;
 
 use crate::email::delivery::{HealthCause, ProviderName, named_enum};
+pub(crate) use availability::MODE_RECHECK_DELAY;
 pub use availability::{Availability, Rank, Unavailable};
-pub(crate) use condition::{
-    Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin, ProviderProblem,
-};
+pub(crate) use avoidance::COSTLY_AFTER;
+pub(crate) use condition::{Assessment, ChainCondition, ProblemOrigin, ProviderProblem};
+pub use condition::{Condition, Evidence, Failure, FailureKind};
 pub use daily_limit::{DailyCount, DailyUsage};
 pub(crate) use daily_limit::{bulk_limit, refused_recipients};
 pub use demotion::{Demotion, DemotionReason, DemotionScope, DemotionStrength};

@@ -13,7 +13,7 @@ use super::{Database, StoreError};
 use crate::{
     config::AccountFingerprint,
     email::delivery::{Check, HealthCause, ProviderName, StepResult},
-    provider::health::{DailyUsage, Evidence, Failure, FailureKind, with_cause},
+    provider::health::{COSTLY_AFTER, DailyUsage, Evidence, Failure, FailureKind, with_cause},
 };
 
 /// The records of checks and test emails.
@@ -141,6 +141,7 @@ impl CheckStore {
     ) -> Result<(), StoreError> {
         let cause = check.failure().map(|step| with_cause(&step.name, check.cause.as_ref())).unwrap_or_default();
         let reply = check.failure().map(|step| step.detail.replace('\0', " ")).unwrap_or_default();
+        let is_costly = self.database.clock.now() - began_at >= COSTLY_AFTER;
         let statement = || {
             sqlx::query_file!(
                 "src/store/checks/save_check.sql",
@@ -152,7 +153,8 @@ impl CheckStore {
                 is_first,
                 check.failure().map_or("", |step| step.name.as_str()),
                 check.backoff.map(|backoff| began_at + backoff),
-                check.cause == Some(HealthCause::SANDBOX)
+                check.cause == Some(HealthCause::SANDBOX),
+                is_costly
             )
             .execute(&self.database.general_pool)
         };
@@ -302,6 +304,7 @@ struct RecordRow {
     check_reply: String,
     passed_at: Option<OffsetDateTime>,
     check_failed_at: Option<OffsetDateTime>,
+    is_check_costly: bool,
     first_passed_at: Option<OffsetDateTime>,
     account_changed_at: Option<OffsetDateTime>,
     failed_step: String,
@@ -315,6 +318,8 @@ struct RecordRow {
     last_event_at: Option<OffsetDateTime>,
     post_refused_at: Option<OffsetDateTime>,
     email_failed_at: Option<OffsetDateTime>,
+    failing_since: Option<OffsetDateTime>,
+    is_email_costly: bool,
     email_kind: Option<String>,
     email_cause: String,
     test_failed_at: Option<OffsetDateTime>,
@@ -337,19 +342,23 @@ impl RecordRow {
         let bounce = failure(self.bounced_at, "the last test email bounced", &self.bounce_reply);
         let missed = failure(self.missed_at, "the delivery of a test email was not reported in time", "");
         let failed_email = failure(self.email_failed_at, &self.email_cause, "");
+        let failed_email = failed_email.map(|failure| Failure { is_costly: self.is_email_costly, ..failure });
+        let failed_check = failure(self.check_failed_at, &self.check_cause, &self.check_reply);
         let failed_test_email = failure(self.test_failed_at, &self.test_cause, &self.test_reply);
         let evidence = Evidence {
             check: self.checked_at.map(|at| (at, result)),
-            failed_check: failure(self.check_failed_at, &self.check_cause, &self.check_reply),
+            failed_check: failed_check.map(|failure| Failure { is_costly: self.is_check_costly, ..failure }),
             sandbox_at: self.sandbox_at,
             passed_at: self.passed_at,
             first_passed_at: self.first_passed_at,
             accepted_at: self.accepted_at,
             failed_email: failed_email.map(|failure| (failure_kind(self.email_kind.as_deref()), failure)),
+            failing_since: self.failing_since,
             failed_test_email: failed_test_email.map(|failure| (failure_kind(self.test_kind.as_deref()), failure)),
             failed_delivery: bounce.or(missed),
             cleared_at: self.cleared_at,
             account_changed_at: self.account_changed_at,
+            has_checks: false,
         };
         let count = self.refused_logins.unsigned_abs();
         let series = self.first_login_refused_at.zip(self.last_login_refused_at);
@@ -372,7 +381,7 @@ impl RecordRow {
 }
 
 fn failure(at: Option<OffsetDateTime>, cause: &str, reply: &str) -> Option<Failure> {
-    Some(Failure { at: at?, cause: cause.to_owned(), reply: reply.to_owned() })
+    Some(Failure { at: at?, cause: cause.to_owned(), reply: reply.to_owned(), is_costly: false })
 }
 
 fn failure_kind(name: Option<&str>) -> FailureKind {

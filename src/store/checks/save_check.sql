@@ -8,9 +8,10 @@
 --  $8      when the next check is due, if the credentials lack the permission for checks. Earlier passes are then
 --          cleared
 --  $9      whether the account is a sandbox
+--  $10     whether a failure was costly
 insert into provider_check as known (
     provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at, next_check_at,
-    sandbox_at
+    sandbox_at, is_failure_costly
 )
 values (
     $1, $2::timestamptz, $3::text, $4, $5, $7,
@@ -18,7 +19,8 @@ values (
     case when $3 = 'FAILED' then $2 end,
     case when $3 = 'PASSED' and $6 then $2 end,
     $8,
-    case when $9::boolean then $2 end
+    case when $9::boolean then $2 end,
+    $10
 )
 on conflict (provider) do update
 set checked_at = excluded.checked_at,
@@ -26,6 +28,7 @@ set checked_at = excluded.checked_at,
     cause = excluded.cause,
     reply = excluded.reply,
     failed_step = excluded.failed_step,
+    is_failure_costly = excluded.is_failure_costly,
     passed_at = case when excluded.next_check_at is null then greatest(known.passed_at, excluded.passed_at) end,
     failed_at = greatest(known.failed_at, excluded.failed_at),
     first_passed_at = greatest(known.first_passed_at, excluded.first_passed_at),

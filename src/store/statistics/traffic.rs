@@ -6,11 +6,11 @@ use time::OffsetDateTime;
 
 use crate::{
     email::{
-        delivery::{Attempt, HealthCause, OutcomeClass},
+        delivery::{Attempt, OutcomeClass},
         message::MessageId,
     },
     primitives::rfc3339,
-    provider::health::FailureKind,
+    provider::health::{Failure, FailureKind},
     store::checks::MAX_FAILED_ATTEMPTS,
 };
 
@@ -20,25 +20,19 @@ pub(super) struct LatestActivity {
     accepted_at: Option<OffsetDateTime>,
     last_event_at: Option<OffsetDateTime>,
     post_refused_at: Option<OffsetDateTime>,
-    /// The last failure: when it happened, its kind, and its cause if that is known.
-    failure: Option<(OffsetDateTime, FailureKind, Option<HealthCause>)>,
+    failure: Option<(FailureKind, Failure)>,
     /// The messages of the last failed attempts, newest first.
     failed_messages: Vec<MessageId>,
 }
 
 impl LatestActivity {
     pub(super) fn record(&mut self, message: MessageId, attempt: &Attempt) {
-        let ended_at = attempt.started_at + attempt.duration;
         if attempt.has_class(OutcomeClass::Accepted) {
             // The start counts, so that an email that began before a failure does not end it.
             self.accepted_at = self.accepted_at.max(Some(attempt.started_at));
             return;
         }
-        if let Some(kind) = FailureKind::from_outcome(&attempt.outcome)
-            && !attempt.outcome.is_unconfirmed_refusal()
-        {
-            self.failure = Some((ended_at, kind, attempt.outcome.health_cause()));
-        }
+        self.failure = Failure::from_attempt(attempt).or(self.failure.take());
         // Skip attempts that failed only for wrong addresses. They are common, and would push the provider's own
         // failures out of the list.
         if attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.class != OutcomeClass::RecipientRejected) {
@@ -74,9 +68,10 @@ impl LatestActivity {
             "accepted_at": self.accepted_at.and_then(format_time),
             "last_event_at": self.last_event_at.and_then(format_time),
             "post_refused_at": self.post_refused_at.and_then(format_time),
-            "failed_at": failure.and_then(|(at, ..)| format_time(*at)),
-            "failure_kind": failure.map(|(_, kind, _)| kind.as_str()),
-            "failure_cause": failure.map(|(.., cause)| cause.as_ref().map_or("no cause is known", HealthCause::as_str)),
+            "failed_at": failure.and_then(|(_, failure)| format_time(failure.at)),
+            "failure_kind": failure.map(|(kind, _)| kind.as_str()),
+            "failure_cause": failure.map(|(_, failure)| &failure.cause),
+            "is_failure_costly": failure.is_some_and(|(_, failure)| failure.is_costly),
             "failed_messages": self.failed_messages.iter().map(MessageId::to_string).collect::<Vec<_>>(),
         })
     }

@@ -52,9 +52,12 @@ attempts as (
 ),
 traffic as (
     insert into provider_traffic as known (
-        provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages
+        provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages,
+        is_failure_costly, failing_since
     )
-    select provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages
+    select
+        provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages,
+        is_failure_costly, failed_at
     from jsonb_populate_recordset(null::provider_traffic, $13)
     where exists (select from new_batch)
     order by provider
@@ -70,6 +73,15 @@ traffic as (
         failure_cause = case
             when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.failure_cause
             else known.failure_cause
+        end,
+        is_failure_costly = case
+            when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.is_failure_costly
+            else known.is_failure_costly
+        end,
+        failing_since = case
+            when known.failing_since > coalesce(greatest(known.accepted_at, excluded.accepted_at), '-infinity')
+                then known.failing_since
+            else excluded.failing_since
         end,
         failed_messages = (excluded.failed_messages || known.failed_messages)[:$14::integer]
 ),

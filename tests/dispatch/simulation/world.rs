@@ -44,6 +44,7 @@ pub struct World {
     waiting: Vec<Waiting>,
     /// How many emails the backup has taken in this step.
     taken: u32,
+    backup_took_at: Option<Duration>,
 }
 
 struct Waiting {
@@ -67,6 +68,7 @@ impl World {
             traffic: Traffic::new(per_day, start, seed),
             waiting: Vec::new(),
             taken: 0,
+            backup_took_at: None,
         }
     }
 
@@ -149,13 +151,13 @@ impl World {
             return self.primary.send(*id, email, at);
         };
         let Some(backup) = self.unavailable_backup(at) else {
-            self.taken += 1;
+            (self.taken, self.backup_took_at) = (self.taken + 1, Some(at));
             return self.backup.send(*id, email, at);
         };
 
         let slow_after = self.primary.settings.slow_after;
         let times = MessageTimes { due_since: time_at(email.at), expire_at: None, wait_ends_at: waiting.until };
-        let until = times.wait_end(demotion, slow_after, time_at(at));
+        let until = times.wait_end(demotion, self.backup_took_at.map(time_at), slow_after, time_at(at));
         let time_left = (until - time_at(at)).try_into().unwrap_or_default();
         if demotion.strength() == DemotionStrength::Suspended || backup.is_worth_waiting_for(time_left, slow_after) {
             waiting.until = Some(until);

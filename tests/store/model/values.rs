@@ -254,6 +254,8 @@ impl Setup {
             ceiling: 100 * STEP,
             jitter: 0.0,
             max_deferral_retries: u32::from(self.max_deferral_retries),
+            has_quick_retries: false,
+            longest_wait: 100 * STEP,
         }
     }
 }

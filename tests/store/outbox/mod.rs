@@ -244,6 +244,8 @@ fn policy() -> RetryPolicy {
         ceiling: HOUR,
         jitter: 0.0,
         max_deferral_retries: 2,
+        has_quick_retries: false,
+        longest_wait: 72 * HOUR,
     }
 }
 

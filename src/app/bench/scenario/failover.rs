@@ -104,12 +104,12 @@ fn seconds(name: &'static str, value: f64) -> Figure {
 /// Applies the benchmark's short timeouts from `scale`. The circuit stays open for the rest of the run, so that
 /// half-open probes do not affect the figures.
 fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
-    settings.retry.pause = scale.retry_delay;
+    settings.retry.pause = Some(scale.retry_delay);
     settings.retry.jitter = 0.0;
     for provider in settings.providers.values_mut() {
         provider.breaker.window = scale.breaker_window;
         provider.breaker.open_for = CIRCUIT_TIMEOUT * 10;
-        provider.breaker.open_longest = CIRCUIT_TIMEOUT * 10;
+        provider.breaker.open_longest = Some(CIRCUIT_TIMEOUT * 10);
         match &mut provider.kind {
             ProviderKind::Smtp(smtp) => smtp.command_timeout = scale.provider_timeout,
             ProviderKind::Http(http) => http.timeout = scale.provider_timeout,

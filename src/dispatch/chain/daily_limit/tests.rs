@@ -86,7 +86,10 @@ async fn messages_that_do_not_fit_wait_for_the_next_day_while_others_are_sent() 
         assert!(!round.counts() && round.attempts.is_empty());
         let block_reason = round.block_reason.unwrap();
         let demand = DailyDemand { recipients: recipients.into(), is_bulk: priority == Priority::Bulk };
-        assert_eq!((block_reason.daily_demand, chain.check_block(&block_reason)), (Some(demand), BlockState::Blocked));
+        assert_eq!(
+            (block_reason.daily_demand, limited.test.check_block(&block_reason)),
+            (Some(demand), BlockState::Blocked)
+        );
         block_reasons.push(block_reason);
     }
 
@@ -99,7 +102,7 @@ async fn messages_that_do_not_fit_wait_for_the_next_day_while_others_are_sent() 
 
     limited.test.providers.context.clock.correct(Duration::DAY);
     assert!(matches!(chain.readiness(), ChainCapacity::Ready(_)));
-    assert!(block_reasons.iter().all(|reason| matches!(chain.check_block(reason), BlockState::Clear(_))));
+    assert!(block_reasons.iter().all(|reason| matches!(limited.test.check_block(reason), BlockState::Clear(_))));
 }
 
 #[tokio::test]

@@ -216,9 +216,9 @@ async fn a_copy_waits_for_other_providers_and_never_goes_through_the_one_that_it
 
     test.set_mode("b", ProviderMode::Off, 2);
     let block_reason = test.send(avoiding("a")).await.block_reason.unwrap();
-    assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
+    assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
     test.set_mode("b", ProviderMode::On, 3);
-    assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
+    assert!(matches!(test.check_block(&block_reason), BlockState::Clear(_)));
 
     let round = TestChain::with_names(["a"]).send(avoiding("a")).await;
     assert_eq!(summary(&round), skipped);

@@ -166,7 +166,7 @@ async fn a_provider_that_closes_no_recipient_is_tried_once() {
 
 #[tokio::test(start_paused = true)]
 async fn a_busy_provider_that_refused_because_of_another_recipient_is_waited_for_again() {
-    let narrow = || config::Provider { rate_per_second: Some(1), when_busy: config::WhenBusy::Next, ..settings() };
+    let narrow = || config::Provider { rate_per_second: Some(1.0), when_busy: config::WhenBusy::Next, ..settings() };
     let test = TestChain::with_settings([(MockProvider::new("a"), narrow()), (MockProvider::new("b"), settings())]);
     while test.send(offer(1)).await.attempts[0].provider.as_ref().unwrap().as_str() == "a" {}
     test.mock("a").will([refuses(1, &[0, 1])]);
@@ -587,9 +587,9 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     assert!(!round.counts());
     let block_reason = round.block_reason.expect("the message waits for a");
     assert_eq!(block_reason.incapable, [ProviderName::new("b")]);
-    assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked, "even though b is available");
+    assert_eq!(test.check_block(&block_reason), BlockState::Blocked, "even though b is available");
     advance(Duration::from_secs(10)).await;
-    assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
+    assert_eq!(test.check_block(&block_reason), BlockState::Probe(2));
 
     // The result is the same if the provider becomes unavailable during this round.
     let test = TestChain::with_names(["a", "b"]);

@@ -48,7 +48,7 @@ pub(in crate::dispatch::chain) struct Admission {
     pub(in crate::dispatch::chain) concurrency: ConcurrencyLimit,
     /// The limits of the account, for all processes together.
     account_concurrency: usize,
-    account_rate: Option<u32>,
+    account_rate: Option<f64>,
     /// Messages that were claimed for the provider and not offered yet.
     pub(in crate::dispatch::chain) reservations: Reservations,
     /// Calls that wait for a slot.
@@ -105,7 +105,7 @@ impl Admission {
     pub(in crate::dispatch::chain) fn set_share(&self, share: LimitShare) {
         self.concurrency.set_share(share);
         if let Some(rate) = self.account_rate {
-            self.rate.set_rate(share.rate(f64::from(rate), self.account_concurrency));
+            self.rate.set_rate(share.rate(rate, self.account_concurrency));
         }
     }
 
@@ -205,7 +205,13 @@ impl Admission {
         let mut changes = self.health.changes();
         let mut limit = pin!(limit);
         loop {
-            self.health.admits(call)?;
+            let health = self.health.for_call(call);
+            if let Some(unavailable) = health.unavailable {
+                return Err(unavailable);
+            }
+            if call.has_alternative && health.is_avoided {
+                return Err(Unavailable::recheck_at(Instant::now(), reason));
+            }
             tokio::select! {
                 biased;
                 permit = &mut limit => return Ok(permit),

@@ -87,8 +87,6 @@ pub(super) enum CallResult {
         /// How long the provider asked us to wait.
         retry_after: Option<Duration>,
     },
-    /// The provider deferred several messages in a row. Opens the circuit, regardless of how earlier calls ended.
-    Outage,
     /// Does not affect the circuit: the call was canceled, or ended for a reason unrelated to the provider's health.
     Neutral,
 }
@@ -100,8 +98,8 @@ impl CallResult {
         match signal {
             ProviderSignal::Healthy => Self::Success,
             ProviderSignal::Failing { retry_after } => Self::Failure { retry_after: usable_retry_after(retry_after) },
-            ProviderSignal::Deferring
-            | ProviderSignal::Refusing
+            ProviderSignal::Deferring => Self::Failure { retry_after: None },
+            ProviderSignal::Refusing
             | ProviderSignal::ConnectionLimit { .. }
             | ProviderSignal::Cooldown { .. }
             | ProviderSignal::Misconfigured
@@ -205,7 +203,6 @@ impl CircuitBreaker {
                         *consecutive_failures = 0;
                         *succeeded_at = Some(now);
                     }
-                    CallResult::Outage => self.open(None, now),
                     CallResult::Failure { retry_after } => {
                         window.add(true, now);
                         *consecutive_failures = consecutive_failures.saturating_add(1);
@@ -217,7 +214,7 @@ impl CircuitBreaker {
                         if failures_in_a_row >= self.settings.consecutive_failures
                             || exceeds_failure_ratio(window.totals(now), &self.settings)
                         {
-                            self.open(retry_after, now);
+                            self.open(retry_after, now, now);
                         }
                     }
                 }
@@ -226,8 +223,7 @@ impl CircuitBreaker {
                 *in_flight = in_flight.saturating_sub(1);
                 match result {
                     CallResult::Neutral => {}
-                    CallResult::Outage => self.reopen(None, now),
-                    CallResult::Failure { retry_after } => self.reopen(retry_after, now),
+                    CallResult::Failure { retry_after } => self.reopen(retry_after, call, now),
                     CallResult::Success => {
                         *succeeded += 1;
                         if *succeeded >= probes {
@@ -278,15 +274,16 @@ impl CircuitBreaker {
 
     /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Combining the two
     /// could keep the circuit open far longer than the provider asked for.
-    fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
-        let delay = retry_after.unwrap_or_else(|| self.backoff());
+    fn open(&mut self, retry_after: Option<Duration>, backoff_from: Instant, now: Instant) {
+        let until = retry_after.map_or(backoff_from + self.backoff(), |delay| now + delay);
         self.record_opening(now);
-        self.enter(State::Open { until: now + delay });
+        self.enter(State::Open { until: until.max(now) });
     }
 
-    fn reopen(&mut self, retry_after: Option<Duration>, now: Instant) {
+    /// By default, the time that a probe has hung counts as open time. A recovery would otherwise be found late.
+    fn reopen(&mut self, retry_after: Option<Duration>, probe: BreakerCall, now: Instant) {
         self.reopened = self.reopened.saturating_add(1);
-        self.open(retry_after, now);
+        self.open(retry_after, if self.settings.open_longest.is_none() { probe.started_at } else { now }, now);
     }
 
     fn record_opening(&mut self, now: Instant) {
@@ -308,7 +305,8 @@ impl CircuitBreaker {
     }
 
     fn backoff(&self) -> Duration {
-        doubled(self.settings.open_for, self.reopened).min(self.settings.open_longest)
+        let config::Breaker { open_for, open_longest, .. } = self.settings;
+        doubled(open_for, self.reopened).min(open_longest.unwrap_or(open_for.max(config::PROBE_INTERVAL)))
     }
 
     /// The number of probes that must succeed. It is at least one, or an open circuit would never close.

@@ -6,11 +6,14 @@
 //! and after a successful account check, *slow start* raises the number of concurrent calls step by step. An *account
 //! check* is a check (it sends no email) that shows whether a misconfigured account works again.
 //!
+//! A *sender* is the From address of a call. Some providers verify single addresses, so a refusal holds only the senders
+//! that were refused, although it is shared and shown by their domain. A bare domain stands for all its senders.
+//!
 //! This module has no lock, clock or random numbers: callers pass the time and the random value. Verdicts on recipients
 //! never cause a cooldown.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     time::Duration,
 };
 
@@ -20,7 +23,7 @@ use super::slow_start::SlowStart;
 use crate::{
     config,
     email::delivery::{Outcome, OutcomeClass, ProviderSignal},
-    provider::health::{Cooldown, ProviderHealth, UnavailableReason},
+    provider::health::{self, Cooldown, ProviderHealth, UnavailableReason},
 };
 
 /// Jitter that is added to a cooldown: at most this fraction of it, and at most [`MAX_JITTER`].
@@ -34,10 +37,15 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 /// When to check again while a probe is in progress.
 const PROBE_RECHECK_DELAY: Duration = Duration::from_secs(1);
 
+/// The cooldown if a provider goes on throttling although its calls are paced.
+const THROTTLE_COOLDOWN: Duration = Duration::from_secs(10);
+
+/// If this many senders of a domain are refused, the cooldown holds all of them.
+const MAX_REFUSED_SENDERS: usize = 20;
+
 /// A cooldown that ends sooner is not shared, since other processes would learn of it too late.
 pub(in crate::dispatch::chain) const MIN_SHARED_COOLDOWN: Duration = Duration::from_secs(2);
 
-#[derive(Debug)]
 pub(super) struct Cooldowns {
     /// When this process read its settings. These settings may fix a misconfiguration that other processes found
     /// earlier.
@@ -115,18 +123,17 @@ impl CallReport {
             },
             ProviderSignal::Cooldown { retry_after } => {
                 let is_quota = outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::QuotaUsedUp);
-                // `account_rest` and `throttle_rest` are the configured lengths of these cooldowns.
                 let (reason, default) = if is_quota {
-                    (UnavailableReason::QuotaUsedUp, settings.account_rest)
+                    (UnavailableReason::QuotaUsedUp, settings.account_cooldown())
                 } else {
-                    (UnavailableReason::Throttled, settings.throttle_rest)
+                    (UnavailableReason::Throttled, settings.throttle_rest.unwrap_or(THROTTLE_COOLDOWN))
                 };
                 Self::cooldown(reason, usable_retry_after(retry_after).unwrap_or(default), random)
             }
             ProviderSignal::Misconfigured => Self::AccountMisconfigured,
             ProviderSignal::MisconfiguredForSenderDomain => Self::DomainMisconfigured,
-            // The concurrency limit handles refused connections. The health tracker counts deferrals, and refusals that
-            // may be about either the account or the message (`Refusing`).
+            // The concurrency limit handles refused connections. The circuit breaker counts deferrals, and `blame.rs`
+            // the refusals that may be about either the account or the message (`Refusing`).
             ProviderSignal::Deferring
             | ProviderSignal::Refusing
             | ProviderSignal::ConnectionLimit { .. }
@@ -172,13 +179,13 @@ impl Cooldowns {
         }
     }
 
-    /// Whether a call for this sender domain would be admitted now. `None` ignores misconfigured domains.
-    pub(super) fn admits(&self, domain: Option<&str>, now: Instant) -> Result<(), Unavailable> {
+    /// Whether a call for this sender would be admitted now. `None` ignores refused senders.
+    pub(super) fn admits(&self, sender: Option<&str>, now: Instant) -> Result<(), Unavailable> {
         let is_slow_start_full = self.slow_start_capacity() == Some(0);
         let by_slow_start = is_slow_start_full.then(|| Unavailable::being_probed(now));
         let by_account =
             self.account.as_ref().and_then(|account| account.unavailable(UnavailableReason::Misconfigured, now));
-        let by_domain = domain.and_then(|domain| self.unavailable_for_domain(domain, now));
+        let by_domain = sender.and_then(|sender| self.unavailable_for_sender(sender, now));
 
         match ending_last([self.active(), by_slow_start, by_account, by_domain], now) {
             Some(unavailable) => Err(unavailable),
@@ -186,9 +193,20 @@ impl Cooldowns {
         }
     }
 
-    fn unavailable_for_domain(&self, domain: &str, now: Instant) -> Option<Unavailable> {
-        let misconfiguration = self.domains.get(domain)?;
-        misconfiguration.unavailable(UnavailableReason::MisconfiguredForSenderDomain(domain.to_owned()), now)
+    fn unavailable_for_sender(&self, sender: &str, now: Instant) -> Option<Unavailable> {
+        let misconfiguration = self.refusal_of(sender)?;
+        misconfiguration.unavailable(UnavailableReason::MisconfiguredForSenderDomain(domain_of(sender).to_owned()), now)
+    }
+
+    fn refusal_of(&self, sender: &str) -> Option<&Misconfiguration> {
+        self.domains.get(domain_of(sender)).filter(|entry| entry.covers(sender))
+    }
+
+    /// When the cooldowns end that are followed by probes for this sender, even if that is in the past.
+    pub(super) fn probed_from(&self, sender: &str) -> Option<Instant> {
+        let is_first_call = self.slow_start.as_ref().is_some_and(SlowStart::is_at_first_call);
+        let cooldown = self.active.as_ref().filter(|_| is_first_call).map(|active| active.resume_at);
+        self.account.iter().chain(self.refusal_of(sender)).map(|entry| entry.until).chain(cooldown).max()
     }
 
     /// The current cooldown, with the jitter of this process.
@@ -208,9 +226,9 @@ impl Cooldowns {
         self.account.is_some()
     }
 
-    /// Whether this sender domain is known to be misconfigured, even if it is being probed.
-    pub(super) fn is_misconfigured_for(&self, domain: &str) -> bool {
-        self.domains.contains_key(domain)
+    /// Whether this sender is known to be refused, even if it is being probed.
+    pub(super) fn refuses(&self, sender: &str) -> bool {
+        self.refusal_of(sender).is_some()
     }
 
     /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
@@ -231,14 +249,14 @@ impl Cooldowns {
 
     /// Starts a call that [`Cooldowns::admits`]. Report its end with [`Cooldowns::finish_call`], or a probe would stay
     /// in progress.
-    pub(super) fn start_call(&mut self, domain: &str) -> CooldownCall {
+    pub(super) fn start_call(&mut self, sender: &str) -> CooldownCall {
         let slow_start = self.slow_start.as_mut().map(SlowStart::start_call);
         let mut call = CooldownCall { generation: self.generation, slow_start, ..CooldownCall::default() };
         if let Some(account) = &mut self.account {
             account.probing = true;
             call.probes_account = true;
         }
-        if let Some(domain_entry) = self.domains.get_mut(domain) {
+        if let Some(domain_entry) = self.domains.get_mut(domain_of(sender)).filter(|entry| entry.covers(sender)) {
             domain_entry.probing = true;
             call.probes_domain = true;
         }
@@ -251,7 +269,8 @@ impl Cooldowns {
     }
 
     /// Records the result of a call. Returns whether the domain was found misconfigured for the first time.
-    pub(super) fn finish_call(&mut self, call: CooldownCall, domain: &str, report: CallReport, now: Instant) -> bool {
+    pub(super) fn finish_call(&mut self, call: CooldownCall, sender: &str, report: CallReport, now: Instant) -> bool {
+        let domain = domain_of(sender);
         self.finish_probes(call, domain, &report);
         let is_outdated = call.generation != self.generation;
         let until = now + self.account_cooldown;
@@ -263,7 +282,10 @@ impl Cooldowns {
             }
             CallReport::Works => {
                 self.worked_at = Some(now);
-                self.clear_probed(call, domain);
+                // A refusal that another process has found, and that nobody has renewed, ends with any email.
+                let is_left_over =
+                    self.domains.get(domain).is_some_and(|entry| entry.senders.is_empty() && entry.until <= now);
+                self.clear_probed(CooldownCall { probes_domain: call.probes_domain || is_left_over, ..call }, domain);
             }
             CallReport::AccountMisconfigured if is_outdated && !call.probes_account => {}
             CallReport::AccountMisconfigured => {
@@ -281,7 +303,11 @@ impl Cooldowns {
                 // Forget domains that no message has probed for a whole `account_cooldown`, or the map would grow
                 // forever.
                 self.domains.retain(|_, entry| entry.probing || entry.until + self.account_cooldown > now);
-                return self.domains.insert(domain.to_owned(), Misconfiguration { until, probing: false }).is_none();
+                let is_first = !self.domains.contains_key(domain);
+                let entry = self.domains.entry(domain.to_owned()).or_insert_with(|| Misconfiguration::new(until));
+                entry.until = until;
+                entry.senders.insert(sender.to_owned());
+                return is_first;
             }
         }
         false
@@ -341,7 +367,7 @@ impl Cooldowns {
         }
         for (domain, until) in remote.domains {
             let mut local = self.domains.remove(&domain);
-            merge_misconfiguration(&mut local, Some(self.trusted_until(until, now)), now);
+            merge_misconfiguration(&mut local, Some(self.valid_until(until, now)), now);
             self.domains.extend(local.map(|local| (domain, local)));
         }
 
@@ -360,11 +386,15 @@ impl Cooldowns {
     /// the provider may work with the settings of this process. That is so in two cases: this process read its settings
     /// after the misconfiguration was found, or one of its calls worked recently.
     fn trusted_until(&self, until: Instant, now: Instant) -> Instant {
+        let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
+        if works_here { now } else { self.valid_until(until, now) }
+    }
+
+    fn valid_until(&self, until: Instant, now: Instant) -> Instant {
         // The misconfiguration was found at `until - account_cooldown`. This tests whether that was no later than
         // `started_at`.
         let predates_settings = until <= self.started_at + self.account_cooldown;
-        let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
-        if predates_settings || works_here { now } else { until.min(now + self.account_cooldown) }
+        if predates_settings { now } else { until.min(now + self.account_cooldown) }
     }
 
     fn finish_probes(&mut self, call: CooldownCall, domain: &str, report: &CallReport) {
@@ -401,7 +431,7 @@ impl Cooldowns {
     }
 
     fn suspend_account(&mut self, until: Instant) {
-        self.account = Some(Misconfiguration { until, probing: false });
+        self.account = Some(Misconfiguration::new(until));
         self.record_change();
     }
 
@@ -427,13 +457,22 @@ impl Cooldowns {
 
 /// A misconfigured account or sender domain: unavailable until a time, then probed by one call at a time until one
 /// succeeds.
-#[derive(Debug)]
 struct Misconfiguration {
     until: Instant,
     probing: bool,
+    /// For a domain, the senders that were refused in this process.
+    senders: BTreeSet<String>,
 }
 
 impl Misconfiguration {
+    fn new(until: Instant) -> Self {
+        Self { until, probing: false, senders: BTreeSet::new() }
+    }
+
+    fn covers(&self, sender: &str) -> bool {
+        domain_of(sender) == sender || self.senders.contains(sender) || self.senders.len() >= MAX_REFUSED_SENDERS
+    }
+
     /// Why and until when a call has to wait, if it has to.
     fn unavailable(&self, reason: UnavailableReason, now: Instant) -> Option<Unavailable> {
         if self.until > now {
@@ -448,7 +487,7 @@ impl Misconfiguration {
 /// here until the same time. If it works for them, it is probed immediately. A probe that is due is never postponed.
 fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<Instant>, now: Instant) {
     match (&mut *local, remote) {
-        (None, Some(until)) => *local = Some(Misconfiguration { until, probing: false }),
+        (None, Some(until)) => *local = Some(Misconfiguration::new(until)),
         (Some(local), Some(until)) if local.until > now => local.until = local.until.max(until),
         (Some(local), None) => local.until = local.until.min(now),
         (None, None) | (Some(_), Some(_)) => {}
@@ -456,30 +495,21 @@ fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<I
 }
 
 /// Why a provider does not admit a call, and until when.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::dispatch::chain) struct Unavailable {
-    pub(in crate::dispatch::chain) reason: UnavailableReason,
-    /// When to check again.
-    pub(in crate::dispatch::chain) until: Instant,
-    /// Whether the provider is expected to be available then. If not, `until` only tells the dispatcher when to look
-    /// again, and the message's history does not show it.
-    pub(in crate::dispatch::chain) has_known_end: bool,
-}
+pub(in crate::dispatch::chain) type Unavailable = health::Unavailable<Instant>;
 
 impl Unavailable {
-    /// For a reason that ends at a known time.
-    pub(in crate::dispatch::chain) fn ends_at(until: Instant, reason: UnavailableReason) -> Self {
-        Self { reason, until, has_known_end: true }
-    }
-
-    /// For a reason that lasts until something else happens, such as a probe or a command of an operator.
-    pub(in crate::dispatch::chain) fn recheck_at(until: Instant, reason: UnavailableReason) -> Self {
-        Self { reason, until, has_known_end: false }
-    }
-
     pub(super) fn being_probed(now: Instant) -> Self {
-        Self::recheck_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
+        Self::being_probed_until(now + PROBE_RECHECK_DELAY)
     }
+
+    pub(in crate::dispatch::chain) fn being_probed_until(until: Instant) -> Self {
+        Self::recheck_at(until, UnavailableReason::BeingProbed)
+    }
+}
+
+/// The domain of a sender.
+pub(super) fn domain_of(sender: &str) -> &str {
+    sender.rsplit_once('@').map_or(sender, |(_, domain)| domain)
 }
 
 /// Returns the reason that ends last, ignoring reasons that have already ended.

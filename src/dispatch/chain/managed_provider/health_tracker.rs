@@ -1,5 +1,5 @@
-//! Tracks the health of one provider: its circuit breaker, cooldowns, demotions and mode (on, draining or off), under
-//! one lock. It also knows whether its daily limit has room. Our own rate and concurrency limits are not part of it.
+//! Tracks the health of one provider: its circuit breaker, cooldowns, demotions, evidence and mode (on, draining or
+//! off), under one lock. It also knows whether its daily limit has room. Our own rate and concurrency limits are not part of it.
 //!
 //! Each change is logged, *published* to the `ProviderRegistry` for readers in this process, and *shared* with other
 //! processes through the database.
@@ -9,9 +9,10 @@ mod demotions;
 mod permit;
 mod state;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use parking_lot::{Mutex, MutexGuard};
+use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
@@ -25,10 +26,10 @@ use crate::{
     dispatch::chain::clock_pair::ClockPair,
     email::{
         delivery::{HealthCause, ProviderName, ProviderSignal},
-        message::{ClientId, Clock, Message, Priority},
+        message::{ClientId, Clock, Message, MessageId, Priority},
     },
     provider::health::{
-        Demotion, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+        Demotion, Evidence, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
 };
@@ -36,8 +37,9 @@ use crate::{
 /// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::dispatch::chain) struct CallContext<'a> {
-    /// The sender domain; `None` ignores the cooldowns of sender domains.
-    pub(in crate::dispatch::chain) domain: Option<&'a str>,
+    pub(in crate::dispatch::chain) message: Option<MessageId>,
+    /// The sender's address, or only its domain. `None` ignores refused senders.
+    pub(in crate::dispatch::chain) sender: Option<&'a str>,
     /// The client of the message; `None` if only availability is checked.
     pub(in crate::dispatch::chain) client: Option<&'a ClientId>,
     pub(in crate::dispatch::chain) priority: Priority,
@@ -46,23 +48,44 @@ pub(in crate::dispatch::chain) struct CallContext<'a> {
     /// Whether this provider is to be tried again before any other: it deferred the message or may already have
     /// received it.
     pub(in crate::dispatch::chain) is_retry: bool,
+    pub(in crate::dispatch::chain) is_urgent: bool,
+    /// Whether the message stops waiting for our own limits if the provider turns out to be failing.
+    pub(in crate::dispatch::chain) has_alternative: bool,
 }
 
 impl<'a> CallContext<'a> {
-    /// The context of a first call for any message. It ignores the cooldowns of sender domains.
-    pub(in crate::dispatch::chain) const ANY_MESSAGE: Self =
-        Self { domain: None, client: None, priority: Priority::Normal, recipients: 1, is_retry: false };
+    /// The context of a first call for any message. It ignores refused senders.
+    pub(in crate::dispatch::chain) const ANY_MESSAGE: Self = Self {
+        message: None,
+        sender: None,
+        client: None,
+        priority: Priority::Normal,
+        recipients: 1,
+        is_retry: false,
+        is_urgent: false,
+        has_alternative: false,
+    };
 
     /// The context of the first call for this message.
     pub(in crate::dispatch::chain) fn for_message(message: &'a Message) -> Self {
         Self {
-            domain: Some(message.email.from.address.domain()),
+            message: Some(message.id),
+            sender: Some(message.email.from.address.as_str()),
             client: Some(&message.client),
             priority: message.priority,
-            recipients: 1,
-            is_retry: false,
+            ..Self::ANY_MESSAGE
         }
     }
+}
+
+/// The health of a provider as one call finds it. [`crate::dispatch::chain::decision::Candidate`] explains the fields.
+pub(in crate::dispatch::chain) struct CallHealth {
+    pub(in crate::dispatch::chain) unavailable: Option<Unavailable>,
+    /// Whether it is failing, so that the call is to ask the other providers first.
+    pub(in crate::dispatch::chain) is_avoided: bool,
+    pub(in crate::dispatch::chain) down_for: Duration,
+    pub(in crate::dispatch::chain) is_down: bool,
+    pub(in crate::dispatch::chain) yields_until: Option<Instant>,
 }
 
 /// Tracks the health of one provider. Clones share the state.
@@ -97,7 +120,7 @@ impl HealthTracker {
     pub(super) fn new(provider: ProviderName, settings: config::Provider, context: TrackerContext) -> Self {
         let state = TrackerState::new(&settings, Instant::now());
         context.registry.set(&provider, ProviderState::default());
-        let throttle = Throttle::new(settings.when_busy);
+        let throttle = Throttle::new(&settings);
         let inner = TrackerInner {
             provider,
             settings,
@@ -161,9 +184,31 @@ impl HealthTracker {
         self.fits_daily_limit(call)
     }
 
-    /// Whether the provider fails for every message: its circuit is not closed, and no call succeeds.
-    pub(in crate::dispatch::chain) fn is_down(&self) -> bool {
-        self.shared.state.lock().breaker.is_down()
+    pub(in crate::dispatch::chain) fn for_call(&self, call: CallContext<'_>) -> CallHealth {
+        let (now, daily_limit) = (Instant::now(), self.fits_daily_limit(call));
+        let state = self.shared.state.lock();
+        CallHealth {
+            unavailable: state.admits(call, now).and(daily_limit).err(),
+            is_avoided: self.shared.is_avoided(&state, call.is_urgent),
+            down_for: state.breaker.down_since().map(|since| now - since).unwrap_or_default(),
+            is_down: state.breaker.is_down(),
+            yields_until: state.yields_until(call).filter(|until| *until > now),
+        }
+    }
+
+    /// When it last accepted an email.
+    pub(in crate::dispatch::chain) fn accepted_at(&self) -> Option<OffsetDateTime> {
+        self.shared.state.lock().evidence.accepted_at
+    }
+
+    /// Changes what is known about its checks and emails. If it is failing then, waiting calls are told.
+    pub(in crate::dispatch::chain) fn update_evidence<T>(&self, update: impl FnOnce(&mut Evidence) -> T) -> T {
+        let mut state = self.shared.state.lock();
+        let result = update(&mut state.evidence);
+        if self.shared.is_avoided(&state, true) {
+            self.shared.changes.send_replace(());
+        }
+        result
     }
 
     /// How many more calls may start while the provider is being probed or is in slow start; `None` at other times.
@@ -185,18 +230,20 @@ impl HealthTracker {
     /// if they can fill every probe slot.
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
         let now = Instant::now();
-        let domain = call.domain.unwrap_or_default();
+        let sender = call.sender.unwrap_or_default();
         let (breaker, cooldowns) = self.shared.change(now, |state| {
             state.admits(call, now)?;
             if state.probe_capacity().is_some_and(|capacity| less_urgent >= capacity) {
                 return Err(Unavailable::being_probed(now));
             }
             let breaker = state.breaker.start_call(now)?;
-            Ok((breaker, state.cooldowns.start_call(domain)))
+            state.called_at = Some(now);
+            Ok((breaker, state.cooldowns.start_call(sender)))
         })?;
         Ok(HealthPermit {
             health: self.clone(),
-            domain: domain.to_owned(),
+            sender: sender.to_owned(),
+            started_at: now,
             breaker: Some(breaker),
             cooldowns: Some(cooldowns),
         })
@@ -208,9 +255,9 @@ impl HealthTracker {
         self.shared.changes.subscribe()
     }
 
-    /// Whether this sender domain is known to be misconfigured, even if it is being probed.
-    pub(in crate::dispatch::chain) fn is_misconfigured_for(&self, domain: &str) -> bool {
-        self.shared.state.lock().cooldowns.is_misconfigured_for(domain)
+    /// Whether the call's sender is known to be refused, even if it is being probed.
+    pub(in crate::dispatch::chain) fn refuses_sender(&self, call: CallContext<'_>) -> bool {
+        call.sender.is_some_and(|sender| self.shared.state.lock().cooldowns.refuses(sender))
     }
 
     pub(in crate::dispatch::chain) fn is_on(&self) -> bool {
@@ -299,8 +346,9 @@ impl HealthTracker {
         if reenabled_at_version > state.version {
             state.unshared = HealthChange::default();
             state.cooldowns.reenable();
-            state.unclear_refusals.reset();
-            state.unconfirmed_refusals.clear();
+            state.blame.reset();
+            state.blame_by_sender.clear();
+            state.evidence = Evidence::default();
         }
 
         // The shared health lacks our unshared changes, so apply them on top of it.
@@ -320,6 +368,15 @@ impl HealthTracker {
 }
 
 impl TrackerInner {
+    /// Whether an email asks the other providers first. After a costly failure, one email at a time probes the provider.
+    fn is_avoided(&self, state: &TrackerState, is_urgent: bool) -> bool {
+        let (now, max_time) = (self.context.clock.now(), self.settings.breaker.open_longest);
+        let probe_time = max_time.unwrap_or(Duration::MAX).min(state.slow_after(&self.settings));
+        let is_being_probed =
+            state.evidence.has_costly_outage(now) && state.called_at.is_some_and(|at| at.elapsed() <= probe_time);
+        is_being_probed || state.evidence.is_avoided(is_urgent, max_time, now)
+    }
+
     /// Applies a local health change to the state, and signals if there are changes to share.
     fn change<T>(&self, now: Instant, change: impl FnOnce(&mut TrackerState) -> T) -> T {
         let mut state = self.state.lock();

@@ -1,7 +1,7 @@
 //! The whole stack of one provider: all that a call passes between the chain and the adapter, outermost first.
 //!
 //! ```text
-//! Chain                           the tower service that the dispatcher calls; chooses a provider (failover.rs)
+//! Chain                           the tower service that the dispatcher calls; chooses a provider (decision.rs)
 //!   Admission::admit              gives the permits for one call, or refuses it (admission.rs)
 //!     concurrency limit           waits for a slot
 //!     throttle, rate limit        wait for the call's turn
@@ -151,10 +151,9 @@ where
             };
             // Return the slot before reporting the outcome, because the report may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
-            let outcome = health.classify_refusal(&message, outcome);
-            let defers_all = health.finish(message.id, &outcome);
-            // If the provider defers every message, this one goes to the next provider immediately.
-            Ok(if defers_all { outcome.with_deferrals_as_outage() } else { outcome })
+            let outcome = health.assign_blame(&message, outcome);
+            health.finish(&outcome);
+            Ok(outcome)
         })
     }
 }

@@ -2,6 +2,7 @@
 //! layers around each call. `layers.rs` shows the whole stack. All chains that name the provider share one instance.
 
 pub(super) mod admission;
+mod blame;
 mod circuit_breaker;
 mod concurrency_limit;
 pub(super) mod cooldown;
@@ -13,7 +14,6 @@ mod rate_limit;
 mod refusal_log;
 mod slow_start;
 mod throttle;
-mod unclear_refusals;
 
 use std::{
     collections::BTreeMap,
@@ -68,19 +68,18 @@ impl ManagedProviders {
         registry: &ProviderRegistry,
         clock: &Clock,
     ) -> Self {
-        let context = TrackerContext {
-            registry: registry.clone(),
-            clock: clock.clone(),
-            changed: Arc::default(),
-            random: rand::random(),
-        };
-        Self::with_context(providers, context)
+        Self::with_jitter(providers, registry, clock, rand::random())
     }
 
-    pub(super) fn with_context(
+    /// Like [`new`](Self::new). `random`, from 0 to 1, determines the jitter of cooldowns.
+    pub fn with_jitter(
         providers: impl IntoIterator<Item = (Arc<dyn Provider>, config::Provider)>,
-        context: TrackerContext,
+        registry: &ProviderRegistry,
+        clock: &Clock,
+        random: f64,
     ) -> Self {
+        let context =
+            TrackerContext { registry: registry.clone(), clock: clock.clone(), changed: Arc::default(), random };
         let mut by_name = BTreeMap::new();
         for (adapter, settings) in providers {
             let provider = ManagedProvider::new(adapter, settings, context.clone());
@@ -187,11 +186,11 @@ impl ManagedProvider {
     }
 
     /// Whether messages wait or go to the next provider while this one is busy, that is, at its concurrency or rate
-    /// limit. Normally the setting `when_busy` decides. But while the concurrency limit is lowered, because the
-    /// provider has refused connections, messages always go to the next provider. Most messages are sent sooner that
-    /// way.
+    /// limit. Normally the setting `when_busy` decides. But while the provider has refused connections, or throttles
+    /// without saying for how long, messages always go to the next provider. Most messages are sent sooner that way.
     pub(super) fn when_busy(&self) -> WhenBusy {
-        if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
+        let is_limited = self.admission.concurrency.is_lowered() || self.health.throttle().is_searching();
+        if is_limited { WhenBusy::Next } else { self.settings.when_busy }
     }
 
     /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
@@ -209,14 +208,16 @@ impl ManagedProvider {
         let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
         telemetry::record_attempt(self.name(), &outcome, start.elapsed());
         self.refusal_log.record(self.name(), &message, &outcome);
-        Attempt {
+        let attempt = Attempt {
             provider: Some(self.name().clone()),
             started_at,
             duration: start.elapsed(),
             recognizes_key_for: self.capabilities().idempotency,
             outcome,
             skipped,
-        }
+        };
+        self.health.update_evidence(|evidence| evidence.record_attempt(&attempt));
+        attempt
     }
 
     /// The database's time.

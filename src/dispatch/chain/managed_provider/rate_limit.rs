@@ -30,20 +30,20 @@ struct Limiter {
 }
 
 impl RateLimit {
-    /// Allows this many calls per second, in bursts of at most a tenth of that; `None` or 0 means no limit.
+    /// Allows this many calls per second, in bursts of at most a tenth of that; `None` means no limit.
     ///
     /// A burst of a whole second's calls would double the rate in the first second.
-    pub(super) fn new(per_second: Option<u32>) -> Self {
-        let Some(rate @ 1..) = per_second else { return Self(None) };
-        let limiter = watch::Sender::new(Arc::new(Limiter::new(f64::from(rate))));
+    pub(super) fn new(per_second: Option<f64>) -> Self {
+        let Some(rate) = per_second else { return Self(None) };
+        let limiter = watch::Sender::new(Arc::new(Limiter::new(rate)));
         Self(Some(Arc::new(SharedLimiter { limiter, head_of_line: Mutex::new(()) })))
     }
 
     /// The limit for reloaded settings. If the old and the reloaded settings both have a rate, they share one limiter.
     /// It keeps the old rate until the caller calls `set_rate`.
-    pub(super) fn successor(&self, per_second: Option<u32>) -> Self {
+    pub(super) fn successor(&self, per_second: Option<f64>) -> Self {
         match (&self.0, per_second) {
-            (Some(shared), Some(1..)) => Self(Some(shared.clone())),
+            (Some(shared), Some(_)) => Self(Some(shared.clone())),
             _ => Self::new(per_second),
         }
     }
@@ -126,7 +126,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn no_second_has_more_calls_than_the_rate_and_a_tenth() {
-        let limit = RateLimit::new(Some(20));
+        let limit = RateLimit::new(Some(20.0));
         let started_at = Instant::now();
         let mut starts = Vec::new();
         for _ in 0..60 {
@@ -143,16 +143,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_limit_and_its_successor_share_one_rate() {
-        let limit = RateLimit::new(Some(1));
+        let limit = RateLimit::new(Some(1.0));
         limit.acquire().await;
-        assert!(limit.successor(Some(1)).acquire().now_or_never().is_none());
+        assert!(limit.successor(Some(1.0)).acquire().now_or_never().is_none());
         assert!(limit.successor(None).acquire().now_or_never().is_some());
-        assert_eq!(RateLimit::new(None).successor(Some(3)).calls_within(Duration::from_secs(1)), Some(3));
+        assert_eq!(RateLimit::new(None).successor(Some(3.0)).calls_within(Duration::from_secs(1)), Some(3));
     }
 
     #[tokio::test(start_paused = true)]
     async fn without_a_limit_no_call_waits() {
-        for limit in [RateLimit::new(None), RateLimit::new(Some(0))] {
+        for limit in [RateLimit::new(None), RateLimit::new(Some(1.0)).successor(None)] {
             let started_at = Instant::now();
             for _ in 0..1000 {
                 limit.acquire().await;
@@ -166,7 +166,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn rates_below_one_per_second_are_enforced() {
-        let limit = RateLimit::new(Some(1));
+        let limit = RateLimit::new(Some(1.0));
         limit.set_rate(0.25);
         let started_at = Instant::now();
         for _ in 0..5 {
@@ -178,7 +178,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn waiting_calls_use_the_new_rate_and_a_change_allows_no_burst() {
-        let limit = RateLimit::new(Some(1));
+        let limit = RateLimit::new(Some(1.0));
         limit.set_rate(0.01);
         let mut waiting = Box::pin(limit.acquire());
         assert!(poll!(&mut waiting).is_pending());

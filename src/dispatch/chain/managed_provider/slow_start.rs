@@ -26,6 +26,11 @@ impl SlowStart {
         self.allowed_concurrency.saturating_sub(self.in_flight)
     }
 
+    /// Whether no call has succeeded yet.
+    pub(super) fn is_at_first_call(&self) -> bool {
+        self.allowed_concurrency == 1
+    }
+
     pub(super) fn is_complete(&self) -> bool {
         self.allowed_concurrency >= FINAL_CONCURRENCY
     }

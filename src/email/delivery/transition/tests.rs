@@ -14,6 +14,8 @@ fn policy() -> RetryPolicy {
         ceiling: 60 * MINUTE,
         jitter: 0.0,
         max_deferral_retries: 2,
+        has_quick_retries: false,
+        longest_wait: 72 * 60 * MINUTE,
     }
 }
 
@@ -413,5 +415,54 @@ fn a_message_whose_content_two_providers_reject_goes_to_no_other() {
     for (attempts, skipped, expected) in table {
         let round = Round { attempts, skipped, ..Round::default() };
         assert_eq!(summary(&state(), &round), expected, "{round:?}");
+    }
+}
+
+#[test]
+fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
+    let policy = RetryPolicy { has_quick_retries: true, max_rounds: 10, ..policy() };
+    let failed = |class, has_key: bool, scope| {
+        let mut attempt = Attempt { started_at: NOW, ..attempt("a", &[class]) };
+        attempt.recognizes_key_for = has_key.then_some(24 * 60 * MINUTE);
+        attempt.outcome.signal = ProviderSignal::Failing { retry_after: None };
+        attempt.outcome.verdicts[0].1.scope = scope;
+        Round { ready_at: Some(NOW), ..round_of(vec![attempt]) }
+    };
+    let [down, lost, lost_with_key, deferred] =
+        [(Unavailable, false), (OutcomeUnknown, false), (OutcomeUnknown, true), (Deferred, false)]
+            .map(|(class, has_key)| failed(class, has_key, OutcomeScope::Provider));
+    let own_fault = failed(Unavailable, false, OutcomeScope::MessageAtProvider);
+    let retried = DeliveryState { rounds: 1, ..state() };
+    let in_doubt_for = |seconds| DeliveryState {
+        unknown_since: Some(NOW - Duration::from_secs(seconds)),
+        unknown_provider: Some(ProviderName::new("a")),
+        ..retried.clone()
+    };
+    let held = DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..state() };
+    let expiring = DeliveryState { expire_at: Some(NOW + MINUTE), ..state() };
+
+    // The delay in seconds, whether the round is used up, and whether the same provider is asked first.
+    for (row, (state, round, expected)) in [
+        (state(), &down, (5, true, false)),
+        (retried.clone(), &down, (5, false, false)),
+        (retried.clone(), &own_fault, (120, true, false)),
+        (state(), &lost, (45, true, false)),
+        (in_doubt_for(200), &lost, (120, true, false)),
+        (state(), &lost_with_key, (5, true, true)),
+        (in_doubt_for(30), &lost_with_key, (5, false, true)),
+        (in_doubt_for(40), &lost_with_key, (5, false, false)),
+        (held, &lost_with_key, (60, true, true)),
+        (expiring.clone(), &lost_with_key, (5, true, false)),
+        (state(), &deferred, (60, true, true)),
+        (expiring, &deferred, (30, true, false)),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let Next::Retry { due_at, try_first, .. } = next(&state, &[RecipientIndex(0)], round, &policy, NOW, 0.5) else {
+            panic!("row {row} has ended")
+        };
+        let found = ((due_at - NOW).whole_seconds(), uses_up_round(&state, round, &policy, NOW), try_first.is_some());
+        assert_eq!(found, expected, "row {row}");
     }
 }

@@ -7,7 +7,7 @@
 --  $3      the maximum number of messages
 --  $4      whether to read only messages that must be ended; paused lanes are then included
 --  $5      whether to reclaim messages whose lease has expired
---  $6      whether a message that was never tried may wait once more after `retry.longest_wait`
+--  $6      whether a message that was never tried may wait again after `retry.longest_wait`
 select
     now() as "now!",
     input.ordinal as "lane_ordinal!",
@@ -15,15 +15,21 @@ select
     -- `hold` is the policy HOLD, which forbids resending after an unknown outcome. `begun_at` is when the interrupted
     -- attempt began, if there is one.
     due.expire_at, due.give_up_at, due.hold, due.begun_at, due.provider,
-    $6 and not due.waits_again as "may_wait_again!"
+    $6 and due.may_wait_again as "may_wait_again!"
 from unnest($1::integer[], $2::timestamptz[]) with ordinality as input (lane, since, ordinal)
 cross join lateral (
     select
         pending.id,
         pending.xmin::text as version,
         pending.rounds, pending.accepted_before, pending.unknown_since, pending.cancel_requested, pending.expire_at,
-        pending.give_up_at, pending.hold, pending.begun_at, pending.provider, pending.waits_again
+        pending.give_up_at, pending.hold, pending.begun_at, pending.provider, waiting.may_wait_again
     from pending
+    -- A message that no provider was ever asked about waits for as long as it takes, as under a daily limit. One that
+    -- was refused without using up a round, or whose content cannot be read, gets one extra wait.
+    cross join lateral (
+        select not pending.waits_again
+            or (pending.attempts = 0 and coalesce(pending.obstacle, '') not like 'CONTENT%') as may_wait_again
+    ) as waiting
     where pending.lane = input.lane
         and pending.due_at >= input.since
         and pending.due_at <= now()
@@ -32,8 +38,8 @@ cross join lateral (
             or pending.expire_at <= now()
             or (
                 pending.give_up_at <= now()
-                -- If $4 is true, leave out a message that was never tried and may wait once more: it must not be ended.
-                and not ($4 and $6 and pending.rounds = 0 and pending.begun_at is null and not pending.waits_again)
+                -- If $4 is true, leave out a message that was never tried and may wait again: it must not be ended.
+                and not ($4 and $6 and pending.rounds = 0 and pending.begun_at is null and waiting.may_wait_again)
             )
             or (not $4 and pending.status = 'IN_PROCESS')
         )

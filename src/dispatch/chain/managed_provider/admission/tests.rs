@@ -291,20 +291,30 @@ async fn a_brief_throttle_is_waited_for_unless_it_lasts_or_the_settings_say_next
 }
 
 #[tokio::test(start_paused = true)]
-async fn several_deferred_messages_in_a_row_open_the_circuit() {
-    let test = test_chain(|a| a.breaker.consecutive_failures = 3);
-    test.mock("a").will(vec![deferred(); 2]);
-    test.mock("a").will([accept()]);
+async fn a_provider_that_throttles_without_a_time_is_paced_and_the_next_takes_the_rest() {
+    let test = test_chain(|a| a.throttle_rest = None);
+    test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
+    assert_eq!(summary(&test.send(offer(1)).await), "a:THROTTLED b:ACCEPTED");
+    advance(Duration::from_secs(1)).await;
+    assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
+    assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(rate limit)");
+    advance(Duration::from_secs(30)).await;
+    assert!(send_concurrently(&test, 9).await.iter().all(|round| summary(round) == "a:ACCEPTED"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deferral_without_a_reason_is_a_failure_unless_the_provider_accepts_other_messages() {
+    let test = test_chain(|a| (a.breaker.consecutive_failures, a.breaker.min_calls) = (3, 100));
+    test.mock("a").will([deferred(), accept()]);
     test.mock("a").will(vec![deferred(); 4]);
     let same = offer(1);
     let mut summaries = Vec::new();
-    for offer in [offer(1), offer(1), offer(1), same.clone(), same, offer(1), offer(1), offer(1)] {
+    for offer in [same.clone(), offer(1), same, offer(1), offer(1), offer(1), offer(1)] {
         summaries.push(summary(&test.send(offer).await));
     }
-    let waits = "a:DEFERRED";
     let failed_over = "a:UNAVAILABLE b:ACCEPTED";
     let open = "b:ACCEPTED a(circuit is open)";
-    assert_eq!(summaries, [waits, waits, "a:ACCEPTED", waits, waits, waits, failed_over, open]);
+    assert_eq!(summaries, [failed_over, "a:ACCEPTED", "a:DEFERRED", failed_over, failed_over, failed_over, open]);
 
     // A probe that is deferred counts as failed.
     advance(Duration::from_secs(10)).await;
@@ -325,7 +335,7 @@ async fn a_full_provider_is_waited_for_and_not_failed_over() {
 
 #[tokio::test(start_paused = true)]
 async fn a_rate_that_is_used_up_is_waited_for_and_not_failed_over() {
-    let test = test_chain(|a| a.rate_per_second = Some(2));
+    let test = test_chain(|a| a.rate_per_second = Some(2.0));
     let started_at = Instant::now();
     let rounds = send_concurrently(&test, 7).await;
     assert!(rounds.iter().all(|round| summary(round) == "a:ACCEPTED"));
@@ -343,7 +353,7 @@ async fn with_when_busy_next_messages_are_failed_over_at_a_limit() {
     assert_eq!((count("a:ACCEPTED"), count("b:ACCEPTED a(concurrency limit)")), (2, 4));
     assert_eq!(started_at.elapsed(), Duration::from_secs(5));
 
-    let test = test_chain(|a| (a.rate_per_second, a.when_busy) = (Some(1), WhenBusy::Next));
+    let test = test_chain(|a| (a.rate_per_second, a.when_busy) = (Some(1.0), WhenBusy::Next));
     let rounds = send_concurrently(&test, 3).await;
     let count = |expected: &str| rounds.iter().filter(|round| summary(round) == expected).count();
     assert_eq!((count("a:ACCEPTED"), count("b:ACCEPTED a(rate limit)")), (1, 2));
@@ -410,7 +420,7 @@ fn free(test: &TestChain) -> usize {
 
 #[tokio::test(start_paused = true)]
 async fn each_process_gets_its_share_of_the_account_limits() {
-    let test = test_chain(|a| (a.concurrency, a.rate_per_second) = (4, Some(10)));
+    let test = test_chain(|a| (a.concurrency, a.rate_per_second) = (4, Some(10.0)));
     test.providers.set_shares(&shares(0, 1));
     test.mock("a").will(vec![takes(5); 4]);
     let started_at = Instant::now();
@@ -441,7 +451,7 @@ async fn a_process_without_slots_claims_nothing_and_causes_no_failover() {
 
 #[tokio::test(start_paused = true)]
 async fn no_more_is_claimed_than_the_rate_limit_allows() {
-    let test = test_chain(|a| a.rate_per_second = Some(10));
+    let test = test_chain(|a| a.rate_per_second = Some(10.0));
     assert_eq!(free(&test), 20);
     test.providers.set_shares(&shares(0, 3));
     assert_eq!(free(&test), 5);

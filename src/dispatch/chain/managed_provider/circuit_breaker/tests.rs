@@ -259,9 +259,9 @@ fn no_setting_makes_it_stay_open_for_ever_or_panic() {
         window: Duration::ZERO,
         min_calls: 0,
         consecutive_failures: 0,
-        slow_call: Duration::ZERO,
+        slow_call: Some(Duration::ZERO),
         open_for: Duration::ZERO,
-        open_longest: Duration::ZERO,
+        open_longest: Some(Duration::ZERO),
         probes: 0,
     };
     let mut test = BreakerTest::new(zero);

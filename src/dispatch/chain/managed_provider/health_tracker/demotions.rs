@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::HealthTracker;
 use crate::{
     email::message::{Email, RecipientIndex},
-    provider::health::{Demotion, DemotionScope, DemotionStrength},
+    provider::health::{Demotion, DemotionScope, Rank},
 };
 
 /// The shortest time between two claims of a trial. A process may not know yet that another has claimed it.
@@ -39,15 +39,11 @@ impl HealthTracker {
         matching.max_by_key(|demotion| demotion.strength()).cloned()
     }
 
-    /// The strength of its demotion for all emails, if it has one.
-    pub(in crate::dispatch::chain) fn strength_for_all(&self) -> Option<DemotionStrength> {
+    /// Its rank for an ordinary email that no narrower demotion applies to.
+    pub(in crate::dispatch::chain) fn rank_for_all(&self) -> Rank {
         let state = self.shared.state.lock();
-        state.demotions.iter().filter(|demotion| demotion.covers_all()).map(Demotion::strength).max()
-    }
-
-    /// For how long its circuit has not been closed.
-    pub(in crate::dispatch::chain) fn down_for(&self) -> Duration {
-        self.shared.state.lock().breaker.down_since().map(|since| since.elapsed()).unwrap_or_default()
+        let demotion = state.demotions.iter().filter(|demotion| demotion.covers_all()).map(Demotion::strength).max();
+        Rank::new(self.shared.is_avoided(&state, false), demotion)
     }
 
     /// Counts an email in the scope of a demotion. Returns how many there were since the last trial.
@@ -56,10 +52,6 @@ impl HealthTracker {
         let pacing = state.trial_pacing.entry(scope.clone()).or_default();
         pacing.emails_since_trial = pacing.emails_since_trial.saturating_add(1);
         pacing.emails_since_trial
-    }
-
-    pub(in crate::dispatch::chain) fn emails_since_trial(&self, scope: &DemotionScope) -> u32 {
-        self.shared.state.lock().trial_pacing.get(scope).map_or(0, |pacing| pacing.emails_since_trial)
     }
 
     /// Returns whether the caller may claim the trial. If so, no other caller may for [`CLAIM_INTERVAL`].

@@ -7,26 +7,24 @@ use tokio::time::Instant;
 use super::{HealthTracker, TrackerInner};
 use crate::{
     dispatch::chain::managed_provider::{
+        blame::Judgment,
         circuit_breaker::{BreakerCall, CallResult},
-        cooldown::{CallReport, CooldownCall},
-        unclear_refusals::Judgment,
+        cooldown::{CallReport, CooldownCall, domain_of},
     },
     email::{
-        delivery::{HealthCause, Outcome},
-        message::{Message, MessageId},
+        delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal},
+        message::Message,
     },
     monitoring::telemetry::log,
-    provider::health::UnavailableReason,
+    provider::health::{Failure, FailureKind, UnavailableReason},
 };
-
-/// For how many sender domains unconfirmed refusals are remembered.
-const MAX_SENDER_DOMAINS: usize = 1000;
 
 /// The right to make one call. Its result is reported once. Dropping it without an outcome, because the call was
 /// canceled, does not affect the provider's health.
 pub(in crate::dispatch::chain::managed_provider) struct HealthPermit {
     pub(super) health: HealthTracker,
-    pub(super) domain: String,
+    pub(super) sender: String,
+    pub(super) started_at: Instant,
     pub(super) breaker: Option<BreakerCall>,
     pub(super) cooldowns: Option<CooldownCall>,
 }
@@ -34,56 +32,61 @@ pub(in crate::dispatch::chain::managed_provider) struct HealthPermit {
 impl HealthPermit {
     /// The duration after which a call counts as slow.
     pub(in crate::dispatch::chain::managed_provider) fn slow_after(&self) -> Duration {
-        self.health.shared.settings.breaker.slow_call
+        self.health.shared.state.lock().slow_after(&self.health.shared.settings)
     }
 
     /// Reports a slow call, which counts as a failure even if it succeeds later. It is reported during the call, so
     /// that other messages need not wait until the call to a silent provider times out.
     pub(in crate::dispatch::chain::managed_provider) fn report_slow(&mut self) {
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
+        let failure = Failure::new(self.health.shared.context.clock.now(), true);
+        self.health.update_evidence(|evidence| evidence.record_failed_email(FailureKind::Outage, failure));
     }
 
-    /// Decides whether an ambiguous refusal is about our account or only about this message. Returns the outcome,
-    /// adjusted to that decision.
-    pub(in crate::dispatch::chain::managed_provider) fn classify_refusal(
+    /// Decides whether a failure is the provider's fault or the message's. Returns the outcome, adjusted to that.
+    pub(in crate::dispatch::chain::managed_provider) fn assign_blame(
         &self,
         message: &Message,
         outcome: Outcome,
     ) -> Outcome {
         let mut state = self.health.shared.state.lock();
-        if let Some(refusals) = state.unconfirmed_refusals.get_mut(&self.domain) {
-            refusals.record_acceptance(&outcome);
+        if outcome.has_class(OutcomeClass::Accepted) {
+            state.success_duration = self.started_at.elapsed();
+            state.blame.record_acceptance(self.started_at);
+            for key in [&self.sender, domain_of(&self.sender)] {
+                if let Some(blame) = state.blame_by_sender.get_mut(key) {
+                    blame.record_acceptance(self.started_at);
+                }
+            }
+            // This call has been reported as slow, and that failure is over.
+            if self.breaker.is_none() {
+                state.evidence.accepted_at = Some(self.health.shared.context.clock.now());
+            }
         }
-        state.unclear_refusals.classify(message, outcome)
+        let is_about_sender = outcome.signal == ProviderSignal::MisconfiguredForSenderDomain;
+        let blame = if is_about_sender { state.blame_for(&self.sender) } else { &mut state.blame };
+        blame.classify(message, outcome, Instant::now())
     }
 
-    /// Reports what the outcome says about the provider. Returns whether the provider is deferring every message, not
-    /// just this one.
-    pub(in crate::dispatch::chain::managed_provider) fn finish(
-        mut self,
-        message: MessageId,
-        outcome: &Outcome,
-    ) -> bool {
+    /// Reports what the outcome says about the provider.
+    pub(in crate::dispatch::chain::managed_provider) fn finish(mut self, outcome: &Outcome) {
         let TrackerInner { settings, context, throttle, .. } = &*self.health.shared;
-        let is_brief_throttle = throttle.record(outcome);
+        let is_brief_throttle = throttle.record(outcome, self.started_at);
         // An unconfirmed refusal is reported at the end of the round, by `judge_refusal`.
         let report = if is_brief_throttle || outcome.is_unconfirmed_refusal() {
             CallReport::Nothing
         } else {
             CallReport::from_outcome(outcome, settings, context.random)
         };
-        let threshold = settings.breaker.consecutive_failures;
-        let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, threshold);
-        let result = if defers_all { CallResult::Outage } else { CallResult::from_signal(outcome.signal) };
-        self.report(result, Some(report), outcome.health_cause());
-        defers_all
+        self.report(CallResult::from_signal(outcome.signal), Some(report), outcome.health_cause());
     }
 
     /// Reports to the breaker and the cooldowns. This runs twice for a slow call: when it becomes slow, and when it
     /// ends. The breaker uses only the first report. The cooldowns use only the second, which has a [`CallReport`].
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
-        let Self { health, domain, breaker, cooldowns } = self;
+        let Self { health, sender, breaker, cooldowns, .. } = self;
+        let domain = domain_of(sender);
         let should_log_domain = health.shared.change(now, |state| {
             if let Some(call) = breaker.take() {
                 state.report_to_breaker(call, result, cause.as_ref(), now);
@@ -93,7 +96,7 @@ impl HealthPermit {
 
             let revision_before = state.cooldowns.revision();
             let reason = report.reason(domain);
-            let mut should_log_domain = state.cooldowns.finish_call(call, domain, report, now);
+            let mut should_log_domain = state.cooldowns.finish_call(call, sender, report, now);
             if state.cooldowns.revision() != revision_before
                 && let Some(reason) = reason
             {
@@ -123,18 +126,16 @@ impl HealthTracker {
         outcome: Outcome,
         has_failed_over: bool,
     ) -> Judgment {
-        let domain = message.email.from.address.domain().to_owned();
+        let (sender, now) = (&message.email.from.address, Instant::now());
         let mut state = self.shared.state.lock();
-        if state.unconfirmed_refusals.len() > MAX_SENDER_DOMAINS {
-            state.unconfirmed_refusals.clear();
-        }
-        let refusals = state.unconfirmed_refusals.entry(domain.clone()).or_default();
-        let judgment = refusals.judge(message, outcome, has_failed_over);
+        let judgment = state.blame_for(sender.domain()).judge(message, outcome, has_failed_over, now);
         let call = state.cooldowns.past_call();
         drop(state);
 
         let report = CallReport::from_outcome(&judgment.outcome, &self.shared.settings, self.shared.context.random);
-        let mut permit = HealthPermit { health: self.clone(), domain, breaker: None, cooldowns: Some(call) };
+        let sender = sender.as_str().to_owned();
+        let mut permit =
+            HealthPermit { health: self.clone(), sender, started_at: now, breaker: None, cooldowns: Some(call) };
         permit.report(CallResult::Neutral, Some(report), judgment.outcome.health_cause());
         judgment
     }

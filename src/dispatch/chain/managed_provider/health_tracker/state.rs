@@ -11,22 +11,27 @@ use super::{CallContext, demotions::TrialPacing};
 use crate::{
     config,
     dispatch::chain::managed_provider::{
+        blame::Blame,
         circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
         cooldown::{Cooldowns, Unavailable, jitter},
         health_log::LoggedHealth,
-        unclear_refusals::UnclearRefusals,
     },
-    email::{
-        delivery::{HealthCause, ProviderSignal},
-        message::MessageId,
-    },
+    email::delivery::HealthCause,
     provider::health::{
-        CircuitState, Demotion, DemotionScope, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+        CircuitState, Demotion, DemotionScope, Evidence, HealthChange, MODE_RECHECK_DELAY, ProviderHealth,
+        ProviderMode, UnavailableReason,
     },
 };
 
-/// How soon to look again at the mode of a provider that an operator turned off.
-const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
+/// The default of `breaker.slow_call`.
+const SLOW_CALL: Duration = Duration::from_secs(15);
+
+/// When probing begins, a message that has failed at the provider lets others go first for this long. After a short
+/// cooldown it is a quarter of that cooldown.
+const MAX_YIELD: Duration = Duration::from_secs(2);
+
+/// For how many senders the blame is remembered.
+const MAX_SENDERS: usize = 1000;
 
 /// An outage ends at the first success that comes at least this long after the last failover. Used only for logging.
 const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
@@ -34,12 +39,15 @@ const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
 pub(super) struct TrackerState {
     pub(super) breaker: CircuitBreaker,
     pub(super) cooldowns: Cooldowns,
-    pub(super) deferrals: Deferrals,
-    /// The refusals that may be about our account or about the message.
-    pub(super) unclear_refusals: UnclearRefusals,
-    /// The refusals in words that may be a receiver's. They are kept by sender domain, since an accepted email says
-    /// nothing about another domain.
-    pub(super) unconfirmed_refusals: BTreeMap<String, UnclearRefusals>,
+    pub(super) blame: Blame,
+    /// The blame for refusals that an accepted email says nothing about, unless it has the same sender. The key is the
+    /// address for a refused sender, and the domain for words that may be a receiver's.
+    pub(super) blame_by_sender: BTreeMap<String, Blame>,
+    pub(super) evidence: Evidence,
+    /// When the last call began.
+    pub(super) called_at: Option<Instant>,
+    /// How long the last successful call took.
+    pub(super) success_duration: Duration,
     pub(super) mode: ProviderMode,
     pub(super) demotions: Vec<Demotion>,
     pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
@@ -67,15 +75,16 @@ pub(super) struct TrackerState {
 impl TrackerState {
     pub(super) fn new(settings: &config::Provider, now: Instant) -> Self {
         let breaker = CircuitBreaker::new(settings.breaker.clone(), now);
-        // `account_rest` is how long a misconfigured account or sender domain stays unavailable.
-        let cooldowns = Cooldowns::new(settings.account_rest, now);
+        let cooldowns = Cooldowns::new(settings.account_cooldown(), now);
         Self {
             collected_token: (breaker.generation(), cooldowns.revision()),
             breaker,
             cooldowns,
-            deferrals: Deferrals::default(),
-            unclear_refusals: UnclearRefusals::default(),
-            unconfirmed_refusals: BTreeMap::new(),
+            blame: Blame::default(),
+            blame_by_sender: BTreeMap::new(),
+            evidence: Evidence::default(),
+            called_at: None,
+            success_duration: Duration::ZERO,
             mode: ProviderMode::On,
             demotions: Vec::new(),
             trial_pacing: BTreeMap::new(),
@@ -125,11 +134,33 @@ impl TrackerState {
 
         let circuit = self.breaker.check(now);
         // If both refuse the call, report the reason that ends later.
-        match (circuit, self.cooldowns.admits(call.domain, now)) {
+        match (circuit, self.cooldowns.admits(call.sender, now)) {
             (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
             (Err(circuit), Ok(())) => Err(circuit),
             (_, cooldown) => cooldown,
         }
+    }
+
+    /// Until when the message leaves the probes to others, because it may itself have caused the failures.
+    pub(super) fn yields_until(&self, call: CallContext<'_>) -> Option<Instant> {
+        let (message, sender) = call.message.zip(call.sender)?;
+        let circuit = self.breaker.snapshot().map(|circuit| circuit.until);
+        let probed_from = circuit.into_iter().chain(self.cooldowns.probed_from(sender)).max()?;
+        let by_sender = self.blame_by_sender.get(sender).and_then(|blame| blame.failed_lately(message));
+        let failed_at = self.blame.failed_lately(message).or(by_sender)?;
+        Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 4))
+    }
+
+    pub(super) fn blame_for(&mut self, key: &str) -> &mut Blame {
+        if self.blame_by_sender.len() > MAX_SENDERS {
+            self.blame_by_sender.clear();
+        }
+        self.blame_by_sender.entry(key.to_owned()).or_default()
+    }
+
+    /// The duration after which a call counts as failed. By default, a provider that is slow and works stays in use.
+    pub(super) fn slow_after(&self, settings: &config::Provider) -> Duration {
+        settings.breaker.slow_call.unwrap_or(SLOW_CALL.max(2 * self.success_duration))
     }
 
     pub(super) fn probe_capacity(&self) -> Option<usize> {
@@ -212,24 +243,5 @@ impl TrackerState {
 
     fn cause(&self, reason: &UnavailableReason) -> Option<HealthCause> {
         self.causes.get(reason).cloned()
-    }
-}
-
-/// The distinct messages deferred since the provider was last healthy. One message may be deferred for its content;
-/// several in a row show that the provider is unhealthy, although it answers.
-#[derive(Debug, Default)]
-pub(super) struct Deferrals(Vec<MessageId>);
-
-impl Deferrals {
-    /// Records how a call ended. Returns whether this message was deferred and at least `threshold` distinct messages
-    /// have been deferred in a row.
-    pub(super) fn record(&mut self, message: MessageId, signal: ProviderSignal, threshold: u32) -> bool {
-        let threshold = usize::try_from(threshold).unwrap_or(usize::MAX);
-        match signal {
-            ProviderSignal::Healthy => self.0.clear(),
-            ProviderSignal::Deferring if self.0.len() < threshold && !self.0.contains(&message) => self.0.push(message),
-            _ => {}
-        }
-        signal == ProviderSignal::Deferring && self.0.len() >= threshold
     }
 }

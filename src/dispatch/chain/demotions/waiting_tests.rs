@@ -1,5 +1,7 @@
 //! Tests of when a message is withheld from a demoted provider, and of when its wait ends.
 
+use std::sync::Arc;
+
 use time::Duration as Span;
 use tokio::time::advance;
 
@@ -7,14 +9,14 @@ use super::*;
 use crate::{
     config::{self, WhenBusy},
     dispatch::chain::{
-        Offer,
+        BlockState, Offer,
         test_support::{
             DEMOTION_POLICY, MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready,
             having_waited, message, offer, offer_of, settings, shared, takes,
         },
     },
     email::{
-        delivery::{self, DeliveryState, EventCause, Next, ProviderSignal, RetryPolicy, Round},
+        delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round},
         message::{Message, RecipientIndex, UnknownOutcome},
     },
     provider::health::{Demotion, DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus},
@@ -60,7 +62,7 @@ fn check(test: &TestChain, round: &Round) -> BlockState {
 
 fn check_with(test: &TestChain, round: &Round, policy: DemotionPolicy) -> BlockState {
     let reason = round.block_reason.as_ref().expect("the message is blocked");
-    test.chain.check_wait(reason, reason.demotion_wait.as_ref().unwrap(), policy)
+    test.chain.check_block(reason, policy)
 }
 
 #[tokio::test(start_paused = true)]
@@ -177,47 +179,39 @@ async fn a_suspended_provider_gets_no_retry_and_no_copy() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_waiting_message_is_the_trial_of_the_only_provider_unless_it_is_urgent() {
+async fn any_waiting_message_is_the_trial_of_the_only_provider_but_ordinary_ones_go_first() {
     let test = TestChain::with_names(["a"]);
     let send = |priority| {
         let attempt_log = Arc::new(MockAttemptLog::granting_trials());
         test.send(Offer { attempt_log, ..offer_of(Message { priority, ..message(1) }) })
     };
-    // For how many minutes the trial has been due, and whether a normal and an urgent message may be it.
-    for ((minutes, expected), version) in
-        [(-1, [false, false]), (1, [true, false]), (61, [true, false])].into_iter().zip(1..)
+    // For how many seconds the trial has been due, and whether a normal and an urgent message may be it.
+    for ((seconds, expected), version) in
+        [(-60, [false, false]), (0, [true, false]), (60, [true, true])].into_iter().zip(1..)
     {
         set_demotions(&test, "a", vec![demotion(Suspended)], 2 * version);
         let waiting = [send(Priority::Normal).await, send(Priority::High).await];
-        let next_trial_at = OffsetDateTime::now_utc() - Span::minutes(minutes);
-        set_demotions(
-            &test,
-            "a",
-            vec![Demotion { next_trial_at, trials_passed: 1, ..demotion(Suspended) }],
-            2 * version + 1,
-        );
+        let next_trial_at = OffsetDateTime::now_utc() - Span::seconds(seconds);
+        set_demotions(&test, "a", vec![Demotion { next_trial_at, ..demotion(Suspended) }], 2 * version + 1);
 
         for (index, priority) in [Priority::Normal, Priority::High].into_iter().enumerate() {
             let with_test_emails = DemotionPolicy { has_test_emails: true, ..DEMOTION_POLICY };
             assert_eq!(check_with(&test, &waiting[index], with_test_emails), BlockState::Blocked);
-            assert_eq!(check(&test, &waiting[index]) == BlockState::Probe(1), expected[index], "{minutes}");
+            assert_eq!(check(&test, &waiting[index]) == BlockState::Probe(1), expected[index], "{seconds}");
             advance(Duration::from_secs(1)).await;
-            assert_eq!(tried(&send(priority).await) == "a", expected[index], "{minutes} {priority:?}");
+            assert_eq!(tried(&send(priority).await) == "a", expected[index], "{seconds} {priority:?}");
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_suspended_provider_gets_one_in_ten_waiting_messages_at_most() {
-    let test = TestChain::with_names(["a"]);
+async fn a_suspended_provider_gets_one_in_ten_messages_at_most_while_a_backup_works() {
+    let test = TestChain::with_names(["a", "b"]);
     let next_trial_at = OffsetDateTime::now_utc() - Span::MINUTE;
     set_demotions(&test, "a", vec![Demotion { next_trial_at, ..demotion(Suspended) }], 2);
     for number in 1..=19 {
         advance(Duration::from_secs(1)).await;
         let round = test.send(Offer { attempt_log: Arc::new(MockAttemptLog::granting_trials()), ..offer(1) }).await;
-        if number != 10 {
-            assert_eq!((tried(&round).as_str(), check(&test, &round)), ("", BlockState::Blocked), "{number}");
-        }
+        assert_eq!(tried(&round), if number == 10 { "a" } else { "b" }, "{number}");
     }
-    assert_eq!(test.mock("a").calls(), 1);
 }

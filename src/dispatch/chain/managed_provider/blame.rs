@@ -1,32 +1,46 @@
-//! Classifies ambiguous refusals, such as "relay access denied", which may be about our account or about the message.
-//! How the provider treats other messages shows which it is.
+//! Decides whether a failure is the provider's fault or the message's. How the provider treats other messages shows which
+//! it is, whatever the words of its reply. So one bad message cannot keep a provider out of use.
+//!
+//! A message is *singled out* when it fails and the provider then accepts another. A refusal is *unclear* if, like
+//! "relay access denied", it does not even claim to be about our account.
 
 use std::{
     collections::{BTreeSet, VecDeque},
     hash::{DefaultHasher, Hash, Hasher},
 };
 
+use tokio::time::Instant;
+
 use crate::email::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
     message::{Email, Message, MessageId},
 };
 
-/// The account counts as misconfigured once this many different emails are refused in a row.
+/// The account counts as misconfigured once this many different emails get an unclear refusal in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
 
-/// The maximum length of each list in [`UnclearRefusals`].
+/// If more messages than this fail in a row, that was an outage, and it singles out none of them.
+const MAX_SUSPECTS: usize = 8;
+
+/// The maximum length of each list in [`Blame`].
 const MAX_REMEMBERED: usize = 1000;
 
-/// The messages that a provider refused without saying whether the cause is our account or the message.
+/// The messages that have failed at one provider.
 #[derive(Debug, Default)]
-pub(super) struct UnclearRefusals {
-    /// The messages that were refused since the provider last accepted one. The cause is not known yet.
-    undecided: VecDeque<MessageId>,
+pub(super) struct Blame {
+    /// The messages that have failed since the provider last accepted one, in the order of their last failures.
+    undecided: VecDeque<FailedMessage>,
     /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each hash.
     streak: VecDeque<RefusedEmail>,
-    /// Messages that the provider refused, after which it accepted others. The cause therefore lies in the refused
-    /// messages.
-    message_specific: VecDeque<MessageId>,
+    /// The messages that were singled out, once for each time.
+    singled_out: VecDeque<MessageId>,
+}
+
+#[derive(Debug)]
+struct FailedMessage {
+    id: MessageId,
+    at: Instant,
+    is_unclear: bool,
 }
 
 /// The decision about an unconfirmed refusal.
@@ -44,21 +58,53 @@ struct RefusedEmail {
     was_refused_again: bool,
 }
 
-impl UnclearRefusals {
-    /// Classifies an ambiguous refusal, and returns the adjusted outcome. After enough refusals in a row, our account
-    /// counts as misconfigured. If the provider has accepted other messages meanwhile, the refusal is about this
-    /// message only.
-    pub(super) fn classify(&mut self, message: &Message, outcome: Outcome) -> Outcome {
-        self.record_acceptance(&outcome);
-        // `Refusing` is the signal that marks an ambiguous refusal.
-        if outcome.signal != ProviderSignal::Refusing {
-            return outcome;
+impl Blame {
+    /// Returns the outcome, adjusted to whose fault it is.
+    pub(super) fn classify(&mut self, message: &Message, outcome: Outcome, now: Instant) -> Outcome {
+        use ProviderSignal::{
+            Cooldown, Deferring, Failing, Healthy, Misconfigured, MisconfiguredForSenderDomain, Refusing,
+        };
+        match outcome.signal {
+            Refusing => self.classify_unclear(message, outcome, now),
+            Deferring if outcome.has_class(OutcomeClass::Accepted) => Outcome { signal: Healthy, ..outcome },
+            _ if outcome.has_class(OutcomeClass::Accepted) || outcome.is_unconfirmed_refusal() => outcome,
+            Failing { retry_after: None } | Deferring => self.classify_failure(message.id, outcome, now),
+            Cooldown { retry_after: None } if outcome.has_class(OutcomeClass::QuotaUsedUp) => {
+                self.classify_refusal(message.id, outcome, now)
+            }
+            Misconfigured | MisconfiguredForSenderDomain => self.classify_refusal(message.id, outcome, now),
+            _ => outcome,
         }
+    }
 
-        if self.message_specific.contains(&message.id) {
+    /// The failure of a message that was singled out does not count against the provider. That can happen once by
+    /// chance, so only from the second time on does it count against the message.
+    fn classify_failure(&mut self, message: MessageId, outcome: Outcome, now: Instant) -> Outcome {
+        let follows_acceptance = self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
+        match self.singled_out.iter().filter(|id| **id == message).count() {
+            0 if outcome.signal == ProviderSignal::Deferring => outcome.with_deferrals_as_outage(),
+            0 => outcome,
+            2.. if follows_acceptance => scope_to_message(Outcome { signal: ProviderSignal::Neutral, ..outcome }),
+            _ => Outcome { signal: ProviderSignal::Neutral, ..outcome },
+        }
+    }
+
+    /// The refusal of a message that was singled out starts no cooldown. The message goes on waiting for an operator.
+    fn classify_refusal(&mut self, message: MessageId, outcome: Outcome, now: Instant) -> Outcome {
+        self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
+        if self.singled_out.contains(&message) {
+            Outcome { signal: ProviderSignal::Refusing, ..outcome }
+        } else {
+            outcome
+        }
+    }
+
+    /// After enough unclear refusals in a row, our account counts as misconfigured.
+    fn classify_unclear(&mut self, message: &Message, outcome: Outcome, now: Instant) -> Outcome {
+        if self.singled_out.contains(&message.id) {
             return scope_to_message(outcome);
         }
-        self.add_undecided(message.id);
+        self.add_undecided(FailedMessage { id: message.id, at: now, is_unclear: true });
 
         // A sandbox (a restricted account at the provider) refuses only the recipients that are not approved, and still
         // sends to others. So its refusal does not show that the account is misconfigured.
@@ -69,23 +115,37 @@ impl UnclearRefusals {
         outcome
     }
 
-    /// If the provider has accepted an email, the earlier refusals were about their messages.
-    pub(super) fn record_acceptance(&mut self, outcome: &Outcome) {
-        if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
-            self.streak.clear();
-            self.message_specific.append(&mut self.undecided);
-            let surplus = self.message_specific.len().saturating_sub(MAX_REMEMBERED);
-            self.message_specific.drain(..surplus);
+    /// Singles out the messages that failed before this accepted call began.
+    pub(super) fn record_acceptance(&mut self, started_at: Instant) {
+        self.streak.clear();
+        let was_outage = self.undecided.len() > MAX_SUSPECTS;
+        while let Some(failed) = self.undecided.pop_front_if(|failed| failed.at <= started_at) {
+            if failed.is_unclear || !was_outage {
+                self.singled_out.push_back(failed.id);
+            }
         }
+        let surplus = self.singled_out.len().saturating_sub(MAX_REMEMBERED);
+        self.singled_out.drain(..surplus);
+    }
+
+    /// When the message failed, if it is among the last that did and no other was accepted since.
+    pub(super) fn failed_lately(&self, message: MessageId) -> Option<Instant> {
+        self.undecided.iter().rev().take(MAX_SUSPECTS).find(|failed| failed.id == message).map(|failed| failed.at)
     }
 
     /// Decides about a refusal that blames us in words that may be a receiver's. It is believed if another provider
     /// took the message, so that no email has to wait, or after enough refusals of different recipients in a row.
-    pub(super) fn judge(&mut self, message: &Message, outcome: Outcome, has_failed_over: bool) -> Judgment {
-        let is_message_specific = self.message_specific.contains(&message.id);
+    pub(super) fn judge(
+        &mut self,
+        message: &Message,
+        outcome: Outcome,
+        has_failed_over: bool,
+        now: Instant,
+    ) -> Judgment {
+        let is_message_specific = self.singled_out.contains(&message.id);
         // While the provider accepts nothing, the account may be at fault after all. No round is used up then.
-        let counts_as_round = is_message_specific && !self.undecided.contains(&message.id);
-        self.add_undecided(message.id);
+        let follows_acceptance = self.add_undecided(FailedMessage { id: message.id, at: now, is_unclear: true });
+        let counts_as_round = is_message_specific && follows_acceptance;
 
         let is_believed = !is_message_specific
             && (has_failed_over || self.is_about_account(recipients_hash(&message.email, &outcome)));
@@ -94,13 +154,16 @@ impl UnclearRefusals {
         Judgment { outcome, is_message_specific }
     }
 
-    fn add_undecided(&mut self, message: MessageId) {
-        if !self.undecided.contains(&message) {
-            self.undecided.push_back(message);
-        }
+    /// Returns whether this is the message's first failure since the provider accepted one.
+    fn add_undecided(&mut self, failed: FailedMessage) -> bool {
+        let count_before = self.undecided.len();
+        self.undecided.retain(|earlier| earlier.id != failed.id);
+        let is_first = self.undecided.len() == count_before;
+        self.undecided.push_back(failed);
         if self.undecided.len() > MAX_REMEMBERED {
             self.undecided.pop_front();
         }
+        is_first
     }
 
     /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
@@ -168,10 +231,12 @@ fn recipients_hash(email: &Email, outcome: &Outcome) -> u64 {
     hasher.finish()
 }
 
-/// Marks the verdicts that blame us as being about this message at this provider, not about the account.
+/// Marks the verdicts that blame the provider or our account as being about this message at this provider.
 fn scope_to_message(mut outcome: Outcome) -> Outcome {
     for (_, verdict) in &mut outcome.verdicts {
-        if !verdict.class.counts_as_round() {
+        if !verdict.class.counts_as_round()
+            || matches!(verdict.scope, OutcomeScope::Provider | OutcomeScope::Connection)
+        {
             verdict.scope = OutcomeScope::MessageAtProvider;
         }
     }

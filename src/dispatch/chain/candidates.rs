@@ -1,0 +1,86 @@
+//! Reads the state of a chain's providers into the [`Candidate`]s that `decision.rs` decides about.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::{
+    Chain, Offer,
+    clock_pair::ClockPair,
+    decision::{Candidate, Preference, Trial, Turn},
+    demotions::DemotedProviders,
+    managed_provider::{ManagedProvider, cooldown::Unavailable, health_tracker::CallContext},
+};
+use crate::{
+    config::WhenBusy,
+    provider::health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason},
+};
+
+impl Chain {
+    /// The providers that may get a message, in the order that they have if all work.
+    ///
+    /// The order is rotated so that `try_last` comes last. Rotating, unlike moving it to the end, gives every provider
+    /// its turn in some round, even if two of them keep failing.
+    pub(super) fn usual_order(&self, offer: &Offer) -> Vec<Arc<ManagedProvider>> {
+        let mut order: Vec<_> = self.provider_order(offer.message.id).cloned().collect();
+        if let Some(last) = order.iter().position(|provider| offer.try_last.as_ref() == Some(provider.name())) {
+            order.rotate_left(last + 1);
+        }
+        order.sort_by_key(|provider| offer.preference(provider.name()));
+        order.retain(|provider| !offer.only_first || offer.preference(provider.name()) == Preference::First);
+        order
+    }
+
+    /// A provider as a call finds it that has no history.
+    pub(super) fn candidate(
+        &self,
+        provider: &ManagedProvider,
+        position: usize,
+        call: CallContext<'_>,
+        demoted: &DemotedProviders,
+    ) -> Candidate {
+        let health = provider.health.for_call(call);
+        let sandbox = || Unavailable::recheck_at(Instant::now() + MODE_RECHECK_DELAY, UnavailableReason::Misconfigured);
+        Candidate {
+            name: provider.name().clone(),
+            position,
+            incapable: None,
+            availability: Availability {
+                unavailable: self.excludes(provider).then(sandbox).or(health.unavailable),
+                rank: Rank::new(health.is_avoided, demoted.strength(provider.name())),
+            },
+            preference: Preference::Usual,
+            turn: Turn::Open,
+            trial: Trial::No,
+            overflows: provider.when_busy() == WhenBusy::Next,
+            has_slots: provider.admission.has_slots(),
+            has_place: true,
+            down_for: health.down_for,
+            is_down: health.is_down,
+            yields_until: health.yields_until,
+            wait_end: None,
+        }
+    }
+
+    /// When a blocked or slow provider may get the message; `None` for any other provider.
+    pub(super) fn wait_end(
+        &self,
+        provider: &ManagedProvider,
+        demoted: &DemotedProviders,
+        offer: &Offer,
+    ) -> Option<Instant> {
+        let demotion = demoted.get(provider.name()).filter(|demotion| !demotion.is_suspension())?;
+        let better = self.providers().filter(|other| demoted.strength(other.name()) < Some(demotion.strength()));
+        let progress_at = better.filter_map(|other| other.health.accepted_at()).max();
+        let clocks = ClockPair::now(&self.clock);
+        let slow_after = offer.demotion_policy.slow_after;
+        Some(clocks.to_instant(offer.times.wait_end(demotion, progress_at, slow_after, clocks.time)))
+    }
+
+    /// Whether ordinary emails go past this provider, because a better one is available.
+    pub(super) fn bypasses(&self, provider: &ManagedProvider) -> bool {
+        let rank = provider.health.rank_for_all();
+        let is_better = |other: &Arc<ManagedProvider>| other.health.rank_for_all() < rank && !self.excludes(other);
+        rank > Rank::Working && self.providers().any(|other| is_better(other) && other.is_ready())
+    }
+}

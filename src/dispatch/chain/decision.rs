@@ -1,0 +1,407 @@
+//! Decides the next step of a round: try this provider for this long, pass that one over, or wait until then.
+//!
+//! Everything here is pure. [`answer`] says whether one provider takes an email, for a round and for blocked messages
+//! alike. [`next_step`] makes the step from those answers, the email and its attempts. `failover.rs` carries it out.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::wait_rule::BetterProvider;
+use crate::{
+    email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal},
+    provider::{
+        Patience,
+        health::{Availability, DemotionStrength, Rank, Unavailable},
+    },
+};
+
+/// While another provider could take an email, this is how long one may take to get ready for its content. Two silent
+/// providers then cost less than 30 seconds.
+const PATIENCE_BEFORE_CONTENT: Duration = Duration::from_secs(12);
+
+/// The same for the reply to the content of an urgent email.
+const PATIENCE_AFTER_CONTENT: Duration = Duration::from_secs(60);
+
+/// One provider of a chain, as one email finds it at the moment.
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    pub(super) name: ProviderName,
+    /// Its place in the order that the providers have for this email if all work.
+    pub(super) position: usize,
+    /// Why it can never send the email.
+    pub(super) incapable: Option<String>,
+    pub(super) availability: Availability<Instant>,
+    pub(super) preference: Preference,
+    pub(super) turn: Turn,
+    pub(super) trial: Trial,
+    /// Whether the email goes to the next provider while this one is busy.
+    pub(super) overflows: bool,
+    /// Whether this process has any of its slots.
+    pub(super) has_slots: bool,
+    /// Whether it has a place for one more email that a demotion diverts to it.
+    pub(super) has_place: bool,
+    /// For how long its circuit has not been closed.
+    pub(super) down_for: Duration,
+    /// Whether it fails for every email.
+    pub(super) is_down: bool,
+    /// If it is being probed and this email has just failed there, until when other emails go first.
+    pub(super) yields_until: Option<Instant>,
+    /// If it is blocked or slow, until when the email waits for a better provider.
+    pub(super) wait_end: Option<Instant>,
+}
+
+/// What earlier rounds say about asking a provider, in the resulting order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Preference {
+    /// It deferred the email, or may have it.
+    First,
+    Usual,
+    Last,
+}
+
+/// How far a round has got with a provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// It is still to be asked, or to be asked again.
+    Open,
+    /// It was at one of our own limits. The email queues for it if no other provider takes it.
+    Busy,
+    /// A demotion has kept the email from it.
+    Withheld,
+    Over,
+}
+
+/// Whether an email tests a demoted provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Trial {
+    No,
+    /// A trial is due, and this email may be it.
+    Due,
+    Claimed,
+}
+
+/// Whether a provider takes an email.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    Yes,
+    /// The email is to ask whether it may be the provider's trial.
+    AsTrial,
+    /// It has no room for the email in this process.
+    Full,
+    /// It is demoted, and the email waits for a better provider, or for the end of its suspension.
+    Withheld,
+    Unavailable(Unavailable<Instant>),
+    Never(String),
+}
+
+/// What an email needs, and what has happened to it in this round.
+pub(super) struct Situation<'a> {
+    pub(super) attempts: &'a [Attempt],
+    /// Whether any recipient may still be offered to a provider in this round.
+    pub(super) may_continue: bool,
+    /// Whether a late email is worse than a duplicate: it is urgent, and its policy is `RESEND`.
+    pub(super) is_impatient: bool,
+    pub(super) expires_in: Option<Duration>,
+    /// The longest wait for a better provider (`events.slow_after`).
+    pub(super) slow_after: Duration,
+    pub(super) deadline: Instant,
+    pub(super) now: Instant,
+}
+
+/// The next step of a round. Providers are named by their index among the candidates.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Call the first of these providers that admits the call.
+    Try(Queue),
+    /// Ask whether the email may be this provider's trial.
+    ClaimTrial(usize),
+    Skip(usize, Answer),
+    /// The round's deadline has passed before this provider's turn.
+    OutOfTime(usize),
+    /// The round is over. [`crate::email::delivery::next`] says whether the email waits or fails.
+    Wait(Wait),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Queue {
+    pub(super) providers: Vec<(usize, Patience)>,
+    /// How long to wait for our own limits.
+    pub(super) until: Instant,
+    /// Whether the email takes one of a provider's places for diverted emails.
+    pub(super) needs_place: bool,
+    /// Whether the email leaves the queue if the provider turns out to be failing.
+    pub(super) has_alternative: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Wait {
+    /// When the first provider is available that this round could not ask.
+    pub(super) ready_at: Option<Instant>,
+    /// If no provider that could send the email is available, those providers. The email is then blocked.
+    pub(super) blocked_by: Vec<usize>,
+}
+
+impl Candidate {
+    pub(super) fn demotion(&self) -> Option<DemotionStrength> {
+        match self.availability.rank {
+            Rank::Demoted(strength) => Some(strength),
+            Rank::Working | Rank::Failing => None,
+        }
+    }
+
+    fn is_less_demoted_than(&self, other: &Self) -> bool {
+        self.demotion() < other.demotion()
+    }
+
+    pub(super) fn is_suspended(&self) -> bool {
+        self.demotion() == Some(DemotionStrength::Suspended)
+    }
+
+    /// Our own limits do not justify leaving a provider that deferred the email or may have it, or that it tests.
+    fn is_preferred(&self) -> bool {
+        self.preference == Preference::First || self.trial == Trial::Claimed
+    }
+
+    /// Whether it gets the email when no better provider is worth waiting for any more.
+    pub(super) fn is_withheld_for_a_time(&self) -> bool {
+        self.turn == Turn::Withheld && self.wait_end.is_some()
+    }
+
+    /// Whether a demotion keeps the email from it, directly or for lack of a place.
+    pub(super) fn is_kept_from_email(&self, candidates: &[Self]) -> bool {
+        self.turn == Turn::Withheld || (self.turn == Turn::Busy && has_demotions(candidates))
+    }
+}
+
+/// Puts the candidates in the order in which they are asked.
+pub(super) fn sort(candidates: &mut [Candidate]) {
+    candidates.sort_by_key(|candidate| {
+        // Skipping a failing provider that gets no calls costs nothing, and tells the history why.
+        let Availability { unavailable, rank } = &candidate.availability;
+        let rank = if *rank == Rank::Failing && unavailable.is_some() { Rank::Working } else { *rank };
+        (candidate.trial != Trial::Claimed, candidate.is_suspended(), candidate.preference, rank, candidate.position)
+    });
+}
+
+/// Whether the provider at `index` takes the email. The candidates must be [sorted](sort).
+pub(super) fn answer(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Answer {
+    let candidate = &candidates[index];
+    if let Some(reason) = &candidate.incapable {
+        return Answer::Never(reason.clone());
+    }
+    if is_withheld(candidates, index, situation) {
+        return Answer::Withheld;
+    }
+    match &candidate.availability.unavailable {
+        Some(unavailable) => Answer::Unavailable(unavailable.clone()),
+        None if candidate.trial == Trial::Due => Answer::AsTrial,
+        None => Answer::Yes,
+    }
+}
+
+/// A suspended provider gets only trials, and those only if there is no other way out. A blocked or slow one gets an
+/// email when no better provider is worth waiting for.
+fn is_withheld(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> bool {
+    let candidate = &candidates[index];
+    if candidate.demotion().is_none() || candidate.trial == Trial::Claimed {
+        return false;
+    }
+    if candidate.turn == Turn::Withheld || (candidate.is_suspended() && candidate.trial != Trial::Due) {
+        return true;
+    }
+    let time_left = candidate.wait_end.map_or(situation.slow_after, |end| end.saturating_duration_since(situation.now));
+    let mut better = candidates[..index].iter().filter(|other| other.is_less_demoted_than(candidate));
+    better.any(|other| is_worth_waiting_for(other, time_left, situation))
+}
+
+fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &Situation<'_>) -> bool {
+    let unavailable = candidate.availability.unavailable.as_ref();
+    let end = unavailable.filter(|unavailable| unavailable.has_known_end).map(|known| known.until);
+    let state = BetterProvider {
+        reason: unavailable.map(|unavailable| unavailable.reason.clone()),
+        unavailable_for: end.map(|end| end.saturating_duration_since(situation.now)).unwrap_or_default(),
+        down_for: candidate.down_for,
+    };
+    candidate.incapable.is_none()
+        && !situation.was_refused_by(candidate)
+        && state.is_worth_waiting_for(time_left, situation.slow_after)
+}
+
+/// Decides the next step of a round. The candidates must be [sorted](sort).
+pub(super) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> Step {
+    if !situation.may_continue {
+        return Step::Wait(wait(candidates, situation));
+    }
+
+    let mut busy: Vec<usize> = Vec::new();
+    for (index, candidate) in candidates.iter().enumerate() {
+        if matches!(candidate.turn, Turn::Over | Turn::Withheld) {
+            continue;
+        }
+        if situation.deadline <= situation.now {
+            return Step::OutOfTime(index);
+        }
+        // A demoted provider is the last resort, so the email first queues for those that were only busy.
+        if busy.iter().any(|&other| candidates[other].is_less_demoted_than(candidate))
+            && let Some(queue) = queue_for_busy(candidates, &busy, situation.wait_end_of(candidate), situation)
+        {
+            return Step::Try(queue);
+        }
+        match answer(candidates, index, situation) {
+            Answer::Yes if candidate.turn == Turn::Busy => busy.push(index),
+            Answer::Yes => return ask(candidates, index, situation),
+            Answer::AsTrial => return Step::ClaimTrial(index),
+            no => return Step::Skip(index, no),
+        }
+    }
+
+    // If a provider is withheld, the email has queued for the busy ones already.
+    let has_queued = candidates.iter().any(|candidate| candidate.turn == Turn::Withheld);
+    match queue_for_busy(candidates, &busy, situation.deadline, situation) {
+        Some(queue) if !has_queued => Step::Try(queue),
+        _ => Step::Wait(wait(candidates, situation)),
+    }
+}
+
+/// The step for a provider whose turn has come, and that takes the email.
+fn ask(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Step {
+    let candidate = &candidates[index];
+    if let Some(until) = candidate.yields_until {
+        return Step::Skip(index, Answer::Unavailable(Unavailable::being_probed_until(until)));
+    }
+
+    let displaced = candidates.iter().filter(|other| other.position < candidate.position);
+    let diverted_from = displaced.filter(|other| candidate.is_less_demoted_than(other) && !candidate.is_preferred());
+    let diverted_from = diverted_from.min_by_key(|other| other.position);
+    let overflows = candidate.overflows && !candidate.is_preferred();
+    if (overflows && !candidate.has_slots) || (diverted_from.is_some() && !candidate.has_place) {
+        return Step::Skip(index, Answer::Full);
+    }
+
+    let patience = patience(candidates, index, situation);
+    let until = match diverted_from {
+        _ if overflows => situation.now,
+        Some(demoted) => situation.wait_end_of(demoted),
+        None => situation.deadline,
+    };
+    Step::Try(Queue {
+        providers: vec![(index, patience)],
+        until,
+        needs_place: diverted_from.is_some(),
+        has_alternative: patience.before_content.is_some()
+            && candidate.availability.rank == Rank::Working
+            && !candidate.is_preferred(),
+    })
+}
+
+/// Queues for all busy providers that have room; `None` if there is none, or no time.
+fn queue_for_busy(
+    candidates: &[Candidate],
+    busy: &[usize],
+    until: Instant,
+    situation: &Situation<'_>,
+) -> Option<Queue> {
+    let needs_place = has_demotions(candidates);
+    let has_room = |candidate: &Candidate| {
+        candidate.has_slots && (candidate.has_place || !needs_place || candidate.is_preferred())
+    };
+    let with_room = busy.iter().copied().filter(|&index| has_room(&candidates[index]));
+    let providers: Vec<_> = with_room.map(|index| (index, patience(candidates, index, situation))).collect();
+    (situation.now < until && !providers.is_empty()).then_some(Queue {
+        providers,
+        until,
+        needs_place,
+        has_alternative: false,
+    })
+}
+
+fn has_demotions(candidates: &[Candidate]) -> bool {
+    candidates.iter().any(|candidate| candidate.demotion().is_some())
+}
+
+/// The last provider that is left gets all the time that its own timeouts allow. One that is known to be failing is not
+/// the last while another has only had a stray failure.
+fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Patience {
+    let is_failing = candidates[index].availability.rank == Rank::Failing;
+    let is_alternative = |(other_index, other): (usize, &Candidate)| {
+        let may_be_asked = match other.turn {
+            Turn::Open | Turn::Busy => true,
+            Turn::Over => is_failing && !other.is_down && !situation.was_refused_by(other),
+            Turn::Withheld => false,
+        };
+        other_index != index && may_be_asked && answer(candidates, other_index, situation) == Answer::Yes
+    };
+    if !candidates.iter().enumerate().any(is_alternative) {
+        return Patience::default();
+    }
+    // The next provider must have its turn before the email expires.
+    let half_time = situation.expires_in.map_or(Duration::MAX, |time| time / 2);
+    let after_content = half_time.clamp(PATIENCE_BEFORE_CONTENT, PATIENCE_AFTER_CONTENT);
+    Patience {
+        before_content: Some(PATIENCE_BEFORE_CONTENT),
+        after_content: situation.is_impatient.then_some(after_content),
+    }
+}
+
+/// What an email waits for when its round is over.
+///
+/// It is blocked if all providers that can send it are unavailable, or a demotion keeps it from them. That includes a
+/// provider that this round has found to be so. One that declined the email counts as unable to send it.
+fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
+    let reachable = candidates.iter().filter(|one| one.incapable.is_none() && !one.is_kept_from_email(candidates));
+    // A provider that was tried and is available is left out: an email that it declined would be retried without delay.
+    let ready_at = reachable.filter_map(|candidate| match &candidate.availability.unavailable {
+        Some(unavailable) => Some(unavailable.until),
+        None if situation.attempts_at(candidate).next().is_some() => None,
+        None => Some(candidate.yields_until.unwrap_or(situation.now)),
+    });
+    let ready_at = ready_at.min();
+
+    let is_capable = |candidate: &Candidate| {
+        candidate.incapable.is_none() && !situation.attempts_at(candidate).any(Attempt::is_declined)
+    };
+    let capable: Vec<usize> = (0..candidates.len()).filter(|&index| is_capable(&candidates[index])).collect();
+    let is_blocked = situation.may_continue
+        && candidates.iter().all(|candidate| situation.has_failed_only_through(candidate))
+        && !capable.iter().any(|&index| is_available(&candidates[index], candidates, situation));
+    Wait { ready_at, blocked_by: if is_blocked { capable } else { Vec::new() } }
+}
+
+fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &Situation<'_>) -> bool {
+    // A provider that is down may already admit another probe, but this email has just failed there.
+    let was_down = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Unavailable));
+    candidate.availability.unavailable.is_none()
+        && candidate.has_slots
+        && !was_down
+        && !candidate.is_kept_from_email(candidates)
+}
+
+impl Situation<'_> {
+    fn attempts_at<'a>(&'a self, candidate: &'a Candidate) -> impl DoubleEndedIterator<Item = &'a Attempt> {
+        self.attempts.iter().filter(|attempt| attempt.used_provider(&candidate.name))
+    }
+
+    /// Whether the provider has refused the email in this round, in a way that waiting does not change.
+    fn was_refused_by(&self, candidate: &Candidate) -> bool {
+        let temporary = [OutcomeClass::Unavailable, OutcomeClass::Throttled, OutcomeClass::QuotaUsedUp];
+        let last = self.attempts_at(candidate).next_back();
+        last.is_some_and(|attempt| !temporary.into_iter().any(|class| attempt.has_class(class)))
+    }
+
+    /// Whether the provider has only declined the email, or failed as it does for every email: it is in a cooldown, our
+    /// account is misconfigured, or it is down. The email then waits as if the provider had been skipped.
+    fn has_failed_only_through(&self, candidate: &Candidate) -> bool {
+        self.attempts_at(candidate).filter(|attempt| !attempt.is_declined()).all(|attempt| {
+            let is_outage = candidate.is_down && attempt.outcome.signal != ProviderSignal::Neutral;
+            let mut verdicts = attempt.outcome.verdicts.iter().map(|(_, verdict)| verdict);
+            verdicts
+                .all(|verdict| !verdict.counts_as_round() || (verdict.class == OutcomeClass::Unavailable && is_outage))
+        })
+    }
+
+    /// Until when the email queues for a better provider before it goes to this demoted one.
+    fn wait_end_of(&self, demoted: &Candidate) -> Instant {
+        demoted.wait_end.map_or(self.deadline, |end| end.min(self.deadline))
+    }
+}

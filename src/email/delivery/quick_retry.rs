@@ -1,0 +1,96 @@
+//! Quick retries: when a message need not wait for its backoff, because its provider is at fault or its time is short.
+//! They apply unless `retry.pause` is set. The circuit breaker limits how often a provider that is down is called.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{Attempt, DeliveryState, OutcomeClass, OutcomeScope, ProviderSignal, RetryPolicy, Round};
+use crate::config::PROBE_INTERVAL;
+
+const DELAY: Duration = Duration::from_secs(5);
+
+/// For this long after the start of an attempt whose reply was lost, no other provider gets the message. A retry under
+/// its key, or a delivery event, may end the doubt meanwhile. With one more timeout, this stays below 90 seconds.
+const DOUBT: Duration = Duration::from_secs(45);
+
+/// Replaces [`DOUBT`] while the provider answers that it is still working on the first request.
+const DOUBT_WHILE_WORKING: Duration = Duration::from_secs(75);
+
+/// Lost replies at further providers are retried quickly for this long. Each retry may be one more copy.
+const MAX_DOUBT: Duration = Duration::from_secs(180);
+
+/// How much time a message needs for an attempt that hangs, and for one more at another provider.
+const TIME_FOR_TWO_ATTEMPTS: Duration = Duration::from_secs(60);
+
+/// When the message is retried instead of after its backoff; `None` if the backoff applies.
+pub(super) fn retry_at(
+    state: &DeliveryState,
+    round: &Round,
+    policy: &RetryPolicy,
+    now: OffsetDateTime,
+) -> Option<OffsetDateTime> {
+    if !policy.has_quick_retries || round.block_reason.is_some() || state.is_bound_after(round) {
+        return None;
+    }
+    if let Some(lost) = round.attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)) {
+        return after_lost_reply(state, round, lost, now);
+    }
+    // A receiver that greylists expects the backoff.
+    if round.has_class(OutcomeClass::Deferred) {
+        return None;
+    }
+    let failures = round.attempts.iter().filter(|attempt| blames_provider(attempt));
+    failures.map(|attempt| now + delay_after(attempt)).min()
+}
+
+fn after_lost_reply(
+    state: &DeliveryState,
+    round: &Round,
+    lost: &Attempt,
+    now: OffsetDateTime,
+) -> Option<OffsetDateTime> {
+    let is_recent = state.unknown_since.is_none_or(|since| now < since + MAX_DOUBT);
+    let has_other_provider = round.ready_at.is_some();
+    if lost.recognizes_key_for.is_some() {
+        let is_outage = blames_provider(lost) && lost.outcome.signal != ProviderSignal::Healthy;
+        return (is_recent || is_outage).then(|| now + if has_other_provider { DELAY } else { delay_after(lost) });
+    }
+    let is_worth_a_copy = state.unknown_since.is_none() || (is_recent && has_other_provider);
+    is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + DOUBT))
+}
+
+fn blames_provider(attempt: &Attempt) -> bool {
+    use OutcomeClass::{OutcomeUnknown, Throttled, Unavailable};
+    let mut verdicts = attempt.outcome.verdicts.iter().map(|(_, verdict)| verdict);
+    attempt.outcome.signal != ProviderSignal::Refusing
+        && verdicts.any(|verdict| {
+            matches!(verdict.class, Unavailable | Throttled | OutcomeUnknown)
+                && verdict.scope != OutcomeScope::MessageAtProvider
+        })
+}
+
+/// No circuit breaker limits the retries of a failure that does not count against the provider.
+fn delay_after(attempt: &Attempt) -> Duration {
+    if attempt.outcome.signal == ProviderSignal::Neutral { PROBE_INTERVAL } else { DELAY }
+}
+
+/// Whether a provider that recognizes the retry is asked first once more, at `due_at`.
+pub(super) fn is_in_doubt(state: &DeliveryState, lost: &Attempt, due_at: OffsetDateTime) -> bool {
+    let doubt = if lost.outcome.signal == ProviderSignal::Healthy { DOUBT_WHILE_WORKING } else { DOUBT };
+    state.unknown_since.is_some_and(|since| due_at < since + doubt)
+}
+
+/// If a message that is due at `due_at` might expire before another provider is asked, when that one is asked instead.
+pub(super) fn before_expiry(
+    state: &DeliveryState,
+    round: &Round,
+    due_at: OffsetDateTime,
+    now: OffsetDateTime,
+) -> Option<OffsetDateTime> {
+    let (expire_at, ready_at) = state.expire_at.zip(round.ready_at)?;
+    let is_pressed = expire_at < due_at + (due_at - now).unsigned_abs().max(TIME_FOR_TWO_ATTEMPTS);
+    let is_free_to_move = !state.is_bound_after(round) && !round.attempts.is_empty() && round.block_reason.is_none();
+    let half_time = now + (expire_at - now) / 2_u32;
+    (is_pressed && is_free_to_move && ready_at < expire_at).then(|| due_at.min(half_time.max(now + DELAY)))
+}

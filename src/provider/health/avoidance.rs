@@ -1,0 +1,105 @@
+//! Decides from the [`Evidence`] whether an email asks the other providers before a failing one.
+//!
+//! A failure is *costly* if it takes time or leaves the outcome unknown. Asking a provider that refuses immediately
+//! costs an email nothing, so only urgent emails avoid it, and its circuit breaker limits the others.
+//!
+//! | the provider is failing because of | who avoids it | until |
+//! | --- | --- | --- |
+//! | an immediate failure | urgent emails | it is shown as working |
+//! | a costly check | all emails | a check passes |
+//! | a costly email | all emails | it is shown as working; after a check has answered, one email probes it earlier |
+//! | a test email that was lost | all emails | a test email is delivered |
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{Evidence, Failure, FailureKind};
+use crate::email::delivery::{Attempt, Check, OutcomeClass, StepResult};
+
+/// A failure that takes this long is costly.
+pub(crate) const COSTLY_AFTER: Duration = Duration::from_secs(1);
+
+/// A provider that nothing has tested for this long gets any email as a probe. That happens if checks are off.
+const MAX_AVOIDANCE: Duration = Duration::from_secs(270);
+
+impl Evidence {
+    /// Whether an email asks the other providers first. `max_time` shortens the time for which one failure is avoided.
+    pub(crate) fn is_avoided(&self, is_urgent: bool, max_time: Option<Duration>, now: OffsetDateTime) -> bool {
+        if self.current_delivery_failure().is_some() {
+            return true;
+        }
+        let max_time = max_time.map_or(MAX_AVOIDANCE, |time| time.min(MAX_AVOIDANCE));
+        let is_recent = |failure: &&Failure| now < failure.at + max_time;
+        if self.current_check_failure().filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
+            return true;
+        }
+        let Some(failure) = self.current_outage(now).filter(is_recent) else { return false };
+        let is_check_awaited = self.has_checks && !self.answered_after(failure.at);
+        let is_probe_due = failure.at + self.min_outage(failure) * 3 / 4 <= now && !is_check_awaited;
+        is_urgent || (failure.is_costly && !is_probe_due)
+    }
+
+    pub(crate) fn has_costly_outage(&self, now: OffsetDateTime) -> bool {
+        self.current_outage(now).is_some_and(|failure| failure.is_costly)
+    }
+
+    /// Adds an attempt, as the statistics do for the stored evidence.
+    pub fn record_attempt(&mut self, attempt: &Attempt) {
+        if attempt.has_class(OutcomeClass::Accepted) {
+            self.accepted_at = self.accepted_at.max(Some(attempt.started_at));
+        } else if let Some((kind, failure)) = Failure::from_attempt(attempt) {
+            self.record_failed_email(kind, failure);
+        }
+    }
+
+    pub(crate) fn record_failed_email(&mut self, kind: FailureKind, failure: Failure) {
+        let is_continued = self.failing_since.is_some_and(|since| !self.accepted_since(since));
+        if !is_continued {
+            self.failing_since = Some(failure.at);
+        }
+        self.failed_email = Some((kind, failure));
+    }
+
+    /// Adds the result of a check that began at `at`, as saving it does for the stored evidence.
+    pub fn record_check(&mut self, check: &Check, at: OffsetDateTime, duration: Duration) {
+        self.check = Some((at, check.result()));
+        match check.result() {
+            StepResult::Passed => self.passed_at = Some(at),
+            StepResult::Failed => self.failed_check = Some(Failure::new(at, duration >= COSTLY_AFTER)),
+            StepResult::Inconclusive => {}
+        }
+    }
+
+    /// Replaces the evidence with the stored one, but keeps the results of this process that are not stored yet.
+    pub(crate) fn merge(&mut self, stored: Self) {
+        let local = std::mem::replace(self, stored);
+        self.accepted_at = self.accepted_at.max(local.accepted_at);
+        if local.email_failed_later_than(self) {
+            (self.failed_email, self.failing_since) = (local.failed_email.clone(), local.failing_since);
+        }
+        if local.checked_at().is_some_and(|at| self.checked_at().is_none_or(|stored| stored < at)) {
+            (self.check, self.failed_check, self.passed_at) = (local.check, local.failed_check, local.passed_at);
+        }
+    }
+
+    fn email_failed_later_than(&self, other: &Self) -> bool {
+        let Some((_, failure)) = &self.failed_email else { return false };
+        other.failed_email.as_ref().is_none_or(|(_, other)| other.at < failure.at)
+    }
+}
+
+impl Failure {
+    /// A failure whose cause is not shown to anybody.
+    pub fn new(at: OffsetDateTime, is_costly: bool) -> Self {
+        Self { at, cause: String::new(), reply: String::new(), is_costly }
+    }
+
+    /// The failure of an attempt that no recipient was accepted in; `None` if the provider is not known to be at fault.
+    pub(crate) fn from_attempt(attempt: &Attempt) -> Option<(FailureKind, Self)> {
+        let kind = FailureKind::from_outcome(&attempt.outcome).filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
+        let is_costly = attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown);
+        let cause = attempt.outcome.health_cause().map_or("no cause is known".to_owned(), |cause| cause.to_string());
+        Some((kind, Self { cause, ..Self::new(attempt.started_at + attempt.duration, is_costly) }))
+    }
+}

@@ -1,0 +1,268 @@
+//! A history: the providers of a chain, what goes wrong at each and when, and the emails that arrive meanwhile.
+
+use std::{ops::Range, time::Duration};
+
+use postrider::email::message::{Priority, UnknownOutcome};
+use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random, seq::IndexedRandom};
+
+pub const SECOND: Duration = Duration::from_secs(1);
+pub const MINUTE: Duration = Duration::from_secs(60);
+pub const HOUR: Duration = Duration::from_secs(3_600);
+pub const DAY: Duration = Duration::from_secs(86_400);
+
+/// Times count from the start of the history.
+#[derive(Clone, Debug)]
+pub struct History {
+    pub providers: Vec<Account>,
+    /// Oldest first.
+    pub emails: Vec<Email>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Account {
+    pub kind: Kind,
+    pub incidents: Vec<(Fault, Range<Duration>)>,
+    pub messages_per_day: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Kind {
+    Relay,
+    Api,
+    /// It recognizes a retry by its idempotency key.
+    ApiWithKeys,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Fault {
+    /// It refuses connections, or answers 421 or 503.
+    Down {
+        fails_checks: bool,
+    },
+    /// It answers one call with 503.
+    StrayError,
+    /// A relay never greets. A connection to an API times out.
+    Silent,
+    /// It reads the email, and then hangs or answers 504.
+    LosesReplies {
+        hangs: bool,
+        sends: bool,
+    },
+    /// It accepts each email after 25 seconds.
+    Slow,
+    /// A relay answers 451 without a reason.
+    Defers,
+    QuotaUsedUp,
+    /// It answers 429 with a Retry-After of a minute.
+    AsksToWait,
+    /// An API refuses our key.
+    WrongKey,
+    /// It takes this many emails a second, and throttles the others without a Retry-After.
+    Throttles {
+        per_second: u32,
+        limiter: Limiter,
+    },
+    /// It reports that the account is suspended, and drops what it accepts.
+    Suspended,
+    /// It is confirmed that its emails bounce.
+    Blocked,
+    /// It drops what it accepts, and has lost a test email.
+    NeverDelivers,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Limiter {
+    TokenBucket,
+    FixedWindow,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Email {
+    pub at: Duration,
+    pub priority: Priority,
+    pub valid_for: Option<Duration>,
+    pub policy: UnknownOutcome,
+    /// Why no provider takes it.
+    pub flaw: Option<Flaw>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Flaw {
+    /// Its domain is that of the other emails, and its address is not verified.
+    UnverifiedSender,
+    /// It is answered like a wrong key.
+    Unauthorized,
+    /// It is answered like an outage.
+    CausesError,
+}
+
+impl Account {
+    pub fn healthy(kind: Kind) -> Self {
+        Self { kind, incidents: Vec::new(), messages_per_day: None }
+    }
+
+    pub fn with(mut self, fault: Fault, during: Range<Duration>) -> Self {
+        self.incidents.push((fault, during));
+        self
+    }
+
+    pub fn fault_at(&self, time: Duration) -> Option<(Fault, Range<Duration>)> {
+        self.incidents.iter().find(|(_, during)| during.contains(&time)).cloned()
+    }
+}
+
+impl Email {
+    pub fn ordinary(at: Duration) -> Self {
+        Self { at, priority: Priority::Normal, valid_for: None, policy: UnknownOutcome::Resend, flaw: None }
+    }
+
+    pub fn sign_in_code(at: Duration) -> Self {
+        Self { priority: Priority::High, valid_for: Some(5 * MINUTE), ..Self::ordinary(at) }
+    }
+
+    pub fn is_urgent(&self) -> bool {
+        self.priority == Priority::High || self.valid_for.is_some_and(|time| time <= HOUR)
+    }
+}
+
+impl History {
+    pub fn generate(seed: u64) -> Self {
+        let mut generator = Generator(Random::seed_from_u64(seed));
+        let mut history = match seed % 20 {
+            0 => generator.throttled_burst(),
+            1 => generator.blocked_mailing(),
+            2 => generator.undelivered(),
+            3 => generator.daily_limit(),
+            4..=6 => generator.flawed_emails(),
+            _ => generator.outages(),
+        };
+        history.emails.sort_by_key(|email| email.at);
+        history
+    }
+}
+
+struct Generator(Random);
+
+impl Generator {
+    fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+        *values.choose(&mut self.0).unwrap()
+    }
+
+    fn time(&mut self, within: Range<Duration>) -> Duration {
+        Duration::from_millis(self.0.random_range(within.start.as_millis() as u64..within.end.as_millis() as u64))
+    }
+
+    fn account(&mut self) -> Account {
+        Account::healthy(self.pick(&[Kind::Relay, Kind::Api, Kind::ApiWithKeys]))
+    }
+
+    fn accounts(&mut self) -> Vec<Account> {
+        (0..self.pick(&[1, 1, 2, 2, 3])).map(|_| self.account()).collect()
+    }
+
+    /// Emails at these times. Some sites mark none of them, some all, and some mix.
+    fn emails(&mut self, times: Vec<Duration>) -> Vec<Email> {
+        let site = self.pick(&["unmarked", "codes", "mixed", "mixed"]);
+        let email = |at| match site {
+            "unmarked" => Email::ordinary(at),
+            "codes" => Email::sign_in_code(at),
+            _ => Email {
+                priority: self.pick(&[Priority::High, Priority::Normal, Priority::Bulk]),
+                valid_for: self.pick(&[None, None, Some(2 * MINUTE), Some(15 * MINUTE), Some(DAY)]),
+                policy: self.pick(&[UnknownOutcome::Resend, UnknownOutcome::Resend, UnknownOutcome::Hold]),
+                ..Email::ordinary(at)
+            },
+        };
+        times.into_iter().map(email).collect()
+    }
+
+    /// Arrivals from one a day to bursts. The first is within the first ten minutes.
+    fn traffic(&mut self) -> Vec<Email> {
+        let (interval, count) =
+            self.pick(&[(DAY, 2), (10 * MINUTE, 6), (MINUTE, 30), (20 * SECOND, 60), (3 * SECOND, 90)]);
+        let start = self.time(2 * MINUTE..10 * MINUTE);
+        let mut times: Vec<_> = (0..count).map(|n| start + interval * n + self.time(Duration::ZERO..SECOND)).collect();
+        if self.0.random_bool(0.2) {
+            times.extend(vec![self.time(5 * MINUTE..15 * MINUTE); self.pick(&[10, 30, 150])]);
+        }
+        self.emails(times)
+    }
+
+    fn fault(&mut self, kind: Kind) -> Fault {
+        let [first, second] = [self.0.random_bool(0.5), self.0.random_bool(0.5)];
+        self.pick(&[
+            Fault::Down { fails_checks: first },
+            Fault::Down { fails_checks: second },
+            Fault::StrayError,
+            Fault::Silent,
+            Fault::LosesReplies { hangs: first, sends: second },
+            Fault::LosesReplies { hangs: second, sends: first },
+            Fault::Slow,
+            Fault::QuotaUsedUp,
+            if kind == Kind::Relay { Fault::Silent } else { Fault::AsksToWait },
+            if kind == Kind::Relay { Fault::Defers } else { Fault::WrongKey },
+        ])
+    }
+
+    fn outages(&mut self) -> History {
+        let (mut providers, emails) = (self.accounts(), self.traffic());
+        for (index, account) in providers.iter_mut().enumerate() {
+            let mut start = emails[0].at - 2 * MINUTE;
+            for _ in 0..if index == 0 { self.pick(&[1, 1, 2]) } else { self.pick(&[0, 0, 1]) } {
+                start += self.time(Duration::ZERO..5 * MINUTE);
+                let length = self.pick(&[3 * SECOND, 20 * SECOND, 90 * SECOND, 6 * MINUTE, 18 * MINUTE]);
+                account.incidents.push((self.fault(account.kind), start..start + length));
+                start += length;
+            }
+        }
+        History { providers, emails }
+    }
+
+    fn flawed_emails(&mut self) -> History {
+        let (providers, mut emails) = (self.accounts(), self.traffic());
+        let flaw = Some(self.pick(&[Flaw::UnverifiedSender, Flaw::Unauthorized, Flaw::CausesError]));
+        for _ in 0..self.pick(&[1, 1, 3]) {
+            // It expires, or its retries would take most of the time of the tests.
+            let at = emails[0].at - MINUTE + self.time(Duration::ZERO..3 * MINUTE);
+            emails.push(Email { flaw, valid_for: Some(20 * MINUTE), ..Email::ordinary(at) });
+        }
+        History { providers, emails }
+    }
+
+    fn throttled_burst(&mut self) -> History {
+        let (per_second, count) = self.pick(&[(1, 30), (2, 30), (5, 100), (14, 200), (50, 600)]);
+        let limiter = self.pick(&[Limiter::TokenBucket, Limiter::FixedWindow]);
+        let only = self.account().with(Fault::Throttles { per_second, limiter }, Duration::ZERO..DAY);
+        History { providers: vec![only], emails: vec![Email::ordinary(self.time(MINUTE..2 * MINUTE)); count] }
+    }
+
+    /// The backup needs longer for the mailing than `events.slow_after`.
+    fn blocked_mailing(&mut self) -> History {
+        let throttle = Fault::Throttles { per_second: 1, limiter: Limiter::TokenBucket };
+        let providers = vec![
+            self.account().with(Fault::Blocked, Duration::ZERO..DAY),
+            self.account().with(throttle, Duration::ZERO..DAY),
+        ];
+        let priority = self.pick(&[Priority::Normal, Priority::Bulk]);
+        History { providers, emails: vec![Email { priority, ..Email::ordinary(MINUTE) }; 360] }
+    }
+
+    fn undelivered(&mut self) -> History {
+        let mut providers = self.accounts();
+        let fault =
+            if providers.len() > 1 && self.0.random_bool(0.5) { Fault::NeverDelivers } else { Fault::Suspended };
+        let length = if fault == Fault::Suspended { self.pick(&[SECOND, 40 * MINUTE]) } else { DAY };
+        providers[0].incidents.push((fault, SECOND..SECOND + length));
+        let interval = self.pick(&[4 * MINUTE, 20 * MINUTE]);
+        History { providers, emails: self.emails((1..=36).map(|n| interval * n).collect()) }
+    }
+
+    /// A few emails are retried under their keys for a while. All emails together just fit into the daily limit.
+    fn daily_limit(&mut self) -> History {
+        let fault = Fault::LosesReplies { hangs: false, sends: self.0.random_bool(0.5) };
+        let only = Account::healthy(Kind::ApiWithKeys).with(fault, MINUTE..self.time(3 * MINUTE..20 * MINUTE));
+        let interval = self.pick(&[SECOND, 20 * SECOND, 2 * MINUTE]);
+        let emails = (0..20).map(|n| Email::ordinary(MINUTE + interval * n)).collect();
+        History { providers: vec![Account { messages_per_day: Some(21), ..only }], emails }
+    }
+}

@@ -1,0 +1,76 @@
+//! Holds the promises of failover against generated histories. `make histories` runs 10,000 of them.
+//!
+//! To look at one history, with all its calls: `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test it generated_histories`.
+
+mod history;
+mod promises;
+mod provider;
+mod records;
+mod world;
+
+use std::{env, ops::Range, time::Duration};
+
+use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, MINUTE, SECOND};
+
+fn assert_promises(history: &History) -> world::Run {
+    let run = world::run(history, 0);
+    assert_eq!(promises::breaches(history, &run), [""; 0]);
+    run
+}
+
+fn seeds() -> Range<u64> {
+    let Ok(range) = env::var("POSTRIDER_TEST_HISTORIES") else { return 0..100 };
+    let (start, end) = range.split_once("..").expect("a range, such as 0..1000");
+    start.parse().unwrap()..end.parse().unwrap()
+}
+
+#[test]
+fn generated_histories_keep_every_promise() {
+    let mut broken = Vec::new();
+    for seed in seeds() {
+        let history = History::generate(seed);
+        let run = world::run(&history, seed);
+        let breaches = promises::breaches(&history, &run);
+        if seeds().count() == 1 {
+            eprintln!("{:?}", history.providers);
+            history.emails.iter().zip(&run.fates).enumerate().for_each(|email| eprintln!("{email:?}"));
+            run.calls.iter().for_each(|call| eprintln!("{call:?}"));
+        }
+        broken.extend(breaches.first().map(|first| format!("seed {seed}, {} breaches: {first}", breaches.len())));
+    }
+    assert!(broken.is_empty(), "{} of {} histories:\n{}", broken.len(), seeds().count(), broken.join("\n"));
+}
+
+#[test]
+fn password_resets_do_not_wait_for_a_relay_that_never_greets() {
+    let silent = Account::healthy(Kind::Relay).with(Fault::Silent, Duration::ZERO..DAY);
+    let emails = (1..=4).map(|n| Email::ordinary(10 * MINUTE * n)).collect();
+    let run = assert_promises(&History { providers: vec![silent, Account::healthy(Kind::Api)], emails });
+    assert!(run.fates.iter().all(|fate| fate.shown[0].is_failing));
+    assert!(run.calls.iter().all(|call| call.provider == 1));
+}
+
+#[test]
+fn one_event_about_the_account_does_not_stop_sign_in_codes_for_good() {
+    let only = Account::healthy(Kind::ApiWithKeys).with(Fault::Suspended, SECOND..2 * SECOND);
+    let emails = (1..=12).map(|n| Email::sign_in_code(4 * HOUR * n)).collect();
+    let run = assert_promises(&History { providers: vec![only], emails });
+    assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 12);
+}
+
+#[test]
+fn an_email_from_an_unverified_address_holds_up_no_other() {
+    let stray = Email { flaw: Some(Flaw::UnverifiedSender), valid_for: Some(HOUR), ..Email::ordinary(MINUTE) };
+    let emails = [stray].into_iter().chain((1..=70).map(|n| Email::ordinary(MINUTE + 18 * SECOND * n))).collect();
+    let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
+    assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 70);
+}
+
+#[test]
+fn retries_do_not_make_an_email_fail_sooner_than_its_backoff_would() {
+    let flawed = Email { flaw: Some(Flaw::CausesError), ..Email::ordinary(MINUTE) };
+    let emails = [flawed].into_iter().chain((1..=720).map(|n| Email::ordinary(MINUTE + 5 * SECOND * n))).collect();
+    let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
+    let (status, at) = run.fates[0].end.unwrap();
+    assert!(status == postrider::email::delivery::Status::FailedRetriesExhausted && at >= 46 * MINUTE, "{at:?}");
+}

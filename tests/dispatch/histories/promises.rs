@@ -1,0 +1,301 @@
+//! The promises of `docs/delivery.md`, as checks of one run. Each returns a line for every breach.
+
+use std::{ops::Range, time::Duration};
+
+use postrider::email::{
+    delivery::{OutcomeClass, Status},
+    message::UnknownOutcome,
+};
+
+use super::{
+    history::{Account, Email, Fault, Flaw, History, Kind, MINUTE, SECOND},
+    provider::Call,
+    world::{Fate, Run, STATEMENT},
+};
+
+/// After a recovery, a provider may be left alone for this long.
+const RECOVERY: Duration = Duration::from_secs(20);
+
+/// The concurrent calls that one provider gets by default.
+const CONCURRENCY: usize = 32;
+
+pub fn breaches(history: &History, run: &Run) -> Vec<String> {
+    let mut found = Vec::new();
+    for (index, (email, fate)) in history.emails.iter().zip(&run.fates).enumerate() {
+        let calls: Vec<Call> = run.calls.iter().filter(|call| call.email == index).copied().collect();
+        let case = Case { history, run, email, fate, calls };
+        let checks = [
+            ("every email ends", case.ends()),
+            ("it leaves in time", case.leaves_in_time()),
+            ("a failing provider is avoided", case.avoids_failing_provider()),
+            ("no needless duplicate", case.is_not_doubled()),
+            ("a retry is recognized", case.retries_under_its_key()),
+            ("traffic returns", case.returns_to_first_provider()),
+            ("what is shown is done", case.respects_what_is_shown()),
+        ];
+        let broken = checks.into_iter().filter_map(|(promise, result)| Some((promise, result.err()?)));
+        found.extend(broken.map(|(promise, why)| format!("{promise}: email {index}: {why}")));
+    }
+    for (index, account) in history.providers.iter().enumerate() {
+        let calls: Vec<Call> = run.calls.iter().filter(|call| call.provider == index).copied().collect();
+        for (fault, during) in &account.incidents {
+            let calls: Vec<Call> = calls.iter().filter(|call| during.contains(&call.start)).copied().collect();
+            found.extend(check_incident(history, *fault, &calls).err().map(|why| format!("{fault:?}: {why}")));
+        }
+    }
+    found
+}
+
+fn require(holds: bool, why: impl FnOnce() -> String) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(why()) }
+}
+
+/// Checks the calls that a provider got during a fault.
+fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(), String> {
+    let (Some(first), Some(last)) = (calls.first(), calls.last()) else { return Ok(()) };
+    match fault {
+        Fault::Down { .. } | Fault::QuotaUsedUp | Fault::WrongKey | Fault::Defers | Fault::AsksToWait => {
+            // Finding the outage takes five failed calls, and those that are under way by then.
+            let later = calls.get(4).map_or(&[][..], |fifth| {
+                &calls[calls.partition_point(|call| call.start < fifth.start + 20 * SECOND)..]
+            });
+            let crowded = later.windows(11).find(|calls| calls[10].start - calls[0].start < MINUTE);
+            require(crowded.is_none(), || format!("over 10 calls in the minute from {:?}", crowded.unwrap()[0].start))
+        }
+        Fault::Throttles { per_second, .. } => {
+            let accepted = calls.iter().filter(|call| call.delivers).count();
+            let rate = accepted as f64 / (last.end - first.start).as_secs_f64();
+            require(rate >= 0.8 * f64::from(per_second), || format!("it carried only {rate:.2} emails a second"))
+        }
+        Fault::Suspended => {
+            let is_paced = calls.windows(2).all(|pair| pair[1].start - pair[0].start >= 15 * MINUTE);
+            let is_urgent = |call: &Call| history.emails[call.email].is_urgent();
+            let risks_urgent = history.providers.len() > 1 && calls.iter().any(is_urgent);
+            require(is_paced && !risks_urgent, || format!("it got more than trials: {calls:?}"))
+        }
+        Fault::Blocked | Fault::NeverDelivers => Err(format!("{} emails were lost there", calls.len())),
+        Fault::StrayError | Fault::Silent | Fault::LosesReplies { .. } | Fault::Slow => Ok(()),
+    }
+}
+
+/// The times in which Postrider cannot be expected to send through a provider.
+fn impairments(account: &Account) -> Vec<Range<Duration>> {
+    let impairment = |(fault, during): &(Fault, Range<Duration>)| {
+        let aftermath = match fault {
+            // Its Retry-After, with jitter.
+            Fault::AsksToWait => 66 * SECOND,
+            // The longest time between trials, and the wait for an email that can be one.
+            Fault::Suspended => 90 * MINUTE,
+            _ => Duration::ZERO,
+        };
+        during.start..during.end + aftermath
+    };
+    account.incidents.iter().map(impairment).collect()
+}
+
+fn works(account: &Account, during: Range<Duration>) -> bool {
+    impairments(account).iter().all(|fault| fault.end <= during.start || during.end <= fault.start)
+}
+
+/// One email, and the calls for it.
+struct Case<'a> {
+    history: &'a History,
+    run: &'a Run,
+    email: &'a Email,
+    fate: &'a Fate,
+    calls: Vec<Call>,
+}
+
+impl Case<'_> {
+    fn kind(&self, call: &Call) -> Kind {
+        self.history.providers[call.provider].kind
+    }
+
+    fn lost_replies(&self) -> impl Iterator<Item = &Call> {
+        self.calls.iter().filter(|call| call.class == OutcomeClass::OutcomeUnknown)
+    }
+
+    fn is_held(&self) -> bool {
+        self.email.policy == UnknownOutcome::Hold && self.lost_replies().next().is_some()
+    }
+
+    fn has_flawed_company(&self) -> bool {
+        self.history.emails.iter().any(|email| email.flaw.is_some())
+    }
+
+    /// Whether a provider besides this one has worked for a while before `at`, and goes on for a minute and a half.
+    fn has_working_backup(&self, provider: usize, at: Duration) -> bool {
+        let during = at.saturating_sub(RECOVERY)..at + 90 * SECOND;
+        let mut accounts = self.history.providers.iter().enumerate();
+        accounts.any(|(index, account)| index != provider && works(account, during.clone()))
+    }
+
+    /// When a provider began to accept it.
+    fn left_at(&self) -> Option<Duration> {
+        self.calls.iter().find(|call| call.class == OutcomeClass::Accepted).map(|call| call.start)
+    }
+
+    fn ends(&self) -> Result<(), String> {
+        let Some((status, at)) = self.fate.end else { return Err("it has not ended".to_owned()) };
+        let is_allowed = match status {
+            Status::SuccessSent => true,
+            Status::Expired => self.email.valid_for.is_some_and(|time| self.email.at + time <= at),
+            Status::FailedOutcomeUnknown => self.is_held() || self.email.valid_for.is_some(),
+            // Ten rounds with the default backoff take 45 minutes, less their jitter.
+            _ => self.email.at + 40 * MINUTE <= at,
+        };
+        require(is_allowed, || format!("it ended as {status:?} at {at:?}"))
+    }
+
+    /// From when on nothing that has happened to this email itself keeps it from leaving.
+    fn free_from(&self) -> Duration {
+        let excused_until = |call: &Call| {
+            let is_last_left = !self.has_working_backup(call.provider, call.start);
+            let is_relay = self.kind(call) == Kind::Relay;
+            match call.class {
+                OutcomeClass::OutcomeUnknown if is_relay && (is_last_left || !self.email.is_urgent()) => {
+                    call.end.max(call.start + MINUTE)
+                }
+                // With the time that it then has to leave, this makes 90 s.
+                OutcomeClass::OutcomeUnknown if self.is_first_loss_at_its_provider(call) => call.start + MINUTE,
+                OutcomeClass::OutcomeUnknown | OutcomeClass::Unavailable if is_last_left => call.end,
+                _ => Duration::ZERO,
+            }
+        };
+        self.calls.iter().map(excused_until).fold(self.email.at, Duration::max)
+    }
+
+    fn is_first_loss_at_its_provider(&self, call: &Call) -> bool {
+        self.lost_replies().find(|lost| lost.provider == call.provider).is_some_and(|lost| lost.start == call.start)
+    }
+
+    /// Whether each further attempt could have been one more copy, so that it rightly waits for its backoff.
+    fn backs_off(&self) -> bool {
+        let risky = self.lost_replies().filter(|call| self.kind(call) != Kind::ApiWithKeys);
+        risky.skip(1).any(|call| !self.has_working_backup(call.provider, call.start))
+    }
+
+    /// Whether calls that take long have filled all slots of a provider, which is then busy and not down.
+    fn meets_full_provider(&self, until: Duration) -> bool {
+        let is_long = |call: &&Call| call.end - call.start > RECOVERY && call.start < until && self.email.at < call.end;
+        let is_excused =
+            |call: &&Call| call.fault == Some(Fault::Slow) || !self.has_working_backup(call.provider, call.start);
+        self.run.calls.iter().filter(is_long).filter(is_excused).count() >= CONCURRENCY
+    }
+
+    /// How long it may take once a provider works.
+    fn allowed_delay(&self) -> Duration {
+        let flaws: Vec<Flaw> = self.history.emails.iter().filter_map(|email| email.flaw).collect();
+        let only_strays = |account: &Account| account.incidents.iter().all(|(fault, _)| *fault == Fault::StrayError);
+        match (flaws.first(), &self.history.providers[..]) {
+            (Some(Flaw::UnverifiedSender), _) => 2 * SECOND,
+            (None, [only]) if only_strays(only) && only.incidents.len() == 1 => 10 * SECOND,
+            // Each of these emails looks like a fault of the provider until another one is accepted.
+            (Some(_), _) => RECOVERY * flaws.len() as u32,
+            (None, [_]) => RECOVERY,
+            (None, _) => 30 * SECOND,
+        }
+    }
+
+    /// Promises 1, 2, 3 and 5: the delay after its arrival, after a lost reply, and after a recovery.
+    fn leaves_in_time(&self) -> Result<(), String> {
+        if self.email.flaw.is_some() || self.is_held() || self.backs_off() {
+            return Ok(());
+        }
+        let (free_from, allowed) = (self.free_from(), self.allowed_delay());
+        let mut deadlines = Vec::new();
+        for account in &self.history.providers {
+            let recoveries = impairments(account).into_iter().map(|fault| fault.end).filter(|end| *end > free_from);
+            let starts = recoveries.chain([free_from]).filter(|start| works(account, *start..*start + allowed));
+            deadlines.extend(starts.map(|start| start + allowed));
+        }
+        // One stray error is no reason to wait for the end of its incident.
+        if allowed == 10 * SECOND {
+            deadlines.push(self.email.at + allowed);
+        }
+        let Some(deadline) = deadlines.into_iter().min() else { return Ok(()) };
+        let expires_before = self.email.valid_for.is_some_and(|time| self.email.at + time <= deadline);
+        let has_left = self.left_at().is_some_and(|at| at <= deadline);
+        require(has_left || expires_before || self.meets_full_provider(deadline), || {
+            format!("it arrived at {:?}, was due by {deadline:?}, and left at {:?}", self.email.at, self.left_at())
+        })
+    }
+
+    /// Promise 1: once a provider is shown as failing, emails leave within 2 s through one that is shown as working.
+    fn avoids_failing_provider(&self) -> Result<(), String> {
+        let [first, backup, ..] = &self.fate.shown[..] else { return Ok(()) };
+        let at = self.email.at;
+        let backup_works =
+            !backup.is_failing && works(&self.history.providers[1], at.saturating_sub(4 * MINUTE)..at + SECOND * 3);
+        if !first.is_failing || !backup_works || self.has_flawed_company() || self.history.emails.len() > 300 {
+            return Ok(());
+        }
+        // Where a check passes and emails fail, only an email can show a recovery.
+        let probe = self.calls.first().filter(|call| call.provider == 0 && call.start < at + SECOND);
+        if let Some(probe) = probe.filter(|call| call.class == OutcomeClass::OutcomeUnknown || call.end > at + SECOND) {
+            let is_same_fault = self.run.calls.iter().any(|call| call.end <= at && call.fault == probe.fault);
+            let could_be_checked = probe.fault == Some(Fault::Silent);
+            let is_new = self.history.providers[0]
+                .fault_at(probe.start)
+                .is_some_and(|(_, during)| at < during.start + 90 * SECOND);
+            let is_needless = (self.email.is_urgent() && is_same_fault) || could_be_checked;
+            let has_changed = self.history.providers[0].incidents.len() > 1 && (is_new || !is_same_fault);
+            return require(!is_needless || has_changed, || format!("it was a probe: {probe:?}"));
+        }
+        require(self.left_at().is_some_and(|left| left <= at + 2 * SECOND), || {
+            format!("it arrived at {at:?} and left at {:?}", self.left_at())
+        })
+    }
+
+    /// Promise 2: only a lost reply under `RESEND` causes a duplicate. A slow provider causes none.
+    fn is_not_doubled(&self) -> Result<(), String> {
+        let copies = self.calls.iter().filter(|call| call.delivers).count();
+        let may_double = self.email.policy == UnknownOutcome::Resend
+            && self.lost_replies().any(|call| call.delivers && call.fault != Some(Fault::Slow));
+        require(copies <= if may_double { 15 } else { 1 }, || format!("it was delivered {copies} times"))
+    }
+
+    /// Promise 2: a provider that recognizes a retry is asked again before another one, unless it is down.
+    fn retries_under_its_key(&self) -> Result<(), String> {
+        let Some(position) = self.calls.iter().position(|call| call.class == OutcomeClass::OutcomeUnknown) else {
+            return Ok(());
+        };
+        let [lost, next, ..] = &self.calls[position..] else { return Ok(()) };
+        let is_recent_failure =
+            |call: &&Call| call.provider == lost.provider && call.fault.is_some() && call.start <= next.start;
+        let may_be_down = self.run.calls.iter().filter(is_recent_failure).count() >= 5
+            || self.history.providers[lost.provider].incidents.len() > 1;
+        let is_pressed = self.email.valid_for.is_some_and(|time| self.email.at + time < next.start + MINUTE);
+        let is_asked = next.provider == lost.provider;
+        require(self.kind(lost) != Kind::ApiWithKeys || is_asked || may_be_down || is_pressed, || format!("{next:?}"))
+    }
+
+    /// Promise 4: the first provider gets its traffic back within 5 minutes, and within one after a stray failure.
+    fn returns_to_first_provider(&self) -> Result<(), String> {
+        let first = &self.history.providers[0];
+        let is_stray = matches!(first.incidents[..], [(Fault::StrayError, _)]);
+        let is_demoted = first.incidents.iter().any(|(fault, _)| *fault == Fault::Suspended);
+        let at = self.email.at;
+        let is_due = if is_stray {
+            self.run.calls.iter().all(|call| call.fault != Some(Fault::StrayError) || call.end + MINUTE < at)
+        } else {
+            // A call that still hangs shows its failure only when it ends.
+            let is_settled = |call: &Call| {
+                call.provider > 0 || call.fault.is_none() || !(call.end..call.end + 4 * MINUTE).contains(&at)
+            };
+            works(first, at.saturating_sub(5 * MINUTE)..at + SECOND) && self.run.calls.iter().all(is_settled)
+        };
+        let went_elsewhere = self.calls.first().is_some_and(|call| call.provider > 0);
+        // A provider that is being probed gets only a few emails of a burst.
+        let is_in_burst = self.history.emails.iter().filter(|email| email.at.abs_diff(at) < SECOND).count() > 2;
+        require(!is_due || !went_elsewhere || is_demoted || is_in_burst || self.has_flawed_company(), || {
+            format!("it arrived at {at:?} and went to {:?}", self.calls[0])
+        })
+    }
+
+    /// Promise 7: a provider that is shown as unavailable when an email is offered does not get it.
+    fn respects_what_is_shown(&self) -> Result<(), String> {
+        let call = self.calls.first().filter(|call| call.start <= self.email.at + STATEMENT);
+        require(call.is_none_or(|call| self.fate.shown[call.provider].is_available), || format!("{call:?}"))
+    }
+}

@@ -1,0 +1,174 @@
+//! An adapter that answers as its history says, with the default timeouts of a real one.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use postrider::{
+    email::delivery::{
+        Check, CheckStep, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName,
+        ProviderSignal as Signal, SenderDomains, StepResult, Verdict,
+    },
+    provider::{Capabilities, Provider, SendRequest},
+};
+use tokio::time::{Instant, sleep};
+
+use super::history::{Account, DAY, Email, Fault, Flaw, Kind, Limiter, MINUTE, SECOND};
+
+const LATENCY: Duration = Duration::from_millis(50);
+const FAILING: Signal = Signal::Failing { retry_after: None };
+const COOLDOWN: Signal = Signal::Cooldown { retry_after: None };
+
+/// One call, as the provider has seen it.
+#[derive(Clone, Copy, Debug)]
+pub struct Call {
+    pub provider: usize,
+    pub email: usize,
+    pub start: Duration,
+    pub end: Duration,
+    pub class: Class,
+    pub fault: Option<Fault>,
+    /// Whether it has put the email into the inbox.
+    pub delivers: bool,
+}
+
+pub struct Adapter {
+    index: usize,
+    name: ProviderName,
+    capabilities: Capabilities,
+    account: Account,
+    emails: Vec<Email>,
+    started_at: Instant,
+    pub state: Mutex<State>,
+}
+
+#[derive(Default)]
+pub struct State {
+    pub calls: Vec<Call>,
+    delivered: BTreeSet<usize>,
+    /// The incidents whose stray error is used up, by their start.
+    strays: BTreeSet<Duration>,
+    /// How much of its rate is used, and when that was calculated.
+    used: (f64, Duration),
+}
+
+type Answer = (Class, Scope, Signal, Duration);
+
+const ACCEPTED: Answer = (Class::Accepted, Scope::Recipient, Signal::Healthy, LATENCY);
+const UNAVAILABLE: Answer = (Class::Unavailable, Scope::Provider, FAILING, LATENCY);
+const UNAUTHORIZED: Answer = (Class::Misconfigured, Scope::Account, Signal::Misconfigured, LATENCY);
+
+fn after((class, scope, signal, _): Answer, duration: Duration) -> Answer {
+    (class, scope, signal, duration)
+}
+
+impl Adapter {
+    pub fn new(index: usize, account: Account, emails: Vec<Email>) -> Self {
+        let mut capabilities = Capabilities::unlimited();
+        capabilities.idempotency = (account.kind == Kind::ApiWithKeys).then_some(DAY);
+        let name = ProviderName::new(&format!("p{index}"));
+        Self { index, name, capabilities, account, emails, started_at: Instant::now(), state: Mutex::default() }
+    }
+
+    fn answer(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {
+        let now = self.started_at.elapsed();
+        let is_relay = self.account.kind == Kind::Relay;
+        let Some((fault, during)) = self.account.fault_at(now) else {
+            let answer = self.emails[email].flaw.map_or(ACCEPTED, |flaw| match flaw {
+                Flaw::UnverifiedSender => {
+                    (Class::Misconfigured, Scope::SenderDomain, Signal::MisconfiguredForSenderDomain, LATENCY)
+                }
+                Flaw::Unauthorized => UNAUTHORIZED,
+                Flaw::CausesError => UNAVAILABLE,
+            });
+            return (answer, None);
+        };
+        let lost = (Class::OutcomeUnknown, Scope::Connection, FAILING, LATENCY);
+        let answer = match fault {
+            Fault::StrayError if !state.strays.insert(during.start) => return (ACCEPTED, None),
+            Fault::Down { .. } | Fault::StrayError => UNAVAILABLE,
+            Fault::Silent if is_relay => after(UNAVAILABLE, request.patience.before_content.unwrap_or(5 * MINUTE)),
+            Fault::Silent => after(UNAVAILABLE, 10 * SECOND),
+            Fault::LosesReplies { hangs: false, .. } => lost,
+            Fault::LosesReplies { .. } if is_relay => {
+                after(lost, request.patience.after_content.unwrap_or(10 * MINUTE))
+            }
+            Fault::LosesReplies { .. } => after(lost, 30 * SECOND),
+            Fault::Slow if is_relay && request.patience.after_content.is_some_and(|time| time < 25 * SECOND) => {
+                after(lost, request.patience.after_content.unwrap())
+            }
+            Fault::Slow => after(ACCEPTED, 25 * SECOND),
+            Fault::Defers => (Class::Deferred, Scope::RecipientAtProvider, Signal::Deferring, LATENCY),
+            Fault::QuotaUsedUp => (Class::QuotaUsedUp, Scope::Account, COOLDOWN, LATENCY),
+            Fault::AsksToWait => {
+                (Class::Throttled, Scope::Provider, Signal::Cooldown { retry_after: Some(MINUTE) }, LATENCY)
+            }
+            Fault::WrongKey => UNAUTHORIZED,
+            Fault::Throttles { per_second, limiter } if !state.take_token(per_second, limiter, now) => {
+                (Class::Throttled, Scope::Provider, COOLDOWN, LATENCY)
+            }
+            Fault::Throttles { .. } | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers => ACCEPTED,
+        };
+        (answer, Some(fault))
+    }
+}
+
+impl State {
+    fn take_token(&mut self, per_second: u32, limiter: Limiter, now: Duration) -> bool {
+        let (used, at) = self.used;
+        let used = match limiter {
+            Limiter::TokenBucket => (used - (now - at).as_secs_f64() * f64::from(per_second)).max(0.0),
+            Limiter::FixedWindow if now.as_secs() == at.as_secs() => used,
+            Limiter::FixedWindow => 0.0,
+        };
+        // A bucket holds the tokens of one second, and at least two.
+        let size = if limiter == Limiter::TokenBucket { per_second.max(2) } else { per_second };
+        let has_token = used + 1.0 <= f64::from(size);
+        self.used = (used + f64::from(u8::from(has_token)), now);
+        has_token
+    }
+}
+
+impl Provider for Adapter {
+    fn name(&self) -> &ProviderName {
+        &self.name
+    }
+
+    fn capabilities(&self) -> &Capabilities {
+        &self.capabilities
+    }
+
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
+        let email = request.message.correlation_id.parse().unwrap();
+        let mut state = self.state.lock();
+        let ((class, scope, signal, duration), fault) = self.answer(&request, email, &mut state);
+        let sends = match fault {
+            Some(Fault::Suspended | Fault::Blocked | Fault::NeverDelivers) => false,
+            Some(Fault::LosesReplies { sends, .. }) => sends,
+            Some(Fault::Slow) => true,
+            _ => class == Class::Accepted,
+        };
+        let delivers = sends && (state.delivered.insert(email) || self.account.kind != Kind::ApiWithKeys);
+        let duration = duration.min(request.deadline - Instant::now());
+        let start = self.started_at.elapsed();
+        state.calls.push(Call { provider: self.index, email, start, end: start + duration, class, fault, delivers });
+        Box::pin(async move {
+            sleep(duration).await;
+            Outcome::uniform(&request.recipients, &Verdict::new(class, scope, "mock", ""), signal)
+        })
+    }
+
+    fn check(&self) -> BoxFuture<'_, Check> {
+        let (result, signal, duration) = match self.account.fault_at(self.started_at.elapsed()) {
+            Some((Fault::Down { fails_checks: true }, _)) => (StepResult::Failed, FAILING, LATENCY),
+            Some((Fault::Silent, _)) => (StepResult::Failed, FAILING, 15 * SECOND),
+            Some((Fault::WrongKey, _)) => (StepResult::Failed, Signal::Misconfigured, LATENCY),
+            _ => (StepResult::Passed, Signal::Healthy, LATENCY),
+        };
+        Box::pin(async move {
+            sleep(duration).await;
+            let steps = vec![CheckStep::new("login", result, "")];
+            Check { steps, signal, cause: None, backoff: None, domains: SenderDomains::default() }
+        })
+    }
+}

@@ -1,0 +1,229 @@
+//! What the database holds about the providers, and the jobs that keep it up to date: checks and demotion. The decisions
+//! are the program's own. Only the tables are replaced.
+
+use std::{mem, sync::Arc, time::Duration};
+
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use postrider::{
+    config::{self, Events},
+    dispatch::chain::{AttemptLog, ManagedProviders, Proceed},
+    email::{
+        delivery::{Attempt, EventCause, OutcomeClass, ProviderName, Skip},
+        message::{Clock, MessageId, RecipientIndex},
+    },
+    operations::checks::should_check,
+    provider::{
+        Provider,
+        health::{
+            Availability, Condition, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure,
+            ProviderHealth, ProviderMode, ProviderStatus, Rank,
+            demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
+            registry::ProviderRegistry,
+        },
+    },
+    store::ProviderRecord,
+};
+use time::{Date, OffsetDateTime};
+use tokio::{sync::Notify, time::sleep};
+
+use super::{
+    history::{Account, Fault, MINUTE, SECOND},
+    world::{START, STATEMENT},
+};
+
+pub struct Records {
+    pub adapters: Vec<(Arc<dyn Provider>, config::Provider)>,
+    pub accounts: Vec<Account>,
+    pub providers: ManagedProviders,
+    pub registry: ProviderRegistry,
+    pub clock: Clock,
+    pub rows: Vec<Mutex<Row>>,
+    /// Wakes the dispatcher.
+    pub changed: Notify,
+}
+
+#[derive(Default)]
+pub struct Row {
+    record: ProviderRecord,
+    health: ProviderHealth,
+    demotions: Vec<Demotion>,
+    decision: DecisionState,
+    trials: Vec<SentEmail>,
+    version: i64,
+    daily_count: u64,
+}
+
+/// What an operator sees of a provider.
+#[derive(Clone, Debug)]
+pub struct Shown {
+    pub is_failing: bool,
+    pub is_available: bool,
+}
+
+impl Records {
+    fn row(&self, provider: &ProviderName) -> &Mutex<Row> {
+        &self.rows[self.adapters.iter().position(|(adapter, _)| adapter.name() == provider).unwrap()]
+    }
+
+    fn elapsed(&self) -> Duration {
+        (self.clock.now() - START).unsigned_abs()
+    }
+
+    pub fn shown(&self, index: usize) -> Shown {
+        let (now, row) = (self.clock.now(), self.rows[index].lock());
+        let state = self.registry.provider(self.adapters[index].0.name()).unwrap();
+        let condition = row.record.evidence.assess(&state.health, &state.demotions, now).condition;
+        let limit = self.accounts[index].messages_per_day;
+        let usage = limit.map(|limit| DailyUsage { day: now.date(), recipients: row.daily_count, limit });
+        let availability = Availability::from_shared(state.mode, &state.health, usage, Rank::Working, now + STATEMENT);
+        Shown { is_failing: condition == Condition::Failing, is_available: availability.unavailable.is_none() }
+    }
+
+    /// Runs the periodic jobs for one provider. They run every 10 seconds, but are left out while nothing can be due.
+    pub async fn maintain(self: Arc<Self>, index: usize, is_quiet: impl Fn(Duration) -> bool) {
+        let (adapter, settings) = &self.adapters[index];
+        loop {
+            self.share_state(index);
+            let mut record = self.rows[index].lock().record.clone();
+            record.evidence.has_checks = true;
+            record.evidence = self.providers.merge_evidence(adapter, record.evidence);
+            self.changed.notify_one();
+            if should_check(5 * MINUTE, None, settings, &record, self.clock.now()) {
+                self.check(index).await;
+                continue;
+            }
+            sleep(if is_quiet(self.elapsed()) { 5 * MINUTE } else { 10 * SECOND }).await;
+        }
+    }
+
+    async fn check(&self, index: usize) {
+        let (adapter, began_at) = (&self.adapters[index].0, self.clock.now());
+        let check = adapter.check().await;
+        self.providers.record_check(adapter, &check, began_at);
+        let duration = (self.clock.now() - began_at).unsigned_abs();
+        self.rows[index].lock().record.evidence.record_check(&check, began_at, duration);
+    }
+
+    /// Stores the process's changes of health, decides about demotions, and lets the process read both back.
+    fn share_state(&self, index: usize) {
+        for (provider, change) in self.providers.take_unshared() {
+            self.row(&provider).lock().health.apply(&change);
+        }
+        let mut row = self.rows[index].lock();
+        let before = row.demotions.clone();
+        match self.accounts[index].incidents.first().filter(|(_, during)| during.start <= self.elapsed()) {
+            Some((Fault::Suspended, during)) => row.decide(START + during.start, self.clock.now()),
+            Some((Fault::Blocked, _)) if row.demotions.is_empty() => row.demotions.push(confirmed_block()),
+            Some((Fault::NeverDelivers, _)) => row.record.evidence.failed_delivery = Some(Failure::new(START, false)),
+            _ => {}
+        }
+        if row.demotions != before {
+            self.publish(index, &mut row);
+        }
+    }
+
+    fn publish(&self, index: usize, row: &mut Row) {
+        row.version += 1;
+        self.providers.merge(ProviderStatus {
+            provider: self.adapters[index].0.name().clone(),
+            kind: String::new(),
+            mode: ProviderMode::On,
+            known: row.health.clone(),
+            demotions: row.demotions.clone(),
+            version: row.version,
+            reenabled_at_version: 0,
+        });
+    }
+}
+
+fn confirmed_block() -> Demotion {
+    let demotion = Demotion::new(DemotionScope::default(), DemotionReason::Cause(EventCause::Ip), START, 15 * MINUTE);
+    Demotion { affected: 3, examined: 3, is_confirmed: true, ..demotion }
+}
+
+impl Row {
+    fn decide(&mut self, suspended_at: OffsetDateTime, now: OffsetDateTime) {
+        let Events { slow_after, trial_interval, .. } = Events::default();
+        let input = DecisionInput {
+            now,
+            settings: DemotionSettings { slow_after, trial_interval, can_report_deliveries: true },
+            reports: Vec::new(),
+            emails: Vec::new(),
+            trials: self.trials.clone(),
+            last_event_at: Some(suspended_at),
+            posts_refused_at: None,
+            suspended_at: Some(suspended_at),
+            reenabled_at: None,
+        };
+        let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.decision), &input, &[]);
+        (self.demotions, self.decision) = (decision.demotions, decision.state);
+    }
+}
+
+/// The attempt log of one round.
+pub struct RoundLog {
+    pub records: Arc<Records>,
+    pub message: MessageId,
+    pub expire_at: Option<OffsetDateTime>,
+}
+
+impl AttemptLog for RoundLog {
+    fn before_attempt<'a>(
+        &'a self,
+        _: &'a [Attempt],
+        _: &'a [RecipientIndex],
+        _: &'a ProviderName,
+        _: &'a [Skip],
+    ) -> BoxFuture<'a, Proceed> {
+        let has_expired = self.expire_at.is_some_and(|at| at <= self.records.clock.now());
+        Box::pin(async move { if has_expired { Proceed::Stop } else { Proceed::Continue } })
+    }
+
+    fn after_attempt(&self, finished: &[Attempt]) {
+        let attempt = finished.last().unwrap();
+        let mut row = self.records.row(attempt.provider.as_ref().unwrap()).lock();
+        row.record.evidence.record_attempt(attempt);
+        let id = self.message.as_uuid();
+        let is_trial = row.demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| trial.id == id));
+        if is_trial && attempt.has_class(OutcomeClass::Accepted) {
+            let at = attempt.started_at;
+            let facts = EmailFacts::new("shop.example".into(), "gmail.com".into(), 0, at, at);
+            let is_delivered = self.records.accounts[0].fault_at(self.records.elapsed()).is_none();
+            row.trials = vec![SentEmail { delivered_at: is_delivered.then_some(at), ..SentEmail::new(id, facts) }];
+        }
+        self.records.changed.notify_one();
+    }
+
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, _: &'a DemotionScope) -> BoxFuture<'a, bool> {
+        let mut row = self.records.row(provider).lock();
+        let is_trial = row.demotions[0].start_trial(self.message.as_uuid(), self.records.clock.now());
+        self.records.publish(0, &mut row);
+        Box::pin(async move { is_trial })
+    }
+
+    fn add_to_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        recipients: u64,
+        max: u64,
+    ) -> BoxFuture<'a, Option<DailyCount>> {
+        let mut row = self.records.row(provider).lock();
+        let is_granted = row.daily_count + recipients <= max;
+        row.daily_count += if is_granted { recipients } else { 0 };
+        let count = DailyCount { is_granted, day: self.records.clock.now().date(), recipients: row.daily_count };
+        Box::pin(async move { Some(count) })
+    }
+
+    fn subtract_from_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        _: Date,
+        recipients: u64,
+    ) -> BoxFuture<'a, Option<u64>> {
+        let mut row = self.records.row(provider).lock();
+        row.daily_count -= recipients;
+        let count = row.daily_count;
+        Box::pin(async move { Some(count) })
+    }
+}

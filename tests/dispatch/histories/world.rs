@@ -1,0 +1,296 @@
+//! Runs a history in paused time, through the real chain, health, retry and unblocking code with default settings. An
+//! outbox in memory and a short loop take the place of PostgreSQL and the dispatcher's statements.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use postrider::{
+    config::{self, Dispatch, Events, HttpProvider, ProviderKind, Retry},
+    dispatch::{
+        chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer},
+        dispatcher::BlockReasonTracker,
+    },
+    email::{
+        delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
+        message::{self, ClientId, Clock, Message, RecipientIndex},
+    },
+    provider::{Provider, health::registry::ProviderRegistry},
+};
+use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random};
+use time::{OffsetDateTime, macros::datetime};
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep_until},
+};
+use tower::ServiceExt;
+
+use super::{
+    history::{Email, Flaw, HOUR, History, MINUTE, SECOND},
+    provider::{Adapter, Call},
+    records::{Records, RoundLog, Shown},
+};
+use crate::support::specimen::mailbox;
+
+pub const START: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
+
+/// How long a claim takes.
+pub const STATEMENT: Duration = Duration::from_millis(5);
+
+/// What has happened in a history.
+pub struct Run {
+    /// In the order of their start.
+    pub calls: Vec<Call>,
+    /// One for each email.
+    pub fates: Vec<Fate>,
+}
+
+#[derive(Debug)]
+pub struct Fate {
+    /// How each provider was shown when the email arrived.
+    pub shown: Vec<Shown>,
+    /// Its final status, and when it got it.
+    pub end: Option<(Status, Duration)>,
+}
+
+/// A row of the outbox.
+struct Pending {
+    message: Arc<Message>,
+    state: DeliveryState,
+    try_first: Option<ProviderName>,
+    wait_ends_at: Option<OffsetDateTime>,
+    block_reason: Option<BlockReason>,
+    due_at: OffsetDateTime,
+}
+
+struct World<'a> {
+    history: &'a History,
+    records: Arc<Records>,
+    chains: Chains,
+    policy: DemotionPolicy,
+    retry: RetryPolicy,
+    block_reasons: BlockReasonTracker,
+    outbox: Vec<Pending>,
+    /// The messages that are neither being sent nor finished, by their due time.
+    waiting: BTreeSet<(OffsetDateTime, usize)>,
+    rounds: JoinSet<(usize, Round)>,
+    fates: Vec<Fate>,
+    random: Random,
+}
+
+pub fn run(history: &History, seed: u64) -> Run {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let accounts = history.providers.iter().cloned().enumerate();
+        let adapters: Vec<_> =
+            accounts.map(|(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone()))).collect();
+        let fates = World::new(history, &adapters, seed).dispatch().await;
+        let mut calls: Vec<Call> = adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()).collect();
+        calls.sort_by_key(|call| call.start);
+        Run { calls, fates }
+    })
+}
+
+impl<'a> World<'a> {
+    fn new(history: &'a History, adapters: &[Arc<Adapter>], seed: u64) -> Self {
+        let mut random = Random::seed_from_u64(seed);
+        let configured = adapters.iter().zip(&history.providers).map(|(adapter, account)| {
+            let defaults = config::Provider::new(ProviderKind::Http(HttpProvider::new("http://127.0.0.1:1")));
+            let settings = config::Provider { messages_per_day: account.messages_per_day, ..defaults };
+            (adapter.clone() as Arc<dyn Provider>, settings)
+        });
+        let (registry, clock) = (ProviderRegistry::default(), Clock::starting_at(START));
+        let providers = ManagedProviders::with_jitter(configured.clone(), &registry, &clock, random.random());
+        let order: config::Chain = adapters.iter().map(|adapter| adapter.name().as_str()).collect();
+        let chain = Chain::new("default", &order, &providers).unwrap();
+        let records = Records {
+            adapters: configured.collect(),
+            accounts: history.providers.clone(),
+            rows: adapters.iter().map(|_| Default::default()).collect(),
+            changed: Default::default(),
+            providers,
+            registry,
+            clock,
+        };
+        let (slow_after, send_slots) = (Events::default().slow_after, Dispatch::default().concurrency);
+        Self {
+            history,
+            records: Arc::new(records),
+            chains: Chains::from([("default".to_owned(), chain)]),
+            policy: DemotionPolicy { slow_after, has_test_emails: false, send_slots },
+            retry: RetryPolicy::from(&Retry::default()),
+            block_reasons: BlockReasonTracker::default(),
+            outbox: Vec::new(),
+            waiting: BTreeSet::new(),
+            rounds: JoinSet::new(),
+            fates: Vec::new(),
+            random,
+        }
+    }
+
+    fn now(&self) -> OffsetDateTime {
+        self.records.clock.now()
+    }
+
+    /// Runs until every email has ended, or for 12 hours after the last one has arrived.
+    async fn dispatch(mut self) -> Vec<Fate> {
+        let started_at = Instant::now();
+        for index in 0..self.history.providers.len() {
+            let times: Vec<Duration> = self.history.emails.iter().map(|email| email.at).collect();
+            let is_quiet = move |now: Duration| times.iter().all(|at| now + 10 * MINUTE < *at || *at + 3 * HOUR < now);
+            tokio::spawn(self.records.clone().maintain(index, is_quiet));
+        }
+        let end = self.history.emails.last().unwrap().at + 12 * HOUR;
+        while started_at.elapsed() < end {
+            while let Some(email) = self.history.emails.get(self.outbox.len()).filter(|e| e.at <= started_at.elapsed())
+            {
+                self.accept(email);
+            }
+            let next_email = self.history.emails.get(self.outbox.len()).map(|email| email.at);
+            if next_email.is_none() && self.waiting.is_empty() && self.rounds.is_empty() {
+                break;
+            }
+            self.unblock();
+            let wake_at = (Instant::now() + self.claim()).min(started_at + next_email.unwrap_or(end));
+            tokio::select! {
+                biased;
+                Some(joined) = self.rounds.join_next() => self.settle(joined.unwrap()),
+                () = self.records.changed.notified(), if !self.waiting.is_empty() => {}
+                () = sleep_until(wake_at) => {}
+            }
+        }
+        self.fates
+    }
+
+    fn accept(&mut self, email: &Email) {
+        let (now, index) = (self.now(), self.outbox.len());
+        let from = if email.flaw == Some(Flaw::UnverifiedSender) { "cron@shop.example" } else { "shop@shop.example" };
+        let content = message::Email::new(mailbox(None, from), vec![mailbox(None, &format!("r{index}@gmail.com"))]);
+        let message = Message {
+            correlation_id: index.to_string(),
+            priority: email.priority,
+            unknown_outcome: email.policy,
+            expire_at: email.valid_for.map(|time| now + time),
+            ..Message::new(ClientId::new("shop"), now, content)
+        };
+        self.outbox.push(Pending {
+            state: DeliveryState::new(message.expire_at, now + Retry::default().longest_wait, email.policy),
+            message: Arc::new(message),
+            try_first: None,
+            wait_ends_at: None,
+            block_reason: None,
+            due_at: now,
+        });
+        self.waiting.insert((now, index));
+        let shown = (0..self.history.providers.len()).map(|provider| self.records.shown(provider)).collect();
+        self.fates.push(Fate { shown, end: None });
+    }
+
+    /// Like the statement, this takes the oldest messages, and makes them due as of their acceptance.
+    fn unblock(&mut self) {
+        let max = self.policy.send_slots - self.rounds.len();
+        for batch in self.block_reasons.take_unblocked(&self.chains, self.policy, max) {
+            let rows = self.outbox.iter_mut().enumerate();
+            let blocked = rows.filter(|(_, row)| row.block_reason.as_ref() == Some(&batch.block_reason));
+            let mut count = 0;
+            for (index, row) in blocked.take(batch.count) {
+                self.waiting.remove(&(row.due_at, index));
+                (row.block_reason, row.due_at) = (None, row.message.accepted_at);
+                self.waiting.insert((row.due_at, index));
+                count += 1;
+            }
+            if count < batch.count {
+                self.block_reasons.forget(&batch);
+            }
+        }
+    }
+
+    /// Claims as many due messages as the chain takes, and ends the expired ones. Returns when to look again.
+    fn claim(&mut self) -> Duration {
+        let now = self.now();
+        let due: Vec<_> = self.waiting.iter().copied().take_while(|(at, _)| *at <= now).collect();
+        let mut free = match self.chains["default"].readiness() {
+            ChainCapacity::Ready(ready) => ready.free.min(self.policy.send_slots - self.rounds.len()),
+            ChainCapacity::UnavailableUntil(_) => 0,
+        };
+        for (at, index) in due {
+            if self.outbox[index].state.expire_at.is_some_and(|expire_at| expire_at <= now) {
+                self.waiting.remove(&(at, index));
+                self.settle((index, Round::default()));
+            } else if free > 0 {
+                free -= 1;
+                self.waiting.remove(&(at, index));
+                self.start_round(index);
+            }
+        }
+        match self.waiting.first() {
+            Some((at, _)) if *at > now && self.block_reasons.is_empty() => (*at - now).unsigned_abs(),
+            Some((at, _)) if *at > now => SECOND.min((*at - now).unsigned_abs()),
+            Some(_) => SECOND,
+            None => 24 * HOUR,
+        }
+    }
+
+    fn start_round(&mut self, index: usize) {
+        let chain = self.chains["default"].clone();
+        let row = &mut self.outbox[index];
+        row.block_reason = None;
+        let Pending { message, state, .. } = &*row;
+        let offer = Offer {
+            message: message.clone(),
+            open: vec![RecipientIndex(0)],
+            accepted_before: false,
+            try_first: row.try_first.clone(),
+            try_last: state.try_last(&self.retry).cloned(),
+            only_first: state.is_bound(),
+            counted_at: chain.has_counted(state),
+            times: MessageTimes {
+                due_since: message.accepted_at,
+                expire_at: state.expire_at,
+                wait_ends_at: row.wait_ends_at,
+            },
+            demotion_policy: self.policy,
+            deadline: Instant::now() + Dispatch::default().attempt_timeout,
+            attempt_log: Arc::new(RoundLog {
+                records: self.records.clone(),
+                message: message.id,
+                expire_at: state.expire_at,
+            }),
+        };
+        let reservation = chain.first_for(message.id).and_then(|first| chain.reserve(&first, message.priority));
+        self.rounds.spawn(async move {
+            tokio::time::sleep(STATEMENT).await;
+            drop(reservation);
+            (index, chain.oneshot(offer).await.unwrap())
+        });
+    }
+
+    /// Stores what `delivery::next` decides, as the statement does.
+    fn settle(&mut self, (index, round): (usize, Round)) {
+        let now = self.now();
+        let row = &mut self.outbox[index];
+        let next = delivery::next(&row.state, &[RecipientIndex(0)], &round, &self.retry, now, self.random.random());
+        row.block_reason = None;
+        let (due_at, try_first, deferral, block_reason) = match next {
+            Next::Finished(status) | Next::Failed { status, .. } => {
+                self.fates[index].end = Some((status, (now - START).unsigned_abs()));
+                return;
+            }
+            Next::Retry { due_at, try_first, deferral, block_reason, .. } => {
+                (due_at, try_first, deferral, block_reason)
+            }
+        };
+        row.state.rounds += u32::from(delivery::uses_up_round(&row.state, &round, &self.retry, now));
+        row.state.deferral = deferral.or(row.state.deferral.take());
+        if let Some(last) = round.attempts.last() {
+            let is_unknown = last.has_class(OutcomeClass::OutcomeUnknown);
+            row.state.untried = false;
+            row.state.unknown_provider = last.provider.clone().filter(|_| is_unknown);
+            row.state.unknown_since = row.state.unknown_since.or(is_unknown.then_some(last.started_at));
+            row.try_first = try_first;
+        }
+        (row.due_at, row.wait_ends_at, row.block_reason) = (due_at, round.wait_end(), block_reason.clone());
+        self.waiting.insert((due_at, index));
+        if let Some(block_reason) = block_reason {
+            self.block_reasons.record(block_reason);
+        }
+    }
+}
