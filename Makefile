@@ -12,6 +12,7 @@
 # make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
+# make delay       how late emails are while a provider fails, beside direct calls and Postfix; 12 minutes, as root
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -25,7 +26,7 @@ MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help postgres run demo test test-peers check lint-tests dist sqlx openapi \
-  endurance fuzz model simulation newest bench
+  endurance fuzz model simulation newest bench delay
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -59,7 +60,8 @@ check: postgres lint-tests
 	.ci/top-level
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
 	  tests/deploy/production.sh deploy/examples/curl/send.sh
-	pyflakes3 deploy/examples/python/{send_http,receive_webhook}.py tests/released/harness tests/peers/sdks tests/peers/resend_api
+	pyflakes3 deploy/examples/python/{send_http,receive_webhook}.py tests/released/harness tests/peers/sdks tests/peers/resend_api \
+	  tests/delay
 	cargo fmt --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
@@ -102,3 +104,8 @@ newest: postgres
 
 bench: postgres
 	cargo run --release --locked -- bench
+
+# DELAY_ARGS takes other postrider programs to compare, and the options of `python3 tests/delay --help`.
+delay: postgres
+	cargo build --release --locked
+	python3 -B tests/delay "$${CARGO_TARGET_DIR:-target}/release/postrider" $(DELAY_ARGS)

@@ -1,0 +1,130 @@
+"""Measures how late emails are while a provider fails, with default settings and in real time.
+
+Each program is compared with a caller that tries the providers directly, and for faults of SMTP with Postfix. All
+scenarios run concurrently, against mocks on loopback. Only root can start Postfix.
+
+A delay runs from the call to the first acceptance by a provider that delivers the email. The median is that of the
+emails sent within --fault seconds of the fault's beginning; the other figures include three later ones. An email is
+lost if its sender gave up, its provider dropped it, or it expired. It has not arrived if it is still queued at the end.
+"""
+
+import argparse
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import as_completed
+from dataclasses import asdict
+from pathlib import Path
+
+from processes import Postgres, Workspace, spawn
+from providers import Fault, Relay
+from report import Figures, summarize, table
+from scenarios import SCENARIOS, Scenario, Timing, Trial
+from senders import POSTFIX, Direct, Postfix, Postrider, Sender
+
+# The default of `database.max_connections`, one for notifications, and a margin.
+CONNECTIONS_PER_PROCESS = 15
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser("tests/delay", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    names = [scenario.name for scenario in SCENARIOS]
+    add = parser.add_argument
+    add("programs", nargs="+", type=Path, metavar="PROGRAM", help="a postrider program")
+    add("--only", action="append", choices=names, metavar="NAME", help=f"one scenario, repeatable: {' '.join(names)}")
+    add("--interval", type=float, default=20, metavar="SECONDS", help="between two emails (default: %(default)s)")
+    add("--fault", type=float, default=240, metavar="SECONDS", help="length of a fault (default: %(default)s)")
+    add("--wait", type=float, default=400, metavar="SECONDS", help="longest wait after it (default: %(default)s)")
+    add("--logs", type=Path, metavar="FOLDER", help="keep the logs of Postrider and Postfix there")
+    add("--json", action="store_true", help="print JSON instead of a Markdown table")
+    arguments = parser.parse_args()
+    if not 0 < arguments.interval <= arguments.fault:
+        parser.error("--interval must be positive, and at most as long as --fault")
+    return arguments
+
+
+def label_programs(programs: list[Path]) -> dict[str, Path]:
+    """Names each program by its version, and also by its position if two have the same."""
+    versions = [subprocess.check_output([program.resolve(), "--version"], text=True).split()[1] for program in programs]
+    return {
+        f"Postrider {version}" + (f" ({index + 1})" if versions.count(version) > 1 else ""): program.resolve()
+        for index, (version, program) in enumerate(zip(versions, programs))
+    }
+
+
+def start_senders(
+    workspace: Workspace, postgres: Postgres, programs: dict[str, Path], scenario: Scenario
+) -> Iterator[tuple[str, Trial, Sender]]:
+    for index, (label, program) in enumerate(programs.items()):
+        trial = Trial(workspace, scenario)
+        if scenario.fault is Fault.QUOTA_EVENT_ONCE:
+            trial.providers[0].events_port = workspace.port()
+        yield label, trial, Postrider(workspace, f"{scenario.name}-{index + 1}", program, postgres, trial.providers)
+    trial = Trial(workspace, scenario)
+    yield "direct", trial, Direct(trial.providers)
+    if scenario.first is Relay:
+        trial = Trial(workspace, scenario)
+        yield "Postfix", trial, Postfix(workspace, f"{scenario.name}-postfix", trial.providers)
+
+
+def measure(
+    workspace: Workspace, programs: dict[str, Path], scenarios: list[Scenario], timing: Timing
+) -> dict[Scenario, dict[str, Figures]]:
+    postgres = Postgres(workspace, max_connections=CONNECTIONS_PER_PROCESS * len(programs) * len(scenarios) + 10)
+    print("Starting the senders.", file=sys.stderr)
+    trials = [trial for scenario in scenarios for trial in start_senders(workspace, postgres, programs, scenario)]
+    print(f"Measuring for about {timing.fault + timing.wait + 3 * timing.interval:.0f} s at most.", file=sys.stderr)
+    now = time.monotonic()
+    # The trials are spread over one interval, so that they do not compete for the processor.
+    runs = {
+        spawn(trial.run, sender, timing, now + timing.interval * index / len(trials)): (trial.scenario, label)
+        for index, (label, trial, sender) in enumerate(trials)
+    }
+    results: dict[Scenario, dict[str, Figures]] = {scenario: {} for scenario in scenarios}
+    for run in as_completed(runs):
+        scenario, label = runs[run]
+        if error := run.exception():
+            raise RuntimeError(f"{scenario.name}, {label}: {error!r}")
+        results[scenario][label] = summarize(scenario, run.result())
+    return results
+
+
+def copy_logs(source: Path, target: Path) -> None:
+    target.mkdir(parents=True, exist_ok=True)
+    for log in source.glob("*.log"):
+        shutil.copy(log, target)
+
+
+def main() -> None:
+    arguments = parse_arguments()
+    scenarios = [scenario for scenario in SCENARIOS if not arguments.only or scenario.name in arguments.only]
+    needs_postfix = any(scenario.first is Relay for scenario in scenarios)
+    if needs_postfix and not POSTFIX.exists():
+        raise RuntimeError(f"{POSTFIX} is missing; .ci/peers installs it")
+    if needs_postfix and os.geteuid() != 0:
+        raise RuntimeError("only root can start Postfix")
+    programs = label_programs(arguments.programs)
+    with Workspace() as workspace:
+        if arguments.logs:
+            workspace.callback(copy_logs, workspace.folder, arguments.logs)
+        results = measure(workspace, programs, scenarios, Timing(arguments.interval, arguments.fault, arguments.wait))
+    if arguments.json:
+        print(json.dumps({scenario.name: figures for scenario, figures in results.items()}, default=asdict, indent=2))
+    else:
+        print(table([*programs, "direct", *(["Postfix"] if needs_postfix else [])], results))
+
+
+if __name__ == "__main__":
+    # SIGTERM must stop the child processes too.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except (OSError, RuntimeError, subprocess.CalledProcessError) as failure:
+        sys.exit(f"error: {failure}")

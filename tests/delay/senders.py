@@ -1,0 +1,158 @@
+"""The senders that are compared: Postrider, Postfix, and a caller without a queue."""
+
+import base64
+import json
+import re
+import shutil
+import signal
+import subprocess
+from contextlib import suppress
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+from typing import Protocol
+
+from processes import LOOPBACK, Postgres, Workspace, post, wait_for_start
+from providers import EVENT_KEY, Email, Json, Provider, send_by_smtp
+
+POSTFIX = Path("/usr/sbin/postfix")
+CALL_TIMEOUT = 30
+
+
+class Sender(Protocol):
+    def send(self, email: Email) -> None:
+        """Returns when the sender has queued the email, or has finished with it."""
+
+    def queued(self) -> set[str]:
+        """The recipients of the emails that the sender still means to send."""
+
+
+class Direct:
+    """Tries each provider once, in order."""
+
+    def __init__(self, providers: list[Provider]) -> None:
+        self.providers = providers
+
+    def send(self, email: Email) -> None:
+        for provider in self.providers:
+            with suppress(OSError):
+                if provider.call(email, CALL_TIMEOUT):
+                    return
+
+    def queued(self) -> set[str]:
+        return set()
+
+
+class Postrider:
+    """A process with a database of its own. Only addresses and credentials are set."""
+
+    def __init__(
+        self, workspace: Workspace, name: str, program: Path, postgres: Postgres, providers: list[Provider]
+    ) -> None:
+        self.port = workspace.port()
+        self.recipients_by_id: dict[str, str] = {}
+        chain = dict(zip(["first", "backup"], providers))
+        settings: Json = {
+            "database.url": postgres.create_database(name),
+            "server.listen": f"{LOOPBACK}:{self.port}",
+            "chains.default": list(chain),
+        }
+        for provider_name, provider in chain.items():
+            settings |= {f"providers.{provider_name}.{key}": value for key, value in provider.settings().items()}
+        if events_port := providers[0].events_port:
+            settings["events.listen"] = f"{LOOPBACK}:{events_port}"
+            settings["providers.first.events.secret"] = f"whsec_{base64.b64encode(EVENT_KEY).decode()}"
+        config, log = workspace.folder / f"{name}.toml", workspace.folder / f"{name}.log"
+        config.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
+        # Environment variables would override the defaults, and SIGTERM would wait for the sends that hang.
+        process = workspace.start([program, "serve", "--config", config, "--migrate"], log, signal.SIGKILL, env={})
+        wait_for_start(process, log, self.is_ready)
+
+    def is_ready(self) -> bool:
+        try:
+            self.call("SendEmail", self.request(Email("ready@example.org")) | {"validateOnly": True})
+            return True
+        except (OSError, RuntimeError):
+            return False
+
+    def call(self, method: str, request: Json) -> Json:
+        status, body = post(self.port, f"/postrider.v1.EmailService/{method}", request, {}, CALL_TIMEOUT)
+        if status != 200:
+            raise RuntimeError(f"{method} fails with {status}: {body.decode()}")
+        return json.loads(body)
+
+    @staticmethod
+    def request(email: Email) -> Json:
+        addresses = {"from": {"address": email.sender}, "to": [{"address": email.recipient}]}
+        request: Json = {"email": addresses | {"subject": "Hello", "text": "Hello"}}
+        if email.lifetime:
+            request["expireAt"] = (datetime.now(timezone.utc) + timedelta(seconds=email.lifetime)).isoformat()
+        return request
+
+    def send(self, email: Email) -> None:
+        self.recipients_by_id[self.call("SendEmail", self.request(email))["messageId"]] = email.recipient
+
+    def queued(self) -> set[str]:
+        ids = list(self.recipients_by_id)
+        messages = self.call("BatchGetStatus", {"messageIds": ids})["messages"] if ids else []
+        for message in messages:
+            if message["status"] not in ("STATUS_NOT_YET_SENT", "STATUS_IN_PROCESS", "STATUS_REQUIRED_RESEND"):
+                del self.recipients_by_id[message["messageId"]]
+        return set(self.recipients_by_id.values())
+
+
+class Postfix:
+    """An instance in a folder of its own, with default timers. It sends everything to the mocks, and uses no DNS."""
+
+    SERVICES = """\
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+bounce unix - - n - 0 bounce
+defer unix - - n - 0 bounce
+retry unix - - n - - error
+error unix - - n - - error
+smtp unix - - n - - smtp
+scache unix - - n - 1 scache
+proxymap unix - - n - - proxymap
+postlog unix-dgram n - n - 1 postlogd
+"""
+
+    def __init__(self, workspace: Workspace, name: str, providers: list[Provider]) -> None:
+        self.port, self.log = workspace.port(), workspace.folder / f"{name}.log"
+        self.recipients: set[str] = set()
+        folder = workspace.folder / name
+        (folder / "spool").mkdir(parents=True)
+        (folder / "data").mkdir()
+        shutil.chown(folder / "data", "postfix")
+        first, *backups = (f"[{LOOPBACK}]:{provider.port}" for provider in providers)
+        settings = {
+            "compatibility_level": "3.6",
+            "queue_directory": folder / "spool",
+            "data_directory": folder / "data",
+            "maillog_file": self.log,
+            "maillog_file_prefixes": workspace.folder,
+            "myhostname": "postfix.example.com",
+            "mydestination": "",
+            "alias_maps": "",
+            "inet_interfaces": LOOPBACK,
+            "inet_protocols": "ipv4",
+            "mynetworks": LOOPBACK,
+            "smtp_dns_support_level": "disabled",
+            "smtpd_peername_lookup": "no",
+            "relayhost": first,
+            "smtp_fallback_relay": ", ".join(backups),
+        }
+        (folder / "main.cf").write_text("".join(f"{key} = {value}\n" for key, value in settings.items()))
+        (folder / "master.cf").write_text(f"{LOOPBACK}:{self.port} inet n - n - - smtpd\n{self.SERVICES}")
+        workspace.callback(subprocess.run, [POSTFIX, "-c", folder, "stop"], capture_output=True)
+        started = subprocess.run([POSTFIX, "-c", folder, "start"], capture_output=True, text=True)
+        if started.returncode != 0:
+            reason = self.log.read_text() if self.log.exists() else started.stderr
+            raise RuntimeError(f"{name} does not start:\n{reason}")
+
+    def send(self, email: Email) -> None:
+        send_by_smtp(self.port, email, CALL_TIMEOUT)
+        self.recipients.add(email.recipient)
+
+    def queued(self) -> set[str]:
+        return self.recipients - set(re.findall(r"to=<(.+?)>.* status=(?:sent|bounced)", self.log.read_text()))
