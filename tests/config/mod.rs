@@ -202,6 +202,21 @@ fn a_type_that_can_never_be_attached_is_a_warning() {
 }
 
 #[test]
+fn port_465_means_implicit_tls_unless_tls_is_set() {
+    let (port, tls) = ("POSTRIDER_PROVIDERS__RELAY__PORT", "POSTRIDER_PROVIDERS__RELAY__TLS");
+    for (environment, expected) in [
+        (&[][..], "starttls"),
+        (&[(port, "587")], "starttls"),
+        (&[(port, "465")], "implicit"),
+        (&[(port, "465"), (tls, "starttls")], "starttls"),
+        (&[(port, "465"), (tls, "none")], "none"),
+    ] {
+        let settings = load(WHOLE, environment).unwrap();
+        assert_eq!(format!("{:?}", smtp(&settings, "relay").tls).to_lowercase(), expected, "{environment:?}");
+    }
+}
+
+#[test]
 fn the_environment_overrides_the_file() {
     let settings = load(
         &format!("[retry]\nmax_rounds = 5\npause = \"10s\"\n{WHOLE}"),

@@ -9,6 +9,7 @@ pub mod caller;
 pub mod certificates;
 pub mod checks;
 pub mod chromium;
+pub mod clock;
 pub mod content_rows;
 pub mod database_relay;
 pub mod dev;

@@ -216,8 +216,8 @@ fn relay(address: SocketAddr) -> SmtpProvider {
     let mut relay = SmtpProvider::new(address.ip().to_string());
     relay.port = Some(address.port());
     relay.tls = SmtpTls::None;
-    relay.command_timeout = Duration::from_secs(10);
-    relay.data_timeout = Duration::from_secs(20);
+    relay.command_timeout = Some(Duration::from_secs(10));
+    relay.data_timeout = Some(Duration::from_secs(20));
     relay
 }
 

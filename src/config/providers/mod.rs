@@ -252,7 +252,7 @@ fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, pr
         ProviderKind::Api(api) => (&["connect_timeout", "timeout"], api.connect_timeout + api.timeout),
         ProviderKind::Smtp(smtp) => (
             &["connect_timeout", "command_timeout", "data_timeout"],
-            smtp.connect_timeout + smtp.command_timeout + smtp.data_timeout,
+            smtp.connect_timeout + smtp.max_command_wait() + smtp.max_data_wait(),
         ),
     };
     let keys: Vec<String> = keys.iter().map(|key| format!("{path}.{key}")).collect();

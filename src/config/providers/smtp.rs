@@ -24,18 +24,19 @@ section! {
         password: Option<SecretString> => secret,
         /// The server's port; by default 465 for implicit TLS, else 587.
         port: Option<u16> => optional_within(1..=u16::MAX),
-        /// How the connection is secured.
-        tls: SmtpTls = SmtpTls::Starttls => any,
+        /// How the connection is secured; by default with implicit TLS on port 465, else with STARTTLS.
+        tls: SmtpTls = SmtpTls::Starttls => with_default(SmtpTls::default_for(port)),
         /// The authentication mechanism.
         auth: Option<SmtpAuth> => optional,
         /// Our name in EHLO; by default the machine's host name.
         hello_name: Option<String> => optional,
         /// The longest wait for the connection and for TLS.
         connect_timeout: Duration = 10 * SECOND => within(millis(10)..=HOUR),
-        /// The longest wait for the reply to a command. The default comes from RFC 5321, section 4.5.3.2.
-        command_timeout: Duration = 5 * MINUTE => within(millis(10)..=HOUR),
-        /// The longest wait for the reply to the dot that ends `DATA`. The default comes from RFC 5321.
-        data_timeout: Duration = 10 * MINUTE => within(millis(10)..=HOUR),
+        /// The longest wait for the reply to a command. Without it, the wait is shorter while another provider could
+        /// take the email.
+        command_timeout: Option<Duration> => optional_within(millis(10)..=HOUR),
+        /// The longest wait for the reply to the dot that ends `DATA`. Without it, the wait may be shorter too.
+        data_timeout: Option<Duration> => optional_within(millis(10)..=HOUR),
         /// How long an idle connection is kept.
         idle: Duration = 30 * SECOND => within(millis(0)..=HOUR),
         /// The longest time a connection is used.
@@ -67,6 +68,13 @@ pub enum SmtpTls {
     Implicit,
     /// The connection is not encrypted. Credentials are then sent only to a loopback address.
     None,
+}
+
+impl SmtpTls {
+    /// Port 465 is reserved for implicit TLS (RFC 8314, section 7.3).
+    fn default_for(port: Option<u16>) -> Self {
+        if port == Some(465) { Self::Implicit } else { Self::Starttls }
+    }
 }
 
 impl EnumValue for SmtpTls {
@@ -107,6 +115,16 @@ impl SmtpProvider {
     /// A server at this host, with default settings.
     pub fn new(host: impl Into<String>) -> Self {
         Self { host: host.into(), ..Self::default() }
+    }
+
+    /// `command_timeout`, or else the 5 minutes of RFC 5321, section 4.5.3.2.
+    pub(crate) fn max_command_wait(&self) -> Duration {
+        self.command_timeout.unwrap_or(5 * MINUTE)
+    }
+
+    /// `data_timeout`, or else the 10 minutes of RFC 5321, section 4.5.3.2.
+    pub(crate) fn max_data_wait(&self) -> Duration {
+        self.data_timeout.unwrap_or(10 * MINUTE)
     }
 }
 

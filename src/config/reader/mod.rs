@@ -141,6 +141,10 @@ impl Visitor for SettingsReader<'_> {
         value
     }
 
+    fn with_default<T: Value>(&mut self, key: &str, _: T, default: T) -> T {
+        self.any(key, default)
+    }
+
     fn secret(&mut self, key: &str, value: Option<SecretString>) -> Option<SecretString> {
         self.secret_with_file(key, value, &mut None)
     }

@@ -142,6 +142,11 @@ pub(crate) trait Visitor {
         self.setting(key, Some(value.clone()), ValueRule::Any).unwrap_or(value)
     }
 
+    /// A setting whose default depends on a setting before it. Only the visitor that reads the settings uses `default`.
+    fn with_default<T: Value>(&mut self, key: &str, value: T, _default: T) -> T {
+        self.any(key, value)
+    }
+
     /// A setting with a default and bounds.
     fn within<T: Value>(&mut self, key: &str, value: T, bounds: RangeInclusive<T>) -> T {
         self.setting(key, Some(value.clone()), ValueRule::Within(bounds)).unwrap_or(value)

@@ -11,10 +11,10 @@ use reqwest::{
     header::{ACCEPT_ENCODING, HeaderMap, HeaderValue},
     redirect, retry,
 };
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::{
-    ApiResponse, Request, SettingsError,
+    ApiResponse, Request, SettingsError, await_reply,
     body::BodyProgress,
     proxy::{Proxy, ProxyFailure},
     tls,
@@ -86,7 +86,7 @@ impl Client {
     pub(crate) async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
         let Request { method, url, headers, body, .. } = request;
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
-        match timeout_at(deadline, sent).await {
+        match await_reply(deadline, sent).await {
             Ok(Ok(response)) => {
                 telemetry::record_provider_reply("http.response", response.status().as_u16());
                 Ok(ApiResponse::read(response, deadline).await)

@@ -5,6 +5,7 @@
 pub(crate) mod body;
 mod client;
 pub(crate) mod proxy;
+mod reply_timeout;
 mod request;
 pub(crate) mod response;
 mod settings;
@@ -13,6 +14,7 @@ pub(crate) mod tls;
 pub(crate) use self::settings::SettingsError;
 pub(crate) use self::{
     client::{Client, ClientOptions, RequestFailure, http_client_builder},
+    reply_timeout::await_reply,
     request::{Request, append_path},
     response::ApiResponse,
     settings::{api_key, authorization_header, parse_url, secret_header},

@@ -7,7 +7,9 @@ use reqwest::{
     header::{CONTENT_TYPE, HeaderMap},
 };
 use serde_json::Value;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
+
+use super::await_reply;
 
 /// A response. The status and the headers are complete; the body may not be.
 #[derive(Debug)]
@@ -37,7 +39,7 @@ impl ApiResponse {
     pub(crate) async fn read(response: Response, deadline: Instant) -> Self {
         let (status, received_at) = (response.status().as_u16(), SystemTime::now());
         let headers = response.headers().clone();
-        let body = timeout_at(deadline, read_body(response)).await.ok().flatten();
+        let body = await_reply(deadline, read_body(response)).await.ok().flatten();
         Self { status, headers, body, received_at }
     }
 

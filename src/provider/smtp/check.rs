@@ -3,22 +3,24 @@
 use tokio::time::Instant;
 
 use super::{
-    SmtpProvider, SmtpTimeouts,
+    SmtpProvider,
     classify::{classify, may_be_connection_limit},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     session::ClientSession,
-    stream::StageTimeouts,
+    timeouts::StageTimeouts,
 };
 use crate::{
     email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     net::credentials::CredentialError,
-    provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line},
+    provider::{
+        Patience,
+        check::{CHECK_TIMEOUT, CheckFinding, reply_line},
+    },
 };
 
 impl SmtpProvider {
     pub(super) async fn check_server(&self) -> Check {
-        let SmtpTimeouts { connect, command, data } = self.timeouts;
-        let timeouts = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
+        let timeouts = self.timeouts.start(Patience::default(), Instant::now() + CHECK_TIMEOUT);
         // If this counter rises after a refusal, the server still works on our other connections.
         let completed_commands = self.pool.completed_commands();
         let running_check = self.pool.count_check();

@@ -13,13 +13,14 @@ use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     login::{ClientLogin, LoginSecret},
     session::ClientSession,
-    stream::{ClientStream, StageTimeouts},
+    stream::ClientStream,
+    timeouts::StageTimeouts,
 };
 use crate::{
     config::{self, SmtpAuth, SmtpTls},
     email::delivery::ProviderName,
     net::{
-        credentials::{CredentialCache, oauth::TokenServer},
+        credentials::{CredentialCache, CredentialError, oauth::TokenServer},
         outbound::{ClientOptions, SettingsError, tls},
     },
     provider::{LoginGate, login_gate::LoginAttempt},
@@ -63,7 +64,7 @@ impl SmtpServer {
     pub(super) fn new(name: &ProviderName, settings: &config::SmtpProvider) -> Result<Self, SettingsError> {
         let options = ClientOptions {
             connect_timeout: settings.connect_timeout,
-            timeout: settings.command_timeout,
+            timeout: settings.max_command_wait(),
             ca_file: settings.ca_file.as_ref(),
             proxy: Some(&settings.proxy),
         };
@@ -261,9 +262,11 @@ async fn fetch_token(
     tokens: &Arc<CredentialCache<TokenServer>>,
     timeouts: &StageTimeouts,
 ) -> Result<Arc<SecretString>, SmtpFailure> {
-    let refusal = match timeout_at(timeouts.deadline, tokens.get()).await {
+    let end = timeouts.latest_end(Stage::Auth);
+    let refusal = match timeout_at(end, tokens.get()).await {
         Ok(Ok(token)) => return Ok(token),
         Ok(Err(reason)) => LocalRefusal::NoToken(reason),
+        Err(_) if end < timeouts.deadline => LocalRefusal::NoToken(CredentialError::failing("no token in time")),
         Err(_) => LocalRefusal::DeadlinePassed,
     };
     Err(SmtpFailure::local(Stage::Auth, refusal))

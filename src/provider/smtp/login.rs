@@ -13,7 +13,7 @@ use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
     session::ClientSession,
-    stream::StageTimeouts,
+    timeouts::StageTimeouts,
 };
 use crate::{config::SmtpAuth, provider::check::without_secrets};
 

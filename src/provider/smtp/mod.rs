@@ -24,10 +24,11 @@ pub(super) mod refusal_reason;
 pub(super) mod reply;
 mod session;
 mod stream;
+mod timeouts;
 mod transaction;
 pub(super) mod verp;
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
@@ -41,7 +42,7 @@ use self::{
     pool::SessionPool,
     recipients::TransactionResult,
     session::ClientSession,
-    stream::StageTimeouts,
+    timeouts::{SmtpTimeouts, StageTimeouts},
     transaction::PipeliningSupport,
     verp::Verp,
 };
@@ -71,13 +72,6 @@ pub struct SmtpProvider {
     timeouts: SmtpTimeouts,
 }
 
-/// The timeouts in the settings.
-struct SmtpTimeouts {
-    connect: Duration,
-    command: Duration,
-    data: Duration,
-}
-
 impl SmtpProvider {
     /// Creates the adapter. Reads the files that the settings name; opens no connection.
     pub fn new(name: ProviderName, settings: &config::SmtpProvider) -> Result<Self, SettingsError> {
@@ -90,11 +84,7 @@ impl SmtpProvider {
             verp: None,
             pool: SessionPool::new(settings.idle, settings.connection_age, settings.messages_per_connection),
             pipelining: PipeliningSupport::default(),
-            timeouts: SmtpTimeouts {
-                connect: settings.connect_timeout,
-                command: settings.command_timeout,
-                data: settings.data_timeout,
-            },
+            timeouts: SmtpTimeouts::new(settings),
             name,
         })
     }
@@ -137,9 +127,7 @@ impl SmtpProvider {
             Ok(message) => message,
             Err(classified) => return uniform_outcome(&request.recipients, &classified),
         };
-        let SmtpTimeouts { connect, command, data } = self.timeouts;
-        let timeouts = StageTimeouts { connect, command, data, deadline: request.deadline };
-        self.deliver(&mut request, message, &timeouts).await
+        self.deliver(&mut request, message).await
     }
 
     /// Renders and signs the message. For a MIME email, chooses the original or the converted form, depending on the
@@ -163,12 +151,14 @@ impl SmtpProvider {
     }
 
     /// Sends the message in as many envelopes as needed.
-    async fn deliver(&self, request: &mut SendRequest, mut message: MessageData, timeouts: &StageTimeouts) -> Outcome {
+    async fn deliver(&self, request: &mut SendRequest, mut message: MessageData) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
         let mut remaining = request.recipients.clone();
         while !remaining.is_empty() {
-            let part = match self.deliver_envelope(request, &mut message, &remaining, timeouts).await {
+            // The server has finished any earlier envelope, so each one gets the whole patience.
+            let timeouts = self.timeouts.start(request.patience, request.deadline);
+            let part = match self.deliver_envelope(request, &mut message, &remaining, &timeouts).await {
                 Ok(transaction) => {
                     remaining = transaction.remaining;
                     transaction.outcome
@@ -243,13 +233,14 @@ impl SmtpProvider {
         let completed_commands = self.pool.completed_commands();
         let connection_guard = self.pool.count_connection();
         let checks_ended = self.pool.checks_ended();
+        let latest_end = timeouts.latest_end(Stage::Banner);
         let mut opened = self.server.open(timeouts).await;
         if opened.as_ref().is_err_and(may_be_connection_limit)
-            && self.pool.wait_for_checks(checks_ended, timeouts.deadline).await
+            && self.pool.wait_for_checks(checks_ended, latest_end).await
         {
             opened = self.server.open(timeouts).await;
         }
-        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_quitting(timeouts.deadline).await {
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_quitting(latest_end).await {
             opened = self.server.open(timeouts).await;
         }
         let failure = match opened {

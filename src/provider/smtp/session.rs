@@ -15,9 +15,10 @@ use super::{
     connection_count::ConnectionGuard,
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
-    stream::{ClientStream, StageTimeouts},
+    stream::ClientStream,
+    timeouts::StageTimeouts,
 };
-use crate::{config::SmtpAuth, email::message::Requirement, monitoring::telemetry};
+use crate::{config::SmtpAuth, email::message::Requirement, monitoring::telemetry, net::outbound::await_reply};
 
 /// How long to wait for the reply to QUIT.
 pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -152,7 +153,12 @@ impl ClientSession {
 
     /// Reads the next outstanding reply.
     pub(super) async fn read_reply(&mut self, stage: Stage, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        match timeout_at(timeouts.until(stage), self.stream.reply()).await {
+        let (until, reply) = (timeouts.until(stage), self.stream.reply());
+        // Before the final dot, giving up is safe. After a freeze it is even safer than going on, since another process
+        // may have taken over the message.
+        let reply =
+            if stage == Stage::FinalDot { await_reply(until, reply).await } else { timeout_at(until, reply).await };
+        match reply {
             Ok(Ok(reply)) => {
                 telemetry::record_provider_reply(stage.trace_name(), reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
@@ -294,9 +300,16 @@ impl Extensions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::provider::smtp::{
-        failure::Cause,
-        login::{ClientLogin, LoginSecret},
+    use crate::{
+        config::SmtpProvider,
+        provider::{
+            Patience,
+            smtp::{
+                failure::Cause,
+                login::{ClientLogin, LoginSecret},
+                timeouts::SmtpTimeouts,
+            },
+        },
     };
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
@@ -319,8 +332,8 @@ mod tests {
         });
         let socket = TcpStream::connect(address).await.expect("a connection");
         let stream = ClientStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
-        let long = Duration::from_secs(10);
-        let timeouts = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
+        let timeouts = SmtpTimeouts::new(&SmtpProvider::new("relay.example"));
+        let timeouts = timeouts.start(Patience::default(), Instant::now() + Duration::from_secs(10));
         let name = ClientId::Domain("client.example".to_owned());
         let Ok(mut session) = ClientSession::greet(stream, &name, &timeouts).await else { panic!("no greeting") };
 

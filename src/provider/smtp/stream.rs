@@ -1,6 +1,6 @@
-//! The connection of an SMTP session, with or without TLS, and the timeouts of its stages.
+//! The connection of an SMTP session, with or without TLS.
 
-use std::{io, net::SocketAddr, time::Duration};
+use std::{io, net::SocketAddr};
 
 use bytes::{Buf, BytesMut};
 use futures_util::FutureExt;
@@ -8,43 +8,10 @@ use rustls_pki_types::ServerName;
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::TcpStream,
-    time::Instant,
 };
 use tokio_rustls::TlsConnector;
 
-use super::{
-    failure::{ConnectionLoss, Stage},
-    reply::Reply,
-};
-
-/// The timeout of each stage.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct StageTimeouts {
-    /// The timeout for connecting, and for the TLS handshake.
-    pub(super) connect: Duration,
-    /// The timeout for the reply to a command.
-    pub(super) command: Duration,
-    /// The timeout for the reply to the final dot.
-    pub(super) data: Duration,
-    /// The deadline of the whole send attempt.
-    pub(super) deadline: Instant,
-}
-
-impl StageTimeouts {
-    /// Returns the deadline of a stage that begins now. RFC 5321, section 4.5.3.2, asks for 5 minutes for the greeting
-    /// and most commands, 2 for DATA, 3 for each block of the content and 10 after the final dot. Here `command` takes
-    /// the place of the 5 minutes. So DATA gets 2/5 of `command`, and a block of the content gets 3/5.
-    pub(super) fn until(&self, stage: Stage) -> Instant {
-        let timeout = match stage {
-            Stage::Connect | Stage::Tls => self.connect,
-            Stage::Banner | Stage::Hello | Stage::Auth | Stage::Mail | Stage::Rcpt => self.command,
-            Stage::Data => self.command * 2 / 5,
-            Stage::Body => self.command * 3 / 5,
-            Stage::FinalDot => self.data,
-        };
-        Instant::now().checked_add(timeout).map_or(self.deadline, |end| end.min(self.deadline))
-    }
-}
+use super::{failure::ConnectionLoss, reply::Reply};
 
 /// The longest reply, in bytes, so that a server that never ends a line cannot use up memory.
 const MAX_REPLY_BYTES: usize = 64 * 1024;
@@ -160,34 +127,10 @@ fn is_this_machine(peer: SocketAddr) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use tokio::{net::TcpListener, task::yield_now, time::timeout};
-
-    #[tokio::test(start_paused = true)]
-    async fn stages_have_the_timeouts_of_rfc_5321_but_end_by_the_deadline() {
-        let (minute, now) = (Duration::from_secs(60), Instant::now());
-        let timeouts = StageTimeouts {
-            connect: Duration::from_secs(10),
-            command: 5 * minute,
-            data: 10 * minute,
-            deadline: now + 8 * minute,
-        };
-        let table = [
-            (Stage::Connect, Duration::from_secs(10)),
-            (Stage::Tls, Duration::from_secs(10)),
-            (Stage::Banner, 5 * minute),
-            (Stage::Mail, 5 * minute),
-            (Stage::Rcpt, 5 * minute),
-            (Stage::Data, 2 * minute),
-            (Stage::Body, 3 * minute),
-            (Stage::FinalDot, 8 * minute),
-        ];
-        for (stage, expected) in table {
-            assert_eq!(timeouts.until(stage) - now, expected, "{stage:?}");
-        }
-        let unbounded = StageTimeouts { deadline: now + 60 * minute, ..timeouts };
-        assert_eq!(unbounded.until(Stage::FinalDot) - now, 10 * minute);
-    }
 
     async fn connected() -> (ClientStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");

@@ -21,7 +21,7 @@ use super::{
     recipients::{Envelope, TransactionResult},
     reply::Reply,
     session::ClientSession,
-    stream::StageTimeouts,
+    timeouts::StageTimeouts,
 };
 use crate::email::message::RecipientIndex;
 

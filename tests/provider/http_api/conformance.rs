@@ -5,6 +5,8 @@ mod damaged;
 mod mime_email;
 mod rows;
 
+use std::time::Duration;
+
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     email::{
@@ -13,10 +15,17 @@ use postrider::{
     },
     provider::Provider,
 };
-use tokio::task::JoinSet;
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+    task::JoinSet,
+};
 
 use self::rows::ROWS;
-use super::{Behaviour, HttpPeer, Way, build, carried_by_all, health, send_request, subject::SUBJECTS};
+use super::{
+    Behaviour, HttpPeer, Way, build, carried_by_all, health, send_request, subject::SUBJECTS, summary, to_one,
+};
+use crate::support::clock::skip_time;
 
 #[tokio::test]
 async fn every_adapter_passes_every_row() {
@@ -45,6 +54,22 @@ async fn every_adapter_passes_every_row() {
         }
     }
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
+}
+
+#[tokio::test]
+async fn a_process_that_was_frozen_reads_the_response() {
+    let (subject, listener) = (&super::postmark::SUBJECT, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let account = build(&(subject.settings)(&Way::to(&format!("http://{}", listener.local_addr().unwrap()))));
+    let serve = async {
+        let (mut socket, _) = listener.accept().await.unwrap();
+        socket.read_u8().await.unwrap();
+        skip_time(Duration::from_mins(1)).await;
+        socket.write_all((subject.accept)().as_bytes()).await.unwrap();
+        socket
+    };
+    let (outcome, _socket) = tokio::join!(account.send(send_request(to_one(), &[0])), serve);
+    assert_eq!(summary(&outcome), "ACCEPTED RECIPIENT 200 / healthy");
+    assert!(outcome.provider_message_id.is_some());
 }
 
 /// A change to an email, and its name.

@@ -122,8 +122,11 @@ async fn a_closed_port_fails_also_for_checks_at_the_same_time() {
 async fn a_silent_relay_fails_within_20_seconds_whatever_the_timeouts() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let hour = Duration::from_secs(3600);
-    let relay =
-        provider(&Settings { connect_timeout: hour, command_timeout: hour, ..settings(silent.local_addr().unwrap()) });
+    let relay = provider(&Settings {
+        connect_timeout: hour,
+        command_timeout: Some(hour),
+        ..settings(silent.local_addr().unwrap())
+    });
     tokio::time::pause();
     let check = tokio::time::timeout(Duration::from_secs(20), relay.check()).await.expect("in time");
     assert!(check.failure().is_some_and(|step| step.detail.contains("in time")), "{check:?}");

@@ -6,6 +6,7 @@ mod encryption;
 mod mime_email;
 mod odd_servers;
 mod other_server;
+mod patience;
 mod pipelining;
 mod random_replies;
 mod real_postfix;
@@ -45,8 +46,8 @@ pub fn settings(server: SocketAddr) -> config::SmtpProvider {
         auth: None,
         hello_name: Some("client.example".to_owned()),
         connect_timeout: Duration::from_secs(10),
-        command_timeout: Duration::from_secs(10),
-        data_timeout: Duration::from_secs(10),
+        command_timeout: Some(Duration::from_secs(10)),
+        data_timeout: Some(Duration::from_secs(10)),
         idle: Duration::from_secs(60),
         connection_age: Duration::from_secs(600),
         messages_per_connection: 100,
@@ -62,7 +63,12 @@ pub fn settings(server: SocketAddr) -> config::SmtpProvider {
 /// The same with short timeouts, for a server that does not respond.
 fn impatient(server: SocketAddr) -> config::SmtpProvider {
     let little = Duration::from_millis(500);
-    config::SmtpProvider { connect_timeout: little, command_timeout: little, data_timeout: little, ..settings(server) }
+    config::SmtpProvider {
+        connect_timeout: little,
+        command_timeout: Some(little),
+        data_timeout: Some(little),
+        ..settings(server)
+    }
 }
 
 pub fn provider(settings: &config::SmtpProvider) -> SmtpProvider {

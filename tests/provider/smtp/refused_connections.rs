@@ -33,7 +33,7 @@ async fn a_connection_refused_while_another_works_is_above_a_limit_whatever_the_
 #[tokio::test]
 async fn a_relay_that_fails_while_it_takes_emails_is_down_immediately() {
     let relay = SmallRelay::start(3, LONG).await;
-    let adapter = provider(&Settings { connect_timeout: LONG, data_timeout: LONG, ..settings(relay.address) });
+    let adapter = provider(&Settings { connect_timeout: LONG, data_timeout: Some(LONG), ..settings(relay.address) });
     let under_way = async { tokio::join!(adapter.send(message()), adapter.send(message()), adapter.send(message())) };
     let down = async {
         relay.wait_for_contents(3).await;
@@ -51,7 +51,7 @@ async fn a_relay_that_fails_while_it_takes_emails_is_down_immediately() {
 async fn a_relay_that_refuses_connections_and_does_not_respond_on_others_is_down() {
     let relay = SmallRelay::refusing_by("421 Try again later", 1, LONG).await;
     let little = Duration::from_millis(500);
-    let adapter = provider(&Settings { connect_timeout: little, data_timeout: LONG, ..settings(relay.address) });
+    let adapter = provider(&Settings { connect_timeout: little, data_timeout: Some(LONG), ..settings(relay.address) });
     let refused = async {
         relay.wait_for_contents(1).await;
         adapter.send(message()).await

@@ -111,7 +111,7 @@ fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
         provider.breaker.open_for = CIRCUIT_TIMEOUT * 10;
         provider.breaker.open_longest = CIRCUIT_TIMEOUT * 10;
         match &mut provider.kind {
-            ProviderKind::Smtp(smtp) => smtp.command_timeout = scale.provider_timeout,
+            ProviderKind::Smtp(smtp) => smtp.command_timeout = Some(scale.provider_timeout),
             ProviderKind::Http(http) => http.timeout = scale.provider_timeout,
             ProviderKind::Api(api) => api.timeout = scale.provider_timeout,
         }
