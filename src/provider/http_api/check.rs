@@ -1,5 +1,7 @@
 //! Checks an account at an HTTP API without an email: connection, TLS, and one authenticated request.
 
+use std::time::Duration;
+
 use base64::{Engine, prelude::BASE64_STANDARD};
 use reqwest::header::{HeaderMap, HeaderValue};
 use tokio::time::{Instant, timeout_at};
@@ -16,6 +18,9 @@ use crate::{
 
 /// The header by which a server can tell a check from other requests.
 const CHECK_HEADER: &str = "postrider-check";
+
+/// How long a refused email waits to learn whether the key is the reason.
+const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl HttpApiProvider {
     pub(super) async fn check_account(&self) -> Check {
@@ -52,6 +57,13 @@ impl HttpApiProvider {
         // `cause`, the short reason for a failure, is written to the log. So it is dropped if it contains a secret.
         finding.cause = finding.cause.filter(|cause| without_secrets(cause.as_str(), &secrets) == cause.as_str());
         finding.into_check(step, steps)
+    }
+
+    /// Whether the provider answers the request of a check with 401. No answer is no refusal.
+    pub(super) async fn is_key_refused(&self, deadline: Instant) -> bool {
+        let deadline = deadline.min(Instant::now() + KEY_CHECK_TIMEOUT);
+        let Ok(request) = self.authorize_check(self.api.check_request(), deadline).await else { return false };
+        self.check_client.exchange(request, deadline).await.is_ok_and(|response| response.status == 401)
     }
 
     /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.

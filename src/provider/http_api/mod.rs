@@ -31,7 +31,7 @@ use super::{
 use crate::{
     config::ApiProvider,
     email::{
-        delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+        delivery::{Check, HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
         message::{EmailAddress, RecipientIndex, Repair},
     },
     net::{
@@ -63,6 +63,12 @@ pub(super) trait Api: Send + Sync {
 
     /// Whether the response refuses only the temporary credentials. The request is then retried once with fresh ones.
     fn needs_fresh_credentials(&self, _response: &ApiResponse) -> bool {
+        false
+    }
+
+    /// Whether the provider gives this response both for a wrong key and for a sender domain that the account lacks.
+    /// The [`check_request`](Self::check_request), which must not name that domain, then shows which it is.
+    fn refuses_key_or_domain(&self, _response: &ApiResponse) -> bool {
         false
     }
 
@@ -220,10 +226,17 @@ impl HttpApiProvider {
             self.api.forget_credentials();
             response = self.post(&context, request).await;
         }
-        let outcome = match response {
-            Ok(response) => quotes::outcome(&*self.api, &context, &response),
+        let response = match response {
+            Ok(response) => response,
             Err(outcome) => return outcome,
         };
+        let outcome = quotes::outcome(&*self.api, &context, &response);
+        if outcome.cause == Some(HealthCause::CREDENTIALS_REFUSED)
+            && self.api.refuses_key_or_domain(&response)
+            && !Box::pin(self.is_key_refused(request.deadline)).await
+        {
+            return classify::outcome(&context, &response, Some(Classification::sender_not_verified()));
+        }
         if outcome.signal == ProviderSignal::Misconfigured {
             self.api.forget_credentials();
         }
@@ -240,8 +253,12 @@ impl HttpApiProvider {
         if end <= Instant::now() {
             return Err(timeout_failure.outcome(recipients, BodyProgress::NotStarted));
         }
-        let http_request = match timeout_at(end, self.api.authorize(http_request)).await {
+        let authorized_by = request.patience.before_content.map_or(end, |patience| end.min(Instant::now() + patience));
+        let http_request = match timeout_at(authorized_by, self.api.authorize(http_request)).await {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
+            Err(_) if authorized_by < end => {
+                return Err(CredentialError::failing("no token in time").outcome(recipients));
+            }
             Err(_) => return Err(timeout_failure.outcome(recipients, BodyProgress::NotStarted)),
         };
         let body_started = http_request.body.body_started();

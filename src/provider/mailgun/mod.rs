@@ -151,6 +151,11 @@ impl Api for Mailgun {
         Some(classification.with_text(None, message.unwrap_or(&text)))
     }
 
+    /// With a configured domain, all emails get the same answer, whichever of the two is wrong.
+    fn refuses_key_or_domain(&self, response: &ApiResponse) -> bool {
+        response.status == 401 && self.domain.is_none()
+    }
+
     /// Posts an empty message in test mode. If the key is valid, Mailgun answers 400 because the message is incomplete.
     /// A GET request would not work with a key that may only send. Without a configured domain there is no URL to post
     /// to, so the check lists the account's domains instead.

@@ -162,6 +162,17 @@ async fn a_token_is_for_the_cloud_of_the_url_is_shared_and_is_replaced_once_if_i
     assert_eq!(scope, format!("{}/.default", graph.base()));
 }
 
+#[tokio::test]
+async fn a_silent_token_server_uses_up_the_patience() {
+    let (entra, mut graph) = (HttpPeer::start(&[Behaviour::Silent]).await, HttpPeer::start(&[Behaviour::Silent]).await);
+    let mut request = send_request(to_one(), &[0]);
+    request.patience.before_content = Some(Duration::from_millis(100));
+    let outcome = build(&account(&Way::to(&graph.base()), &entra.base(), None, None)).send(request).await;
+    assert_eq!(summary(&outcome), "UNAVAILABLE PROVIDER credentials / failing");
+    assert_eq!(outcome.cause.unwrap().as_str(), "no token in time");
+    assert!(graph.is_quiet());
+}
+
 /// The class and scope of the outcome for a refusal, and the signal.
 async fn meaning(token: &str, mailbox: Option<&str>, (status, code, text): (u16, &str, &str)) -> String {
     let entra = HttpPeer::start(&[issued(token)]).await;

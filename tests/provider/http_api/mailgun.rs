@@ -131,6 +131,30 @@ async fn the_domain_is_configured_or_that_of_the_sender() {
 }
 
 #[tokio::test]
+async fn the_list_of_domains_tells_a_wrong_key_from_a_domain_that_the_account_lacks() {
+    const DOMAIN: &str = "MISCONFIGURED SENDER_DOMAIN 401 / misconfigured for domain";
+    const KEY: &str = "MISCONFIGURED ACCOUNT 401 / misconfigured";
+    for (domain, list_status, expected) in [
+        (None, 200, DOMAIN),
+        (None, 403, DOMAIN),
+        (None, 503, DOMAIN),
+        (None, 401, KEY),
+        (Some("mg.example"), 200, KEY),
+    ] {
+        let answers = [(SUBJECT.bad_credentials)(), response(list_status, JSON, "{}")].map(Behaviour::Answer);
+        let mut peer = HttpPeer::start(&answers).await.scripting_checks();
+        let service = ApiService::Mailgun { region: MailgunRegion::Us, domain: domain.map(str::to_owned) };
+        let outcome = build(&api(service, &Way::to(&peer.base()))).send(send_request(to_one(), &[0])).await;
+        assert_eq!(summary(&outcome), expected, "{domain:?} {list_status}");
+        peer.request().await;
+        if domain.is_none() {
+            assert_eq!(peer.request().await.line, "GET /v4/domains?limit=50 HTTP/1.1");
+        }
+        assert!(peer.is_quiet());
+    }
+}
+
+#[tokio::test]
 async fn each_response_has_its_outcome() {
     let to = refusal("'to' parameter is not a valid address. please check documentation");
     let sandbox = refusal("Sandbox subdomains are for test purposes only. Please add your own domain");
@@ -145,6 +169,9 @@ async fn each_response_has_its_outcome() {
     let batch = refusal("Domain daily.example is not allowed to send large batches yet");
     let unexplained = refusal("Domain shop.example is not allowed to send: for another reason");
     let size = refusal("The total size of o:, h:, v: parameters exceeds 16kB");
+    // The peer refuses the list of domains too, as long as its next answer is a 401.
+    let wrong_key = |headers| (401, headers, "Forbidden", "MISCONFIGURED ACCOUNT 401 / misconfigured");
+    assert_verdicts(&SUBJECT, &["", "content-type: text/html\r\n"].map(wrong_key)).await;
     assert_verdicts(
         &SUBJECT,
         &[
@@ -153,8 +180,6 @@ async fn each_response_has_its_outcome() {
             (200, JSON, &refusal("Something else"), "OUTCOME_UNKNOWN WIRE 200 / failing"),
             (200, "", "Mailgun Magnificent API", "MISCONFIGURED PROVIDER 200 / misconfigured"),
             (200, JSON, r#""Mailgun Magnificent API""#, "MISCONFIGURED PROVIDER 200 / misconfigured"),
-            (401, "", "Forbidden", "MISCONFIGURED ACCOUNT 401 / misconfigured"),
-            (401, "content-type: text/html\r\n", "Forbidden", "MISCONFIGURED ACCOUNT 401 / misconfigured"),
             (403, JSON, &refusal("forbidden"), "MISCONFIGURED ACCOUNT 403 / Refusing"),
             (403, JSON, &batch, "UNFIT_HERE MESSAGE_AT_PROVIDER 403 / healthy"),
             (403, JSON, &unexplained, "MISCONFIGURED ACCOUNT 403 / Refusing"),
