@@ -809,7 +809,9 @@ CREATE TABLE postrider.provider_traffic (
     failed_messages uuid[] DEFAULT '{}'::uuid[] NOT NULL,
     last_event_at timestamp with time zone,
     suspended_at timestamp with time zone,
-    post_refused_at timestamp with time zone
+    post_refused_at timestamp with time zone,
+    account_status_at timestamp with time zone,
+    reactivated_at timestamp with time zone
 )
 WITH (vacuum_truncate='false');
 

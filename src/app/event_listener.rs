@@ -23,7 +23,8 @@ pub(super) async fn open(
     let Some(configured) = settings.events.listen.filter(|_| settings.process.roles.has(Role::Api)) else {
         return Ok((None, stop.cancelled_owned().boxed()));
     };
-    let endpoints = EventEndpoints::new(settings, services.parts.event_sources.clone(), services.store.events.clone());
+    let sources = services.parts.event_sources.clone();
+    let endpoints = EventEndpoints::new(settings, sources, services.store.events.clone(), services.notifier.clone());
     let cannot_listen = |error| StartError::Events(configured, error);
     let listener = TcpListener::bind(configured).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;

@@ -50,7 +50,7 @@ pub(super) struct Services<'a> {
     /// Collects the problems that only this process can detect. Each part that can detect some registers here.
     pub(super) problems: ProblemSources,
     /// Wakes the dispatcher when the API accepts a message.
-    notifier: Notifier,
+    pub(super) notifier: Notifier,
     /// The error that currently stops claims; `None` while claims succeed.
     claim_error: watch::Sender<Option<StoreError>>,
     /// Whether every chain has an available provider.

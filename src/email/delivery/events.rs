@@ -125,8 +125,7 @@ pub struct IncomingEvent {
 }
 
 impl IncomingEvent {
-    /// Whether the event says that the provider has suspended the whole account, or drops its emails for a quota. Such
-    /// an event names no email.
+    /// Whether the event says that the provider has suspended the whole account. Such an event names no email.
     pub(crate) fn suspends_account(&self) -> bool {
         let names_email =
             self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();

@@ -25,6 +25,10 @@ pub struct EventBatch {
     /// Events read from an email, which anyone could have written. They are all about one message. An event counts only
     /// if that message is stored, and the event's recipient is one of its recipients.
     pub unverified: Vec<IncomingEvent>,
+    /// When the provider last dropped an email because the account's quota is used up, by its own clock.
+    pub quota_used_up_at: Option<OffsetDateTime>,
+    /// When the provider last ended a suspension of the account, by its own clock. This is not among the `events`.
+    pub reactivated_at: Option<OffsetDateTime>,
     /// How many events are dropped on purpose.
     pub ignored: usize,
     /// How many events could not be read.
@@ -55,9 +59,13 @@ pub(in crate::provider) enum CauseSource {
     Reply,
     /// The provider's own category gives the cause.
     Stated(EventCause),
-    /// The provider itself says that it sends no emails for our account, which is suspended or over its quota. Never
-    /// derive this from a text that a receiving server may have written.
+    /// The provider itself says that our account is suspended. Such an event names no email. Never derive this or the
+    /// next two from a text that a receiving server may have written.
     Suspension,
+    /// The provider says that a suspension has ended.
+    Reactivation,
+    /// The provider says that it has dropped the email because our quota is used up.
+    Quota,
     /// The event has no cause, whatever its text says.
     Never,
 }
@@ -76,7 +84,13 @@ impl CauseSource {
         let without_addresses = text.split_whitespace().filter(|word| !word.contains('@'));
         let words: Vec<&str> = without_addresses.flat_map(|word| word.split(|c: char| !c.is_alphabetic())).collect();
         let is_about_account = words.iter().any(|word| ABOUT_ACCOUNT.contains(word)) && !words.contains(&"recipient");
-        if is_about_account { Self::Stated(EventCause::Account) } else { Self::Never }
+        if !is_about_account {
+            return Self::Never;
+        }
+        // A quota stops all emails, so the text must not be about an address, which a stranger may have chosen.
+        let is_about_address = text.contains('@') || words.contains(&"mailbox");
+        let is_about_quota = words.contains(&"quota") || words.contains(&"credits");
+        if is_about_quota && !is_about_address { Self::Quota } else { Self::Stated(EventCause::Account) }
     }
 }
 
@@ -146,11 +160,16 @@ impl EventBatch {
             self.ignored += 1;
         }
         for event in events {
-            let is_suspension = matches!(event.cause, CauseSource::Suspension);
-            match event.parse(request) {
-                Ok(event) if is_suspension && !event.suspends_account() => {
-                    self.events.extend([suspension_shown_by(&event), event]);
+            let at = Some(event.at.map_or(request.received_at, |at| at.min(request.received_at)));
+            match event.cause {
+                CauseSource::Quota => self.quota_used_up_at = self.quota_used_up_at.max(at),
+                CauseSource::Reactivation => {
+                    self.reactivated_at = self.reactivated_at.max(at);
+                    continue;
                 }
+                _ => {}
+            }
+            match event.parse(request) {
                 Ok(event) => self.events.push(event),
                 Err(error) => self.add_unreadable(index, &error),
             }
@@ -191,8 +210,8 @@ impl RawEvent {
         let cause = match self.cause {
             CauseSource::Reply if !is_about_mailbox => cause_of_reply(status, &detail, recipient.as_ref()),
             CauseSource::Stated(cause) => Some(cause),
-            CauseSource::Suspension => Some(EventCause::Account),
-            CauseSource::Reply | CauseSource::Never => None,
+            CauseSource::Suspension | CauseSource::Quota => Some(EventCause::Account),
+            CauseSource::Reply | CauseSource::Reactivation | CauseSource::Never => None,
         };
         // A reply with a cause is about the sender, even if it speaks of spam.
         if let Some(Bounce { reason: reason @ BounceReason::Content, .. }) = &mut bounce
@@ -216,14 +235,6 @@ impl RawEvent {
         }
         Ok(incoming)
     }
-}
-
-/// The event that reports the suspension of the account, for an email that the provider has dropped because of it.
-fn suspension_shown_by(dropped: &IncomingEvent) -> IncomingEvent {
-    let event =
-        DeliveryEvent { kind: DeliveryEventKind::Delayed, bounce: None, recipient: None, ..dropped.event.clone() };
-    let deduplication_key = dropped.deduplication_key.clone();
-    IncomingEvent { event, deduplication_key, message_id: None, provider_message_id: None }
 }
 
 /// Parses an address that may have a display name or angle brackets.

@@ -85,9 +85,7 @@ impl ResendEvent {
             _ => return None,
         };
         let cause = match self.data.failed["reason"].as_str() {
-            Some("reached_daily_quota" | "reached_monthly_quota") if self.r#type == "email.failed" => {
-                CauseSource::Suspension
-            }
+            // Such as `reached_daily_quota`.
             Some(reason) if self.r#type == "email.failed" => CauseSource::from_provider_error(reason),
             _ if bounce.reply().is_some() => CauseSource::for_kind(kind),
             _ => CauseSource::Never,

@@ -75,13 +75,10 @@ impl SendgridEvent {
         let is_async_bounce = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
         let id_in_header = self.smtp_id.as_deref().filter(|_| is_async_bounce).and_then(parse_message_id_header);
         let kind = self.kind()?;
+        let cause = if self.is_dropped_for_quota() { CauseSource::Quota } else { CauseSource::for_kind(kind) };
         Some(RawEvent {
             kind,
-            cause: if self.is_suspension() || self.is_dropped_for_quota() {
-                CauseSource::Suspension
-            } else {
-                CauseSource::for_kind(kind)
-            },
+            cause: self.account_status_change().unwrap_or(cause),
             deduplication_key: self.sg_event_id.unwrap_or_else(|| self.timestamp.unwrap_or_default().to_string()),
             message_id: self.postrider_id.or(id_in_header.map(|id| id.to_string())),
             // `sg_message_id` begins with the X-Message-Id of the send response.
@@ -93,10 +90,13 @@ impl SendgridEvent {
         })
     }
 
-    /// Whether the event reports that our account is suspended. Such an event names no email.
-    fn is_suspension(&self) -> bool {
-        self.event == "account_status_change"
-            && matches!(self.r#type.as_deref(), Some("compliance_suspend" | "compliance_deactivate" | "compliance_ban"))
+    /// What the event says about our account, if it is about that. Such an event names no email.
+    fn account_status_change(&self) -> Option<CauseSource> {
+        match self.r#type.as_deref().filter(|_| self.event == "account_status_change")? {
+            "compliance_suspend" | "compliance_deactivate" | "compliance_ban" => Some(CauseSource::Suspension),
+            "reactivate" => Some(CauseSource::Reactivation),
+            _ => None,
+        }
     }
 
     /// Whether SendGrid has not sent the email because our plan's quota is used up. The reason of a `dropped` event is
@@ -109,7 +109,7 @@ impl SendgridEvent {
         Some(match self.event.as_str() {
             // A suspension has no kind of its own. It is recognized later by its cause, `Account`, and by naming no
             // email.
-            _ if self.is_suspension() => RawEventKind::Delayed,
+            _ if self.account_status_change().is_some() => RawEventKind::Delayed,
             "delivered" => RawEventKind::Delivered,
             "deferred" => RawEventKind::Delayed,
             "bounce" => RawEventKind::BounceWithHint(Bounce {

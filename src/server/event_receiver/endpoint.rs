@@ -23,12 +23,16 @@ use crate::{
         events::{EventBatch, EventRefusal, EventRequest, EventSource},
         registry::{self, BuildError},
     },
-    store::{EventLog, EventRecorder, StoreError},
+    store::{EventLog, EventRecorder, Notifier, StoreError},
 };
 
 /// The shortest time between two warnings about one provider and result. Without this limit, anyone who can reach the
 /// port could flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The cooldown after an event about a used-up quota, unless `account_rest` is set. It is long, because such a provider
+/// accepts an email and then drops it: each probe may lose one.
+const QUOTA_COOLDOWN: Duration = Duration::from_mins(4);
 
 /// The values of the `result` label in metrics and logs.
 const RESULT_LABELS: [&str; 7] =
@@ -39,6 +43,7 @@ pub(crate) struct EventEndpoints {
     sources: Reloadable<EventSources>,
     event_log: EventLog,
     recorder: EventRecorder,
+    notifier: Notifier,
     bodies: BodyBudget,
     /// The longest time from the headers of a request to its answer.
     pub(super) timeout: Duration,
@@ -53,6 +58,7 @@ pub(crate) struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
 struct ProviderEndpoint {
     name: ProviderName,
     source: Box<dyn EventSource>,
+    quota_cooldown: Duration,
     /// When each result was last logged.
     warned_at: Mutex<HashMap<&'static str, Instant>>,
 }
@@ -67,7 +73,13 @@ impl EventSources {
             {
                 providers.insert(name.clone(), endpoint.clone());
             } else if let Some(source) = registry::build_event_source(name, provider)? {
-                let endpoint = ProviderEndpoint { name: ProviderName::new(name), source, warned_at: Mutex::default() };
+                let quota_cooldown = provider.account_rest.min(QUOTA_COOLDOWN);
+                let endpoint = ProviderEndpoint {
+                    name: ProviderName::new(name),
+                    source,
+                    quota_cooldown,
+                    warned_at: Mutex::default(),
+                };
                 providers.insert(name.clone(), Arc::new(endpoint));
             }
         }
@@ -87,11 +99,17 @@ impl EventSources {
 }
 
 impl EventEndpoints {
-    pub(crate) fn new(settings: &Settings, sources: Reloadable<EventSources>, event_log: EventLog) -> Self {
+    pub(crate) fn new(
+        settings: &Settings,
+        sources: Reloadable<EventSources>,
+        event_log: EventLog,
+        notifier: Notifier,
+    ) -> Self {
         Self {
             sources,
             recorder: EventRecorder::new(event_log.clone(), &settings.suppression),
             event_log,
+            notifier,
             bodies: BodyBudget::new(),
             timeout: settings.server.call_timeout,
             max_connections: settings.events.max_connections,
@@ -138,7 +156,7 @@ impl EventEndpoints {
         let mut batch = provider.source.read(&request).await?;
         // The adapter has accepted the request, so the connection is no longer evicted at the connection limit.
         peer.mark_authenticated();
-        let accepted = self.record(&mut batch).await.map_err(|error| {
+        let accepted = self.record(provider, &mut batch).await.map_err(|error| {
             provider.warn("unavailable", &error.to_string());
             EventRefusal::Unavailable("the events cannot be stored at the moment")
         })?;
@@ -148,7 +166,7 @@ impl EventEndpoints {
     /// Takes the events out of the batch and records them. Returns their number, including duplicates. The `unverified`
     /// events were parsed from an email that anyone could have written, and are all about one message. They are
     /// recorded only if they pass `verify_recipient`.
-    async fn record(&self, batch: &mut EventBatch) -> Result<usize, StoreError> {
+    async fn record(&self, provider: &ProviderEndpoint, batch: &mut EventBatch) -> Result<usize, StoreError> {
         let mut events = std::mem::take(&mut batch.events);
         if let Some(id) = batch.unverified.first().and_then(|incoming| incoming.message_id) {
             let recipients = self.event_log.recipient_addresses(id).await?;
@@ -163,7 +181,15 @@ impl EventEndpoints {
         if count > 0 {
             self.recorder.record(events).await?;
         }
-        Ok(count)
+        if let Some(at) = batch.quota_used_up_at
+            && self.event_log.start_quota_cooldown(&provider.name, at, provider.quota_cooldown).await?
+        {
+            self.notifier.provider_modes_changed();
+        }
+        if let Some(at) = batch.reactivated_at {
+            self.event_log.record_reactivation(&provider.name, at).await?;
+        }
+        Ok(count + usize::from(batch.reactivated_at.is_some()))
     }
 }
 

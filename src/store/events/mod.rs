@@ -3,6 +3,7 @@
 //! A delivery event is a provider's report about an email, such as a bounce. A status event says that a message has
 //! ended. Each event has a position: a number that increases in commit order, and that readers use as a cursor.
 
+mod account;
 pub(super) mod blocked;
 pub(super) mod bounces;
 pub(super) mod client_event;

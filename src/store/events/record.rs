@@ -186,7 +186,8 @@ fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
 
 /// For each stored event that reports a suspended account, records the time of the suspension. Runs no statement if
 /// there is no such event. A duplicate event changes nothing, since the time comes from the stored event. An event
-/// about a suspension names no message, so it is stored under the nil UUID.
+/// about a suspension names no message, so it is stored under the nil UUID. It is ignored if the provider has reported
+/// a later status of the account.
 async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
@@ -195,15 +196,17 @@ async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Res
     }
     let statement = sqlx::query!(
         "
-        insert into provider_traffic as known (provider, suspended_at)
-        select provider, max(received_at)
+        insert into provider_traffic as known (provider, suspended_at, account_status_at)
+        select provider, max(received_at), max(least(occurred_at, received_at))
         from delivery_event
         where message_id = $1
             and fingerprint = any ($2)
         group by provider
         order by provider
         on conflict (provider) do update
-        set suspended_at = greatest(known.suspended_at, excluded.suspended_at)
+        set suspended_at = greatest(known.suspended_at, excluded.suspended_at),
+            account_status_at = excluded.account_status_at
+        where excluded.account_status_at >= coalesce(known.account_status_at, '-infinity')
         ",
         Uuid::nil(),
         &fingerprints

@@ -135,7 +135,6 @@ async fn the_backup_takes_over_while_an_account_is_suspended_behind_a_success() 
         "event": "account_status_change", "type": "compliance_suspend",
         "email": null, "postrider_id": null, "sg_message_id": null, "smtp-id": null, "status": null, "reason": null,
     });
-    let quota = json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": "reached_daily_quota"}}});
     let sender = json!({"event": "error", "reason": "The sender you used is not valid"});
     let internal = json!({"deliveryDelay": {"delayType": "InternalFailure"}});
     let mut cases = of_all_kinds(&Event::bounce(BANNED_ACCOUNT), HITS_FOR_THE_ACCOUNT);
@@ -143,7 +142,6 @@ async fn the_backup_takes_over_while_an_account_is_suspended_behind_a_success() 
         ("smtp", Fault::Reports(Event::bounce(TENANT_LIMIT)), HITS_FOR_THE_ACCOUNT),
         ("graph", Fault::Reports(Event::bounce(TENANT_LIMIT)), HITS_FOR_THE_ACCOUNT),
         ("sendgrid", Fault::Reports(Event::bounce(REFUSED).with(suspension)), 1),
-        ("resend", Fault::Reports(Event::bounce(REFUSED).with(quota)), 1),
         ("brevo", Fault::Reports(Event::bounce(REFUSED).with(sender)), HITS_FOR_THE_ACCOUNT),
         ("ses", Fault::Reports(Event::delay(TRY_LATER).with(internal)), HITS_FOR_THE_ACCOUNT),
     ]);

@@ -193,6 +193,8 @@ impl Provider {
             last_event_at: self.last_event_at.map(time_at),
             posts_refused_at: None,
             suspended_at: self.suspended_at.filter(|at| *at <= now).map(time_at),
+            reactivated_at: None,
+            account_changed_at: None,
             reenabled_at: None,
         };
         let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.state), &input, &[other]);

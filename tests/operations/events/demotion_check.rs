@@ -204,6 +204,23 @@ async fn silence_demotes_after_slow_after_and_test_emails_are_evidence_and_trial
 }
 
 #[tokio::test]
+async fn a_suspension_ends_with_a_reactivation_or_with_other_credentials() {
+    for lift in [
+        "update provider_traffic set reactivated_at = now()",
+        "insert into provider_check (provider, account_changed_at) values ('east', now())",
+    ] {
+        let east = East::new().await;
+        east.database.execute("delete from provider_traffic").await;
+        east.database.execute("insert into provider_traffic (provider, suspended_at) values ('east', now())").await;
+        assert!(east.run().await);
+        east.database.execute(lift).await;
+        assert!(east.run().await);
+        assert!(!east.run().await);
+        assert_eq!(east.demotions().await, [], "{lift}");
+    }
+}
+
+#[tokio::test]
 async fn setting_the_provider_to_on_ends_a_demotion_whichever_version_does_it() {
     let east = East::new().await;
     let cluster = &east.database.store.cluster;

@@ -18,8 +18,9 @@
 //! fail by chance every day. So each rule has a condition that grows stricter with the traffic, or counts many
 //! addresses.
 //!
-//! A demotion ends after its trials have passed (`trials.rs`), or when an operator sets the provider to `on`. Unless it
-//! is a suspension, it also ends after a day in which its fault was not seen.
+//! A demotion ends after its trials have passed (`trials.rs`), or when an operator sets the provider to `on`. A
+//! suspension also ends when the provider reactivates the account, or with other credentials. Any other demotion also
+//! ends after a day in which its fault was not seen.
 
 use std::{mem, time::Duration};
 
@@ -71,6 +72,10 @@ pub enum DemotionEnd {
     Widened,
     /// An operator has set the provider to `on`.
     Reenabled,
+    /// The provider has reported that the suspension has ended.
+    Reactivated,
+    /// The settings have other credentials than those of the suspended account.
+    AccountChanged,
     /// The settings turn demotion off.
     TurnedOff,
 }
@@ -83,6 +88,8 @@ impl DemotionEnd {
             Self::Expired => "the fault was not seen for a day",
             Self::Widened => "it is demoted for more emails",
             Self::Reenabled => "an operator has set it to on",
+            Self::Reactivated => "it has reported that the account is reactivated",
+            Self::AccountChanged => "its credentials have changed",
             Self::TurnedOff => "events.slow_after is zero",
         }
     }
@@ -224,8 +231,21 @@ fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd>
         Some(DemotionEnd::Reenabled)
     } else if trials::have_passed(demotion) {
         Some(DemotionEnd::Recovered)
-    } else if demotion.seen_at + EXPIRES_AFTER <= input.now && !demotion.is_suspension() {
+    } else if demotion.is_suspension() {
+        end_of_suspension(input.suspended_at.unwrap_or(demotion.demoted_at), input)
+    } else if demotion.seen_at + EXPIRES_AFTER <= input.now {
         Some(DemotionEnd::Expired)
+    } else {
+        None
+    }
+}
+
+/// What has ended the suspension that was last reported at this time, apart from trials and operators.
+fn end_of_suspension(suspended_at: OffsetDateTime, input: &DecisionInput) -> Option<DemotionEnd> {
+    if input.reactivated_at.is_some_and(|at| at > suspended_at) {
+        Some(DemotionEnd::Reactivated)
+    } else if input.account_changed_at.is_some_and(|at| at > suspended_at) {
+        Some(DemotionEnd::AccountChanged)
     } else {
         None
     }
@@ -240,7 +260,8 @@ fn is_recent_end(ended: &RecentlyEndedDemotion, input: &DecisionInput) -> bool {
 
 fn find_suspension(context: &Context<'_>) -> Option<Demotion> {
     let DecisionInput { now, settings, suspended_at, .. } = *context.input;
-    let suspended_at = suspended_at.filter(|at| *at > context.cutoffs.for_all_emails)?;
+    let suspended_at = suspended_at
+        .filter(|at| *at > context.cutoffs.for_all_emails && end_of_suspension(*at, context.input).is_none())?;
     let reason = DemotionReason::Cause(EventCause::Account);
     let found = Demotion::new(DemotionScope::default(), reason, now, settings.trial_interval);
     // Emails that the provider accepted shortly before the suspension may not have been delivered either.

@@ -93,6 +93,11 @@ impl DeliveryHistory {
         self.senders.values().any(|sender| sender.reported.is_some())
     }
 
+    /// Whether the provider has ever reported a delivery. Unlike the sender domains, the counts are not forgotten.
+    pub(super) fn was_ever_watched(&self) -> bool {
+        self.is_watched() || self.reported_late.total > 0
+    }
+
     /// The sender domains that had emails in the last week, and no reported delivery.
     pub(crate) fn unwatched_senders(&self) -> Vec<&str> {
         let unwatched = self.senders.iter().filter(|(_, sender)| sender.reported.is_none());

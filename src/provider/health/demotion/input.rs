@@ -114,6 +114,10 @@ pub struct DecisionInput {
     pub posts_refused_at: Option<OffsetDateTime>,
     /// When an event last said that the account is suspended.
     pub suspended_at: Option<OffsetDateTime>,
+    /// When an event last said that the account is reactivated.
+    pub reactivated_at: Option<OffsetDateTime>,
+    /// When the settings last changed to another account, or to other credentials.
+    pub account_changed_at: Option<OffsetDateTime>,
     /// When an operator last set the provider to `on`.
     pub reenabled_at: Option<OffsetDateTime>,
 }

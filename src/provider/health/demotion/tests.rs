@@ -39,6 +39,8 @@ impl Simulation {
             last_event_at: None,
             posts_refused_at: None,
             suspended_at: None,
+            reactivated_at: None,
+            account_changed_at: None,
             reenabled_at: None,
         };
         Self { input, sent: Vec::new(), last: Decision::default(), backup: DeliveryHistory::default() }
@@ -322,11 +324,12 @@ fn a_test_email_shows_the_total_failure_of_a_sender_with_few_domains() {
 
 #[test]
 fn neither_time_nor_silent_trials_end_a_suspension() {
-    let mut simulation = Simulation::without_events(true);
+    let mut simulation = Simulation::new();
     simulation.input.suspended_at = Some(simulation.input.now);
     simulation.wait(SECOND);
     for (trial, interval_minutes) in [("silent@gmail.com", 30), ("silent@gmail.com", 60), ("silent@test", 15)] {
-        simulation.wait(2 * MAX_EVIDENCE_AGE);
+        // After a week, its delivery is forgotten.
+        simulation.wait(4 * MAX_EVIDENCE_AGE);
         simulation.trial(trial);
         assert_eq!(simulation.last.demotions[0].trial_interval, Duration::from_mins(interval_minutes));
     }
@@ -566,9 +569,51 @@ fn a_suspension_demotes_once() {
     simulation.wait(SECOND);
     assert_eq!(simulation.last.started[0].evidence(), "it reported that the account is suspended");
     simulation.trial("ok@a");
-    simulation.trial("ok@a");
+    assert_eq!(simulation.ends(), [DemotionEnd::Recovered]);
     simulation.wait(SECOND);
     assert_eq!(simulation.demoted(), "");
+}
+
+#[test]
+fn a_later_reactivation_or_change_of_credentials_ends_a_suspension() {
+    for end in [DemotionEnd::Reactivated, DemotionEnd::AccountChanged] {
+        let lift = |input: &mut DecisionInput| {
+            let time =
+                if end == DemotionEnd::Reactivated { &mut input.reactivated_at } else { &mut input.account_changed_at };
+            *time = Some(input.now);
+        };
+        let mut simulation = Simulation::new();
+        simulation.input.suspended_at = Some(simulation.input.now - SECOND);
+        lift(&mut simulation.input);
+        simulation.wait(SECOND);
+        assert_eq!(simulation.demoted(), "", "{end:?} before the first decision");
+
+        simulation.input.suspended_at = Some(simulation.input.now);
+        simulation.play("3*ip@a");
+        assert_eq!(simulation.demoted(), "all emails: ACCOUNT");
+        lift(&mut simulation.input);
+        simulation.wait(SECOND);
+        assert_eq!((simulation.demoted().as_str(), simulation.ends()), ("", vec![end]));
+    }
+}
+
+#[test]
+fn a_silent_trial_ends_the_suspension_of_a_provider_that_reports_no_deliveries() {
+    let mut never_has = Simulation::without_events(true);
+    never_has.input.suspended_at = Some(never_has.input.now);
+    never_has.wait(SECOND);
+    never_has.trial("silent@a");
+    never_has.wait(MAX_EVIDENCE_AGE);
+    assert_eq!(never_has.demoted(), "all emails: ACCOUNT");
+    never_has.trial("silent@a");
+    assert_eq!(never_has.ends(), [DemotionEnd::Recovered]);
+
+    let mut cannot = Simulation::new();
+    cannot.input.suspended_at = Some(cannot.input.now);
+    cannot.wait(SECOND);
+    cannot.input.settings.can_report_deliveries = false;
+    cannot.trial("silent@a");
+    assert_eq!(cannot.ends(), [DemotionEnd::Recovered]);
 }
 
 #[test]

@@ -13,6 +13,10 @@ const TRIALS_TO_PASS_IF_PARTIAL: u32 = 5;
 /// The trials of a suspended account are at most this many times `events.trial_interval` apart.
 const MAX_INTERVAL_FACTOR: u32 = 4;
 
+/// If a provider has never reported a delivery, a silent trial ends its suspension once no event has shown the
+/// suspension for this long.
+const UNWATCHED_SUSPENSION_LASTS: Duration = Duration::from_hours(24);
+
 enum TrialResult {
     /// The trial has no result yet.
     Pending,
@@ -23,6 +27,10 @@ enum TrialResult {
 }
 
 pub(super) fn have_passed(demotion: &Demotion) -> bool {
+    // An account is suspended for all emails or for none, so one trial tells.
+    if demotion.is_suspension() {
+        return demotion.trials_passed > 0;
+    }
     demotion.trials_passed >= if demotion.is_partial() { TRIALS_TO_PASS_IF_PARTIAL } else { TRIALS_TO_PASS }
 }
 
@@ -89,8 +97,15 @@ fn trial_result(
     let drops_silently = demotion.is_silence() || demotion.is_suspension();
     match sent.timeliness(slow_after) {
         Timeliness::OnTime => TrialResult::Passed,
+        _ if demotion.is_suspension() && sent.delivered_at.is_some() => TrialResult::Passed,
         _ if !is_due && sent.delivered_at.is_none() => TrialResult::Pending,
         Timeliness::Neither => TrialResult::Inconclusive,
+        Timeliness::Late if demotion.is_suspension() && !input.settings.can_report_deliveries => TrialResult::Passed,
+        // The webhook may be set up without deliveries, and then no trial could ever show one.
+        Timeliness::Late if demotion.is_suspension() && !history.was_ever_watched() => {
+            let has_lasted = demotion.seen_at + UNWATCHED_SUSPENSION_LASTS <= sent.email.sent_at;
+            if has_lasted { TrialResult::Passed } else { TrialResult::Inconclusive }
+        }
         // The domain may not exist, or always be slow.
         Timeliness::Late if !sent.has_event() && !is_known && history.is_watched() => TrialResult::Inconclusive,
         Timeliness::Late if history.watches(&sent.email) => TrialResult::Failed,

@@ -156,6 +156,8 @@ impl DemotionCheck {
             select
                 (select greatest($2::bigint, position) from newest) as "last_position!",
                 traffic.suspended_at as "suspended_at?",
+                traffic.reactivated_at as "reactivated_at?",
+                (select account_changed_at from provider_check where provider = $1) as "account_changed_at?",
                 traffic.last_event_at as "last_event_at?",
                 traffic.post_refused_at as "post_refused_at?",
                 (select demotions from provider_state where provider = $1) as "demotions?"
@@ -176,6 +178,8 @@ impl DemotionCheck {
             last_event_at: row.last_event_at,
             posts_refused_at: row.post_refused_at.filter(|at| row.last_event_at.is_none_or(|event_at| event_at < *at)),
             suspended_at: row.suspended_at,
+            reactivated_at: row.reactivated_at,
+            account_changed_at: row.account_changed_at,
             reenabled_at: None,
         };
         if row.last_position > position {

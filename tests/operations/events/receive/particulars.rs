@@ -1,9 +1,11 @@
 //! What only one provider does.
 
+use postrider::{email::delivery::ProviderName, provider::health::ProviderMode};
 use serde_json::{Value, json};
+use time::OffsetDateTime;
 
 use super::{
-    Account, CLOSE, Kind,
+    Account, CLOSE, Kind, Sent,
     bodies::{Fact, UNKNOWN_USER, merge},
     mailbox,
     signing::{CERTIFICATE_PATH, Signer, TOPIC, sns_certificate},
@@ -83,25 +85,82 @@ async fn a_suspension_at_sendgrid_is_recorded_once() {
     account.app.finish().await;
 }
 
+#[tokio::test]
+async fn the_last_account_status_by_the_time_of_sendgrid_holds() {
+    let account = Account::start(Kind::Sendgrid).await;
+    let start = OffsetDateTime::now_utc().unix_timestamp() - 100;
+    let change = |(kind, second): &(&str, i64)| {
+        let timestamp = start + second;
+        json!({"event": "account_status_change", "type": kind, "timestamp": timestamp})
+    };
+    for (events, is_suspended) in [
+        (&[("compliance_suspend", 1)][..], true),
+        (&[("reactivate", 0)], true),
+        (&[("reactivate", 3)], false),
+        (&[("compliance_suspend", 1), ("compliance_ban", 2)], false),
+        (&[("compliance_suspend", 4), ("reactivate", 5)], false),
+        (&[("compliance_suspend", 7), ("reactivate", 6)], true),
+        (&[("reactivate", 5)], true),
+    ] {
+        account.report(&Vec::from_iter(events.iter().map(change))).await;
+        let suspended = "provider_traffic where suspended_at > coalesce(reactivated_at, '-infinity')";
+        assert_eq!(account.app.database.count(suspended).await == 1, is_suspended, "{events:?}");
+    }
+    account.app.finish().await;
+}
+
 const OVER_QUOTA: &str = "Recipient List over Package Quota";
 
+/// The end of the provider's cooldown for its quota in seconds since 1970, or 0.
+async fn quota_cooldown_end(account: &Account) -> i64 {
+    let query = "select coalesce(extract(epoch from max(resting_until))::bigint, 0) from provider_state
+        where resting_reason = 'QUOTA_USED_UP'";
+    account.app.database.scalar(query).await
+}
+
 #[tokio::test]
-async fn an_email_that_is_dropped_for_a_quota_bounces_and_suspends_the_account_once() {
+async fn an_email_that_is_dropped_for_a_quota_bounces_and_starts_one_cooldown() {
     let failed = json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": "reached_daily_quota"}}});
-    for (kind, patch) in [(Kind::Sendgrid, json!({"event": "dropped", "reason": OVER_QUOTA})), (Kind::Resend, failed)] {
+    for (kind, patch) in [
+        (Kind::Sendgrid, json!({"event": "dropped", "reason": OVER_QUOTA})),
+        (Kind::Resend, failed),
+        (Kind::Brevo, json!({"event": "error", "reason": "Not enough credits"})),
+    ] {
         let mut account = Account::start(kind).await;
-        let sent = account.send(&["anna@example.net"]).await;
-        let dropped = account.signed(&[merge(account.event(&sent, UNKNOWN_USER), &patch)]);
-        assert_eq!(account.post(&dropped).await.0, 200);
+        let (earlier, sent) = (account.send(&["bob@example.net"]).await, account.send(&["anna@example.net"]).await);
+        let now = OffsetDateTime::now_utc().unix_timestamp();
+        let dropped_at = |sent: &Sent, at| [merge(account.event_at(sent, &sent.to[0], UNKNOWN_USER, at), &patch)];
+        account.report(&dropped_at(&earlier, now - 241)).await;
+        assert_eq!(quota_cooldown_end(&account).await, 0, "{kind:?}: an old event");
+
+        let dropped = dropped_at(&sent, now);
+        for _ in 0..2 {
+            account.report(&dropped).await;
+            assert_eq!(quota_cooldown_end(&account).await, now + 240, "{kind:?}");
+        }
         assert_eq!(account.latest(&sent.id).await, ["Bounced Other Account"]);
         assert!(!account.is_suppressed("anna@example.net").await);
-        let first = suspended_at(&account).await;
-        assert_ne!(first, "");
+        assert_eq!(suspended_at(&account).await, "");
 
-        assert_eq!(account.post(&dropped).await.0, 200);
-        assert_eq!(suspended_at(&account).await, first);
+        let cluster = &account.app.database.store.cluster;
+        cluster.set_provider_mode(&ProviderName::new("mail"), ProviderMode::On).await.unwrap().unwrap();
+        account.report(&dropped).await;
+        assert_eq!(quota_cooldown_end(&account).await, 0, "{kind:?}: an operator has ended it");
         account.app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn a_quota_in_an_error_about_an_address_starts_no_cooldown() {
+    let mut account = Account::start(Kind::Brevo).await;
+    let sent = account.send(&["anna@example.net"]).await;
+    for reason in ["Invalid: \"my quota is\"@example.net", "Mailbox over quota", "Recipient over quota"] {
+        account
+            .report(&[merge(account.event(&sent, UNKNOWN_USER), &json!({"event": "error", "reason": reason}))])
+            .await;
+        assert_eq!(quota_cooldown_end(&account).await, 0, "{reason}");
+    }
+    account.app.finish().await;
 }
 
 #[tokio::test]
@@ -120,6 +179,7 @@ async fn no_reply_of_a_receiver_suspends_the_account() {
             account.report(&[bounce.clone(), merge(bounce, &without_email)]).await;
         }
         assert_eq!(account.app.database.count("delivery_event").await, 8);
+        assert_eq!(quota_cooldown_end(&account).await, 0);
         assert_eq!(suspended_at(&account).await, "");
         account.app.finish().await;
     }
@@ -184,7 +244,6 @@ async fn without_a_reply_the_category_of_resend_counts() {
     let bounce = |sub_type: &str| json!({"data": {"bounce": {"subType": sub_type, "diagnosticCode": null}}});
     let failed = |reason: &str| json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": reason}}});
     let variants = [
-        (failed("reached_daily_quota"), "Bounced Other Account"),
         (failed("invalid_recipient"), "Bounced Other"),
         (json!({"data": {"bounce": {"diagnosticCode": [BANNED]}}}), "Bounced Blocked Ip"),
         (bounce("General"), SUPPRESSED),
@@ -194,6 +253,8 @@ async fn without_a_reply_the_category_of_resend_counts() {
         // An automatic reply.
         (json!({"data": {"bounce": {"type": "Transient", "diagnosticCode": [null]}}}), ""),
         (json!({"data": {"to": ["Anna Berg <ADDRESS@>"]}}), SUPPRESSED),
+        // No email can follow this one, which starts a cooldown.
+        (failed("reached_daily_quota"), "Bounced Other Account"),
     ];
     check_variants(Kind::Resend, &variants).await;
 }

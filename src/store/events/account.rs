@@ -1,0 +1,70 @@
+//! Stores what events say about a provider's account: that its quota is used up, or that it is reactivated.
+//!
+//! Both go by the provider's time of the event, so an event that is old or posted twice changes nothing.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::EventLog;
+use crate::{email::delivery::ProviderName, store::StoreError};
+
+impl EventLog {
+    /// Starts the cooldown of a provider that has dropped an email for its quota, unless an operator has set it to `on`
+    /// since. Returns whether the provider's shared state has changed. Runs one SQL statement.
+    pub(crate) async fn start_quota_cooldown(
+        &self,
+        provider: &ProviderName,
+        dropped_at: OffsetDateTime,
+        cooldown: Duration,
+    ) -> Result<bool, StoreError> {
+        // `causes` stays valid only if `causes_version` advances with `version`.
+        let statement = || {
+            sqlx::query!(
+                "
+                update provider_state
+                set resting_until = $3,
+                    resting_reason = 'QUOTA_USED_UP',
+                    causes = causes - 'QUOTA_USED_UP',
+                    causes_version = case when causes_version = version then version + 1 else causes_version end,
+                    version = version + 1,
+                    changed_at = now()
+                where provider = $1
+                    and $2 > coalesce(put_back_at, '-infinity')
+                    and $3 > greatest(resting_until, now())
+                ",
+                provider.as_str(),
+                dropped_at,
+                dropped_at + cooldown
+            )
+            .execute(&self.database.general_pool)
+        };
+        Ok(self.database.general_pool.with_retries("record_events", statement).await?.rows_affected() > 0)
+    }
+
+    /// Records that the provider has reactivated the account, unless it has reported a later status. The next decision
+    /// about demotions ends the suspension. Runs one SQL statement.
+    pub(crate) async fn record_reactivation(
+        &self,
+        provider: &ProviderName,
+        at: OffsetDateTime,
+    ) -> Result<(), StoreError> {
+        // Version 0.5.0 stores a suspension without `account_status_at`.
+        let statement = || {
+            sqlx::query!(
+                "
+                insert into provider_traffic as known (provider, account_status_at, reactivated_at)
+                values ($1, $2, now())
+                on conflict (provider) do update
+                set account_status_at = excluded.account_status_at,
+                    reactivated_at = excluded.reactivated_at
+                where excluded.account_status_at > coalesce(known.account_status_at, known.suspended_at, '-infinity')
+                ",
+                provider.as_str(),
+                at
+            )
+            .execute(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("record_events", statement).await.map(drop)
+    }
+}
