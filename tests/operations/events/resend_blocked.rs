@@ -201,6 +201,55 @@ async fn only_a_recent_bounce_that_another_provider_may_avoid_sends_a_copy() {
 }
 
 #[tokio::test]
+async fn a_dropped_email_gets_one_copy_through_its_only_provider_once_that_sends_again() {
+    const COOLDOWN: &str =
+        "update provider_state set resting_until = now() + interval '1 hour', resting_reason = 'QUOTA_USED_UP'";
+    const SUSPENSION: &str = "update provider_state set demotions = '[{\"reason\": \"ACCOUNT\", \"hit\": 0, \"of\": 0,
+        \"since\": 0, \"demoted_at\": 0, \"confirmed_at\": 0, \"is_deferral\": false, \"trials_passed\": 0,
+        \"next_trial_at\": 9000000000000000, \"trial_interval\": {\"secs\": 900, \"nanos\": 0}}]'";
+    const NO_DELIVERY_SINCE: &str =
+        "insert into demotion_check (provider, memory) values ('primary', '{\"history\": {\"delivered_until\": 1}}')";
+    let gateway = accepting_peer().await;
+    let setup = Setup::new().http("primary", &gateway.url()).set("policy.resend_blocked", true);
+    let dropped = |id: &str| {
+        let mut dropped = event(id, DeliveryEventKind::Bounced, Some(EventCause::Account));
+        dropped.event.bounce = Some(Bounce { permanent: false, reason: BounceReason::Other });
+        vec![dropped]
+    };
+    for (hold, release) in [
+        (COOLDOWN, "update provider_state set resting_until = null, resting_reason = null, version = version + 1"),
+        (SUSPENSION, "update provider_state set demotions = '[]', version = version + 1"),
+        (
+            NO_DELIVERY_SINCE,
+            "update demotion_check set memory = '{\"history\": {\"delivered_until\": 9000000000000000}}'",
+        ),
+        (NO_DELIVERY_SINCE, "update event set at = at - interval '23 hours 1 minute'"),
+    ] {
+        let app = TestApp::start(&setup.clone().set("retention.interval", "100ms")).await;
+        let database = &app.database;
+        let id = app.send(email_to("anna@example.net")).await;
+        app.wait_for(&id, Status::SuccessSent).await;
+        until("the job has begun", || async { database.count("resend_cursor").await == 1 }).await;
+        database.execute(hold).await;
+        record(database, dropped(&id)).await;
+        until("it is queued", || async { database.count("blocked_recipient").await == 1 }).await;
+        let due_at: String = database.scalar("select due_at::text from resend_cursor").await;
+        let later_run = format!("resend_cursor where due_at > '{due_at}'");
+        until("that run has ended", || async { database.count(&later_run).await == 1 }).await;
+        assert_eq!(database.count("blocked_recipient where copy_id is null").await, 1, "{hold}");
+
+        database.execute(release).await;
+        until("it has a copy", || async { app.status(&id).await.copies.len() == 1 }).await;
+        let copy = app.status(&id).await.copies.remove(0);
+        app.wait_for(&copy, Status::SuccessSent).await;
+        database.execute("delete from demotion_check").await;
+        report(database, dropped(&copy)).await;
+        assert_eq!(database.count("message").await, 2, "a copy gets no copy");
+        app.finish().await;
+    }
+}
+
+#[tokio::test]
 async fn the_policy_of_a_client_replaces_the_general_one() {
     let gateway = accepting_peer().await;
     for (general, copied) in [(true, "usual"), (false, "own")] {

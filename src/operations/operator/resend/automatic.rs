@@ -4,16 +4,21 @@
 //! The bounce shows that the first provider has stopped trying, so the recipient does not get the email twice. But the
 //! receiver may be blocking the sender rather than the provider, and then the copies bounce too. So a recipient domain
 //! gets only a few copies at first, and no copies once the other providers are also demoted for that domain.
+//!
+//! An email that the provider has dropped itself, as for a quota, may also go through the same provider. It gets only
+//! one copy, so it stays in the queue until that provider sends again.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use time::OffsetDateTime;
 
-use super::exclusive::ResendSkip;
+use super::exclusive::{Avoid, ResendSkip};
 use crate::{
     config::Settings,
     email::{
-        delivery::{DeliveryEventKind, ProviderName, Status, latest_event},
+        delivery::{
+            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, Status, latest_event,
+        },
         message::{MessageId, RecipientIndex},
     },
     monitoring::telemetry::log,
@@ -21,7 +26,7 @@ use crate::{
         operator::{Error, Operator},
         status,
     },
-    provider::health::{ProviderMode, ProviderStatus},
+    provider::health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory},
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
 
@@ -35,11 +40,24 @@ const BASE_COPIES_PER_RUN: u64 = 3;
 /// An email gets no copy if its first attempt is older than this.
 const MAX_AGE: Duration = Duration::from_hours(24);
 
+/// If no delivery shows that a provider sends again, an email that it has dropped gets its copy at this age.
+const LAST_CHANCE_AGE: Duration = Duration::from_hours(23);
+
+/// How a recipient gets its copy.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum CopyRoute {
+    /// Through another provider than this one, through which the email has bounced.
+    Avoiding(ProviderName),
+    /// Through any provider, since this one, which has dropped the email, sends again.
+    Including(ProviderName),
+}
+
 /// The settings and state that one run of the job uses.
 struct Run<'a> {
     settings: &'a Settings,
     clients: ResendingClients<'a>,
     providers: Vec<ProviderStatus>,
+    histories: BTreeMap<String, DeliveryHistory>,
     now: OffsetDateTime,
     /// How many more copies each domain may get.
     allowances: BTreeMap<String, u64>,
@@ -73,11 +91,12 @@ impl Operator {
         }
 
         let providers = self.store.cluster.provider_states().await?;
+        let histories = events.delivery_histories().await?;
         // `unrefused_copies` has, for each domain, the number of copies since the domain last refused one.
         let allowances =
             blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, BASE_COPIES_PER_RUN + copies));
         let now = self.store.outbox.clock().now();
-        let mut run = Run { settings, clients, providers, now, allowances: allowances.collect() };
+        let mut run = Run { settings, clients, providers, histories, now, allowances: allowances.collect() };
         for (id, mut message) in blocked.messages {
             message.recipients.retain(|(_, domain)| run.allowances.get(domain).is_some_and(|left| *left > 0));
             if !message.recipients.is_empty() {
@@ -98,15 +117,20 @@ impl Operator {
             let all: Vec<RecipientIndex> = message.recipients.iter().map(|(index, _)| *index).collect();
             return self.give_up(id, &all, "it is removed or cannot be read").await;
         };
-        let mut by_provider = BTreeMap::<ProviderName, Vec<RecipientIndex>>::new();
+        let mut by_route = BTreeMap::<CopyRoute, Vec<RecipientIndex>>::new();
         for (index, domain) in &message.recipients {
-            match run.provider_to_avoid(&first, *index, &message.sender_domain, domain) {
-                Ok(provider) => by_provider.entry(provider).or_default().push(*index),
+            match run.route(&first, *index, &message.sender_domain, domain) {
+                Ok(Some(route)) => by_route.entry(route).or_default().push(*index),
+                Ok(None) => {}
                 Err(reason) => self.give_up(id, &[*index], reason).await?,
             }
         }
-        for (provider, recipients) in by_provider {
-            match self.resend_to(&first, &recipients, Some(&provider)).await {
+        for (route, recipients) in by_route {
+            let (provider, avoid) = match &route {
+                CopyRoute::Avoiding(provider) => (provider, Avoid::Provider(provider)),
+                CopyRoute::Including(provider) => (provider, Avoid::Nothing),
+            };
+            match self.resend_to(&first, &recipients, avoid).await {
                 Ok(Ok(copy)) => {
                     log::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
                     run.count_copy(message, &recipients);
@@ -132,15 +156,14 @@ impl Operator {
 }
 
 impl Run<'_> {
-    /// Returns the provider through which the email to this recipient has bounced. The error says why the recipient
-    /// gets no copy.
-    fn provider_to_avoid(
+    /// Returns how this recipient gets its copy, or `None` if it has to wait. The error says why it gets no copy.
+    fn route(
         &self,
         first: &MessageStatus,
         recipient: RecipientIndex,
         sender_domain: &str,
         domain: &str,
-    ) -> Result<ProviderName, &'static str> {
+    ) -> Result<Option<CopyRoute>, &'static str> {
         if !self.clients.contains(first.client.as_str()) {
             return Err("policy.resend_blocked was turned off");
         }
@@ -160,10 +183,28 @@ impl Run<'_> {
         let provider = accepted_by.unwrap_or(&bounce.provider);
         let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
         let mut others = chain.providers().filter(|other| *other != provider.as_str());
-        if !others.any(|other| self.is_alternative(other, sender_domain, domain)) {
+        if others.any(|other| self.is_alternative(other, sender_domain, domain)) {
+            return Ok(Some(CopyRoute::Avoiding(provider.clone())));
+        }
+        if !is_dropped_for_account(bounce) {
             return Err("its chain has no other provider that is on and not demoted");
         }
-        Ok(provider.clone())
+        let is_last_chance = first_attempt_at + LAST_CHANCE_AGE < self.now;
+        let sends_again = !self.is_held(provider) && (is_last_chance || !self.awaits_delivery(provider, bounce.at));
+        Ok(sends_again.then(|| CopyRoute::Including(provider.clone())))
+    }
+
+    /// Whether the provider is in cooldown, otherwise unavailable, or suspended.
+    fn is_held(&self, provider: &ProviderName) -> bool {
+        let Some(state) = self.providers.iter().find(|state| state.provider == *provider) else { return false };
+        state.known.unavailable(self.now).is_some() || state.demotions.iter().any(Demotion::is_suspension)
+    }
+
+    /// Whether emails of the provider are known to have arrived, but none that was sent after this time. A quota
+    /// usually outlasts its cooldown.
+    fn awaits_delivery(&self, provider: &ProviderName, since: OffsetDateTime) -> bool {
+        let delivered_until = self.histories.get(provider.as_str()).and_then(|history| history.delivered_until);
+        delivered_until.is_some_and(|until| until <= since)
     }
 
     /// Whether the provider takes new emails, and is not demoted for these domains.
@@ -180,4 +221,10 @@ impl Run<'_> {
             }
         }
     }
+}
+
+/// Whether the bounce is what the adapters make of an email that the provider did not send because of our account.
+fn is_dropped_for_account(bounce: &DeliveryEvent) -> bool {
+    bounce.cause == Some(EventCause::Account)
+        && bounce.bounce == Some(Bounce { permanent: false, reason: BounceReason::Other })
 }

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use super::{
-    exclusive::{Candidate, ResendOptions, ResendSkip, SentCopy},
+    exclusive::{Avoid, Candidate, ResendOptions, ResendSkip, SentCopy},
     not_through_suffix,
 };
 use crate::{
@@ -163,7 +163,7 @@ impl Operator {
         let candidates: Vec<Candidate<'_>> =
             first_messages.iter().filter_map(|first| candidate(first, &request.filter)).collect();
         let options = ResendOptions {
-            not_through: request.not_through.as_ref(),
+            avoid: request.not_through.as_ref().map_or(Avoid::FirstIfPossible, Avoid::Provider),
             priority: Some(Priority::Bulk),
             dry_run: request.dry_run,
         };

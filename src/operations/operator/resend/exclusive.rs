@@ -34,12 +34,19 @@ pub(super) struct Candidate<'a> {
 /// The options that apply to all copies of a call.
 #[derive(Clone, Copy)]
 pub(super) struct ResendOptions<'a> {
-    /// The provider to avoid. With `None`, a copy avoids the provider that accepted the first message, if the chain has
-    /// another provider.
-    pub not_through: Option<&'a ProviderName>,
+    pub avoid: Avoid<'a>,
     /// `None` keeps the priority of the first message.
     pub priority: Option<Priority>,
     pub dry_run: bool,
+}
+
+/// The provider that a copy does not go through.
+#[derive(Clone, Copy)]
+pub(super) enum Avoid<'a> {
+    Provider(&'a ProviderName),
+    /// The provider that accepted the first message, if the chain has another.
+    FirstIfPossible,
+    Nothing,
 }
 
 /// A copy that was accepted, or that would be accepted if this were not a dry run.
@@ -79,16 +86,15 @@ type Suppressed = BTreeSet<(ClientId, String)>;
 
 impl Operator {
     /// Sends one copy of a message, at the same priority, to `recipients`. It skips each recipient that already has a
-    /// copy or is reported as delivered. Without `not_through`, the copy avoids the provider that accepted the message,
-    /// if the chain has another. Writes no audit entry. After an `Error`, the call can be retried.
-    pub(crate) async fn resend_to(
+    /// copy or is reported as delivered. Writes no audit entry. After an `Error`, the call can be retried.
+    pub(super) async fn resend_to(
         &self,
         first: &MessageStatus,
         recipients: &[RecipientIndex],
-        not_through: Option<&ProviderName>,
+        avoid: Avoid<'_>,
     ) -> Result<Result<MessageId, ResendSkip>, Error> {
         let candidates = [Candidate { first, recipients: recipients.to_vec() }];
-        let resend = ResendOptions { not_through, priority: None, dry_run: false };
+        let resend = ResendOptions { avoid, priority: None, dry_run: false };
         let result = Box::pin(self.send_copies(&candidates, resend)).await?.pop().ok_or_else(Error::panicked)?;
         Ok(result.map(|copy| copy.id))
     }
@@ -230,9 +236,10 @@ impl Operator {
         let is_for_all = candidate.recipients.len() == candidate.first.recipients.len();
         let recipients =
             if is_for_all { CopyRecipients::All } else { CopyRecipients::Among(candidate.recipients.clone()) };
-        let not_through = match resend.not_through {
-            Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
-            None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
+        let not_through = match resend.avoid {
+            Avoid::Provider(provider) => Some(ProviderExclusion::Required(provider.clone())),
+            Avoid::FirstIfPossible => candidate.accepted_by().map(ProviderExclusion::IfPossible),
+            Avoid::Nothing => None,
         };
         let options = CopyOptions {
             recipients,
