@@ -811,6 +811,8 @@ CREATE TABLE postrider.provider_traffic (
     last_event_at timestamp with time zone,
     suspended_at timestamp with time zone,
     post_refused_at timestamp with time zone,
+    account_status_at timestamp with time zone,
+    reactivated_at timestamp with time zone,
     failing_since timestamp with time zone,
     is_failure_costly boolean DEFAULT false NOT NULL
 )
