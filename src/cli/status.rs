@@ -88,7 +88,7 @@ fn progress_lines(response: &GetStatusResponse) -> Vec<String> {
     let mut lines = Vec::new();
     for event in &response.events {
         lines.push(event_line(event));
-        lines.extend(event.skipped.iter().map(skipped_line));
+        lines.extend(skipped_lines(event));
     }
     lines.extend(response.skipped.iter().map(skipped_line));
     if response.status() != v1::Status::InProcess && !response.waiting_for.is_empty() {
@@ -166,7 +166,7 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
         .iter()
         .map(|recipient| (recipient_cells(recipient), recipient.delivery.iter().map(delivery_line)));
     lines.extend(table_section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
-    let history = response.events.iter().map(|event| (event_cells(event), event.skipped.iter().map(skipped_line)));
+    let history = response.events.iter().map(|event| (event_cells(event), skipped_lines(event)));
     lines.extend(table_section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
     if !response.skipped.is_empty() {
         // These are the providers that the last round has skipped since its last attempt.
@@ -246,11 +246,14 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
     is_bounce.then(|| enum_name(event.bounce_reason().as_str_name(), "BOUNCE_REASON_"))
 }
 
-/// Formats a skipped provider. In the history, the line is printed below the event that followed the skip.
+/// The lines for the skips that preceded an event. A skip of the event's own provider is only a note, as for a trial.
+fn skipped_lines(event: &v1::Event) -> impl Iterator<Item = String> {
+    event.skipped.iter().map(|skipped| {
+        if skipped.provider == event.provider { format!("      {}", skipped.reason) } else { skipped_line(skipped) }
+    })
+}
+
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
-    if crate::monitoring::wording::is_own_trial(&skipped.provider, &skipped.reason) {
-        return format!("      {}", skipped.reason);
-    }
     let until = enclosed(" until ", &time_text(skipped.until), "");
     let cause = enclosed(" (", &skipped.cause, ")");
     format!("      not {}: {}{until}{cause}", skipped.provider, skipped.reason)
@@ -509,8 +512,8 @@ mod tests {
             until: until.map(|seconds| Timestamp { seconds, nanos: 0 }),
             cause: until.map(|_| "401".to_owned()).unwrap_or_default(),
         };
-        let event =
-            v1::Event { provider: "second".into(), skipped: vec![skipped("first", Some(0))], ..Default::default() };
+        let skips = vec![skipped("second", None), skipped("first", Some(0))];
+        let event = v1::Event { provider: "second".into(), skipped: skips, ..Default::default() };
         let response = GetStatusResponse {
             chain: "bulk".into(),
             events: vec![event],
@@ -519,10 +522,10 @@ mod tests {
         };
         let text = to_text(&response);
         let tail = "\n      not first: why until 1970-01-01T00:00:00Z (401)\n  skipped since\n      not third: why\n";
-        assert!(text.ends_with(tail), "{text}");
+        assert!(text.ends_with(&format!("\n      why{tail}")), "{text}");
         assert!(text.contains("  chain         bulk\n"), "{text}");
         let json = to_json(&response);
         assert_eq!(json["skipped"], json!([{ "provider": "third", "reason": "why", "until": null, "cause": null }]));
-        assert_eq!(json["events"][0]["skipped"][0]["until"], "1970-01-01T00:00:00Z");
+        assert_eq!(json["events"][0]["skipped"][1]["until"], "1970-01-01T00:00:00Z");
     }
 }

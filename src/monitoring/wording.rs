@@ -71,11 +71,6 @@ pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
     duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
 }
 
-/// Whether the stored reason for skipping a provider only notes that the email was a trial of that same provider.
-pub(crate) fn is_own_trial(provider: &str, reason: &str) -> bool {
-    reason.starts_with(&format!("this email is a trial of {provider},"))
-}
-
 /// Returns a warning that lists the running versions of Postrider, or `None` unless there are several. `versions` has
 /// each version with its number of processes.
 ///

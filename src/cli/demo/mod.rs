@@ -235,9 +235,9 @@ impl Script<'_> {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             let message_id = self.send_next(&[BLOCKING_DOMAIN]).await?;
-            let waiting_for = self.client.get_status(GetStatusRequest { message_id }).await?.into_inner().waiting_for;
-            if waiting_for.contains("a better provider") {
-                self.note(&format!("an email to {BLOCKING_DOMAIN} waits for {waiting_for}"));
+            let status = self.client.get_status(GetStatusRequest { message_id }).await?.into_inner();
+            if status.skipped.iter().any(|skip| skip.provider == PRIMARY && skip.until.is_some()) {
+                self.note(&format!("an email to {BLOCKING_DOMAIN} waits for {}", status.waiting_for));
                 break;
             }
             if Instant::now() > deadline {

@@ -19,7 +19,7 @@ use crate::{
 };
 pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
 pub use matching::matching_recipients;
-pub(crate) use pending_reason::SCHEDULED_TIME;
+pub(crate) use pending_reason::is_scheduled;
 pub(crate) use summary::Disclosure;
 
 /// Looks up the status of messages.

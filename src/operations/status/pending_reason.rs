@@ -98,21 +98,24 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
         reasons.push(format!("its content, which could not be read{}", content_fault_text(fault)));
     }
     if let Some(due_at) = future_due_at {
-        reasons.push(due_text(message, due_at));
+        reasons.push(due_text(message, due_at, now));
     }
 
     if reasons.is_empty() { "a free dispatcher".to_owned() } else { reasons.join("; ") }
 }
 
-/// How the text begins for a message that waits for its `send_at`.
-pub(crate) const SCHEDULED_TIME: &str = "its scheduled time";
+/// Whether the message waits for its `send_at`.
+pub(crate) fn is_scheduled(message: &MessageStatus, now: OffsetDateTime) -> bool {
+    let is_untried = message.status == Status::NotYetSent && message.skipped.is_empty();
+    is_untried && message.content_fault.is_none() && message.due_at.is_some_and(|due_at| due_at > now)
+}
 
-fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
+fn due_text(message: &MessageStatus, due: OffsetDateTime, now: OffsetDateTime) -> String {
     let at = rfc3339::rounded_up(due);
-    match message.status {
-        _ if message.content_fault.is_some() => format!("the next try is at {at}"),
-        Status::NotYetSent if message.skipped.is_empty() => format!("{SCHEDULED_TIME}, {at}"),
-        _ => format!("round {} at {at}", message.rounds + 1),
+    match message.content_fault {
+        Some(_) => format!("the next try is at {at}"),
+        None if is_scheduled(message, now) => format!("its scheduled time, {at}"),
+        None => format!("round {} at {at}", message.rounds + 1),
     }
 }
 

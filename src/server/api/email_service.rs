@@ -8,6 +8,7 @@ use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
 use super::{
+    connect::Scheduled,
     connect::{ConnectCall, ResendCall},
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, read_id, split_client},
@@ -25,6 +26,7 @@ use crate::{
     },
     intake::{self, Caller, IntakeResult, Protocol, RefusedCall},
     monitoring::telemetry::log,
+    operations::status::is_scheduled,
     proto::{v1 as pb, v1::email_service_server::EmailService},
     server::contract::{from_proto, to_proto},
 };
@@ -62,7 +64,13 @@ impl EmailService for EmailApi {
         let id = read_id(&request.message_id)?;
         let message = self.context.statuses.find(id, Some(&client)).await?;
         let message = message.ok_or_else(|| self.context.not_found(&client, id))?;
-        Ok(Response::new(self.context.status_response(id, message, self.context.store.outbox.clock().now())))
+        let now = self.context.store.outbox.clock().now();
+        let is_scheduled = is_scheduled(&message, now);
+        let mut response = Response::new(self.context.status_response(id, message, now));
+        if is_scheduled {
+            response.extensions_mut().insert(Scheduled);
+        }
+        Ok(response)
     }
 
     async fn send_email_batch(&self, request: Request<pb::SendEmailBatchRequest>) -> Reply<pb::SendEmailBatchResponse> {

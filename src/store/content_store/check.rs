@@ -114,7 +114,7 @@ impl ContentStore {
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
     pub(crate) async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
-        let is_versioned = steps.iter().any(|step| step.detail == VERSIONING_WARNING);
+        let is_versioned = steps.iter().any(|step| step.name == "delete" && step.result == StepResult::Inconclusive);
         if is_versioned && !self.checks.has_warned_of_versioning.swap(true, Relaxed) {
             log::warn!("content store: {VERSIONING_WARNING}");
         }

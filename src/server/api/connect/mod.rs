@@ -28,7 +28,7 @@ use prost_reflect::MethodDescriptor;
 use tonic::{Status, body::Body};
 use tower::Service;
 
-pub(super) use self::resend::{ResendCall, Route as ResendRoute};
+pub(super) use self::resend::{ResendCall, Route as ResendRoute, Scheduled};
 use self::{body::Upload, body_drainer::BodyDrainer};
 use super::{
     errors,

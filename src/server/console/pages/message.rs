@@ -6,11 +6,11 @@ use super::{content, suppressed};
 use crate::{
     email::{
         delivery::{
-            DeliveryEvent, EventCause, OutcomeClass, RecipientState, RecordedEvent, Skip, Status, text_after_code,
+            DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecipientState, RecordedEvent, Skip, Status,
+            text_after_code,
         },
         message::EmailAddress,
     },
-    monitoring::wording,
     operations::{
         operator::MessageContent,
         status::{self, Disclosure, HistoryItem, Recipient},
@@ -178,11 +178,13 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
             }
             @for item in status::history(message.events.clone(), message.delivery_events.clone()) {
                 @match item {
-                    HistoryItem::Entry(item) => { (skipped(context, &item.skipped)) (entry(context, &item)) }
+                    HistoryItem::Entry(item) => {
+                        (skipped(context, &item.skipped, item.provider.as_ref())) (entry(context, &item))
+                    }
                     HistoryItem::Delivery(item) => (delivery_entry(context, &item)),
                 }
             }
-            (skipped(context, &message.skipped))
+            (skipped(context, &message.skipped, None))
             @for copy in &message.copies {
                 li.neutral {
                     strong { "Sent again as " (format::message_link(&copy.to_string())) }
@@ -193,14 +195,12 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
     }
 }
 
-fn skipped(context: &PageContext, providers: &[Skip]) -> Markup {
+/// `tried` is the provider of the attempt that followed. A skip of that provider is only a note, as for a trial.
+fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderName>) -> Markup {
     html! {
         @for skip in providers {
             li.neutral {
-                strong {
-                    (skip.provider)
-                    @if wording::is_own_trial(skip.provider.as_str(), &skip.reason) { ": Trial" } @else { ": Skipped" }
-                }
+                strong { (skip.provider) @if tried == Some(&skip.provider) { ": Note" } @else { ": Skipped" } }
                 p {
                     (format::with_times(&format::capitalized(context.hide_if_address(&skip.reason))))
                     @if let Some(until) = skip.until.time() { " until " (format::time(until)) }

@@ -56,6 +56,10 @@ pub(in crate::server::api) struct ResendCall {
     unreadable: Arc<Mutex<Vec<Violations>>>,
 }
 
+/// An extension of the response of `GetStatus`: the message waits for its `send_at`.
+#[derive(Clone, Copy)]
+pub(in crate::server::api) struct Scheduled;
+
 impl Route {
     /// Returns `None` for a request that does not belong to Resend's API.
     pub(in crate::server::api) fn of<B>(request: &Request<B>) -> Option<Self> {

@@ -8,9 +8,8 @@ use http::{Response, StatusCode};
 use serde_json::{Value, json};
 use tonic::{Code, Status, body::Body};
 
-use super::Route;
+use super::{Route, Scheduled};
 use crate::{
-    operations::status::SCHEDULED_TIME,
     proto::v1::{self as pb, send_email_batch_result::Result as ItemResult},
     server::{
         api::{
@@ -41,7 +40,8 @@ const DELIVERY_EVENTS: [(pb::DeliveryEventKind, &str); 5] = [
 ];
 
 pub(in crate::server::api::connect) async fn from_grpc(response: Response<Body>, route: Route) -> Response<Body> {
-    match connect::read_message(response).await.and_then(|message| to_json(message, &route)) {
+    let scheduled = response.extensions().get().copied();
+    match connect::read_message(response).await.and_then(|message| to_json(message, &route, scheduled)) {
         Ok(json) => connect::with_content(json.to_string().into(), Codec::Json.media_type()),
         Err(status) => error_response(&status),
     }
@@ -68,11 +68,11 @@ pub(in crate::server::api::connect) fn error_response(status: &Status) -> Respon
     response
 }
 
-fn to_json(message: Bytes, route: &Route) -> Result<Value, Status> {
+fn to_json(message: Bytes, route: &Route, scheduled: Option<Scheduled>) -> Result<Value, Status> {
     match route {
         Route::Send => Ok(json!({"id": decode::<pb::SendEmailResponse>(message)?.message_id})),
         Route::SendBatch => Ok(batch(decode(message)?)),
-        Route::Get(_) => Ok(email(&decode(message)?)),
+        Route::Get(_) => Ok(email(&decode(message)?, scheduled)),
         Route::Cancel(id) => {
             if decode::<pb::CancelEmailResponse>(message)?.may_have_been_sent {
                 return Err(errors::invalid_field("id", "names an email that was or may have been sent"));
@@ -101,26 +101,22 @@ fn batch(response: pb::SendEmailBatchResponse) -> Value {
 
 /// Shows what `GetStatus` shows. The scope `read` gives no access to content, so those fields are empty. They are
 /// present because typed SDKs require them.
-fn email(status: &pb::GetStatusResponse) -> Value {
+fn email(status: &pb::GetStatusResponse, scheduled: Option<Scheduled>) -> Value {
     let to: Vec<&str> = status.recipients.iter().map(|recipient| recipient.address.as_str()).collect();
     let metadata: BTreeMap<_, _> = status.metadata.iter().collect();
     let tags: Vec<Value> = metadata.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect();
-    let scheduled_at = status.next_attempt_at.filter(|_| is_scheduled(status));
+    let scheduled_at = status.next_attempt_at.filter(|_| scheduled.is_some());
+    let last_event = if scheduled.is_some() { "scheduled" } else { last_event(status) };
     json!({
-        "object": "email", "id": status.message_id, "to": to, "tags": tags, "last_event": last_event(status),
+        "object": "email", "id": status.message_id, "to": to, "tags": tags, "last_event": last_event,
         "created_at": status.accepted_at.map(|time| time.to_string()),
         "scheduled_at": scheduled_at.map(|time| time.to_string()),
         "from": "", "subject": "", "cc": [], "bcc": [], "reply_to": [], "html": null, "text": null,
     })
 }
 
-fn is_scheduled(status: &pb::GetStatusResponse) -> bool {
-    status.waiting_for.starts_with(SCHEDULED_TIME)
-}
-
 fn last_event(status: &pb::GetStatusResponse) -> &'static str {
     match status.status() {
-        pb::Status::NotYetSent if is_scheduled(status) => "scheduled",
         pb::Status::Unspecified | pb::Status::NotYetSent | pb::Status::InProcess | pb::Status::RequiredResend => {
             "queued"
         }
