@@ -188,6 +188,15 @@ CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS
     select state.open_until is not null
         or state.misconfigured_until is not null
         or coalesce(state.resting_until > now(), false)
+        or (
+            state.resting_reason is not distinct from 'QUOTA_USED_UP'
+            and not exists (
+                select
+                from provider_traffic as traffic
+                where traffic.provider = state.provider
+                    and traffic.accepted_at >= state.resting_until
+            )
+        )
 $$;
 
 CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint

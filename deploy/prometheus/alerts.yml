@@ -545,8 +545,7 @@ groups:
             provider, because provider {{ $labels.provider }} failed in chain {{ $labels.chain }}.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderfailingover
 
-      # After the first refusal, the provider gets no traffic for 5 minutes and may work after that. If it gets none for
-      # most of a quarter of an hour, it was tried again and refused again.
+      # The reason stays until the provider accepts an email. A quota that frees up within minutes raises no alert.
       - alert: PostriderQuotaUsedUp
         expr: max by (job, provider) (avg_over_time(postrider_provider_out{reason="QUOTA_USED_UP"}[15m])) > 0.5
         for: 10m
@@ -559,7 +558,7 @@ groups:
             of each chain, or wait if there is none.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderquotausedup
 
-      # As for the quota: the provider was tried again and refused again.
+      # As for the quota: the reason stays until a probe or a check succeeds.
       - alert: PostriderMisconfigured
         expr: max by (job, provider) (avg_over_time(postrider_provider_out{reason="MISCONFIGURED"}[15m])) > 0.5
         for: 10m
@@ -572,8 +571,8 @@ groups:
             emails go through the next provider of each chain, or wait if there is none.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridermisconfigured
 
-      # A single sender domain gets no traffic for 5 minutes at a time, while emails from all others are sent, so no
-      # other alert shows it. It was refused in at least three of the last six periods of 5 minutes.
+      # The emails of one sender are held while all others are sent, so no other alert shows it.
+      # It was refused in at least three of the last six periods of 5 minutes.
       - alert: PostriderSenderDomainRefused
         expr: |
           count_over_time((
@@ -585,9 +584,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Provider {{ $labels.provider }} refuses one of our sender domains
+          summary: Provider {{ $labels.provider }} refuses one of our senders
           description: >-
-            For half an hour, provider {{ $labels.provider }} has refused a sender domain repeatedly. It accepts emails
+            For half an hour, provider {{ $labels.provider }} has refused a sender repeatedly. It accepts emails
             from the others.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridersenderdomainrefused
 

@@ -205,7 +205,7 @@ tests:
                 primary failed in chain default.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderfailingover
 
-  # The monthly quota is used up: the provider gets no traffic for 5 minutes, then one message, then none again.
+  # A quota is used up: the provider accepts one message every few minutes, and refuses the next.
   - name: PostriderQuotaUsedUp
     interval: 1m
     input_series:
@@ -272,9 +272,9 @@ tests:
               provider: primary
               severity: warning
             exp_annotations:
-              summary: Provider primary refuses one of our sender domains
+              summary: Provider primary refuses one of our senders
               description: >-
-                For half an hour, provider primary has refused a sender domain repeatedly. It accepts emails from the
+                For half an hour, provider primary has refused a sender repeatedly. It accepts emails from the
                 others.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridersenderdomainrefused
 

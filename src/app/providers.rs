@@ -84,27 +84,34 @@ pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>)
 pub(super) fn observe_providers(registry: ProviderRegistry, clock: Clock) {
     telemetry::observe_providers(move || {
         let now = clock.now();
-        registry.providers().into_iter().map(|(provider, state)| provider_gauges(provider, &state, now)).collect()
+        let providers = registry.providers().into_iter();
+        providers.map(|(provider, state)| provider_gauges(&registry, provider, &state, now)).collect()
     });
 }
 
-fn provider_gauges(provider: ProviderName, state: &ProviderState, now: OffsetDateTime) -> ProviderGauges {
-    let circuit = state.health.circuit_state(now);
-    let reason = state.health.unavailable(now).map(|(reason, _)| reason);
-    let unavailable = [
-        ("THROTTLED", reason == Some(UnavailableReason::Throttled)),
-        ("QUOTA_USED_UP", reason == Some(UnavailableReason::QuotaUsedUp)),
-        ("ASKED_TO_WAIT", reason == Some(UnavailableReason::AskedToWait)),
-        ("MISCONFIGURED", reason == Some(UnavailableReason::Misconfigured)),
-        ("CIRCUIT_OPEN", circuit == CircuitState::Open),
-        ("OFF", state.mode == ProviderMode::Off),
-        ("DRAIN", state.mode == ProviderMode::Drain),
+fn provider_gauges(
+    registry: &ProviderRegistry,
+    provider: ProviderName,
+    state: &ProviderState,
+    now: OffsetDateTime,
+) -> ProviderGauges {
+    let availability = registry.availability(&provider, state, now);
+    let reasons = [
+        ("THROTTLED", UnavailableReason::Throttled),
+        ("QUOTA_USED_UP", UnavailableReason::QuotaUsedUp),
+        ("ASKED_TO_WAIT", UnavailableReason::AskedToWait),
+        ("MISCONFIGURED", UnavailableReason::Misconfigured),
+        ("CIRCUIT_OPEN", UnavailableReason::CircuitOpen),
+        ("DAILY_LIMIT", UnavailableReason::DailyLimit),
+        ("OFF", UnavailableReason::TurnedOff),
+        ("DRAIN", UnavailableReason::Draining),
     ];
+    let circuit = state.health.circuit_state(now);
     let circuit = CircuitState::ALL.map(|candidate| (candidate.label(), candidate == circuit));
     ProviderGauges {
         provider,
         circuit: circuit.to_vec(),
-        out: unavailable.to_vec(),
+        out: reasons.map(|(label, reason)| (label, availability.reason() == Some(&reason))).to_vec(),
         demotions: demotion_counts(&state.demotions),
         has_outage: state.demotions.iter().any(Demotion::is_outage),
     }
@@ -146,8 +153,8 @@ mod tests {
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
     fn labels(state: &ProviderState) -> (Vec<&'static str>, Vec<&'static str>) {
-        let gauges = provider_gauges(ProviderName::new("primary"), state, NOW);
-        assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 7), "labels that do not apply are exported too");
+        let gauges = provider_gauges(&ProviderRegistry::default(), ProviderName::new("primary"), state, NOW);
+        assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 8), "labels that do not apply are exported too");
         let set_labels =
             |all: Vec<(&'static str, bool)>| all.into_iter().filter(|(_, is_set)| *is_set).map(|(label, _)| label);
         (set_labels(gauges.circuit).collect(), set_labels(gauges.out).collect())

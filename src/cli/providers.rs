@@ -341,12 +341,13 @@ fn providers_text(response: &ListProvidersResponse) -> String {
 fn provider_row(provider: &Provider) -> [String; 9] {
     // An older server reports no condition, so a missing `accepted_at` proves nothing there.
     let is_unused = provider.accepted_at.is_none() && provider.condition() != ProviderCondition::Unspecified;
+    let is_held = provider.resting_until.is_some() && provider.condition() != ProviderCondition::Failing;
     [
         provider.name.clone(),
         provider.kind.clone(),
         provider_mode(provider),
         circuit_name(provider),
-        condition_name(provider).to_owned(),
+        if is_held { "unavailable" } else { condition_name(provider) }.to_owned(),
         cell(&time_to_second(provider.worked_at)),
         if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
         cell(&time_to_second(provider.last_event_at)),

@@ -144,7 +144,7 @@ async fn a_wrong_backup_password_and_a_chain_that_is_down_are_listed_without_any
 
     primary.set_fault("status:banner:421 4.3.2 down".parse().unwrap()).unwrap();
     let problem = listed(&app, "NOTHING_SENT", |problem| problem.detail.contains("backup, primary")).await;
-    assert_eq!(problem.severity(), ProblemSeverity::Critical);
+    assert_eq!(problem.severity(), ProblemSeverity::Warning);
     primary.set_fault("none".parse().unwrap()).unwrap();
     not_listed(&app, "NOTHING_SENT").await;
 
@@ -155,12 +155,13 @@ async fn a_wrong_backup_password_and_a_chain_that_is_down_are_listed_without_any
 }
 
 #[tokio::test]
-async fn a_provider_that_hangs_is_an_outage_before_its_timeout_and_until_an_email_is_accepted() {
+async fn the_last_provider_that_hangs_is_an_outage_before_its_timeout_and_until_an_email_is_accepted() {
     let gateway =
         HttpServer::start(HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None }).await.unwrap();
     let backup = SmtpServer::start(SmtpOptions::default()).await.unwrap();
     let app = TestApp::start(&Setup::new().http("primary", &gateway.url()).smtp("backup", backup.address())).await;
     gateway.set_fault("hold".parse().unwrap()).unwrap();
+    app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
     let ids = app.send_all(emails("held", 2)).await;
     let ahead = Cell::new(Duration::ZERO);
     until("it is listed", || async {

@@ -4,6 +4,7 @@ mod advice;
 mod alert_channels;
 pub mod alert_job;
 mod alerts;
+mod availability;
 mod checks;
 mod cluster_problems;
 pub mod events;

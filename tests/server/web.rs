@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
 use crate::support::{
-    caller::{PATIENCE, emails, until},
+    caller::{PATIENCE, email_to, emails, until},
     own_server::own_server,
     postgres::Database,
     process::Process,
@@ -77,7 +77,7 @@ async fn a_process_of_any_role_exports_the_problems_while_they_last() {
     let dispatcher = Process::start(&database, &often().set("process.roles", vec!["dispatch"])).await;
     let ports = [port(&api).await, port(&dispatcher).await];
 
-    let stopped = ["critical NOTHING_SENT ", "critical PROVIDER_OFF gateway"].map(str::to_owned).to_vec();
+    let stopped = ["warning NOTHING_SENT ", "warning PROVIDER_OFF gateway"].map(str::to_owned).to_vec();
     for (mode, series) in [(ProviderMode::Off, stopped), (ProviderMode::On, Vec::new())] {
         api.set_provider_mode("gateway", mode).await.expect("the mode is set");
         let expected = (true, series);
@@ -104,6 +104,11 @@ async fn a_process_of_any_role_tells_a_monitor_of_a_critical_problem() {
     assert_eq!(problems(&of_api).await, (200, Vec::new()));
 
     api.set_provider_mode("gateway", ProviderMode::Off).await.expect("it is turned off");
+    let gauge = [("provider", "gateway"), ("reason", "OFF")];
+    for web in [&of_api, &of_dispatcher] {
+        until("it is off", || async { web.metrics().await.value("postrider_provider_out", &gauge) == 1.0 }).await;
+    }
+    api.send(email_to("ada@example.net")).await;
     // The other port has not been asked yet, so it has no answer to reuse.
     let (status, codes) = problems(&of_dispatcher).await;
     assert!(status == 503 && codes[0] == "NOTHING_SENT", "{status} {codes:?}");

@@ -63,7 +63,7 @@ named_enum! {
         EventsMissing = "EVENTS_MISSING",
         /// A demotion has ended, and some of its emails were neither delivered nor sent again.
         EmailsNotDelivered = "EMAILS_NOT_DELIVERED",
-        /// A provider is unavailable, fails its checks, or refuses some sender domains.
+        /// A provider is unavailable, fails its checks, or refuses a sender.
         ProviderFailing = "PROVIDER_FAILING",
         /// An operator has turned a provider off, or is draining it: it then gets only retries of its earlier messages.
         ProviderOff = "PROVIDER_OFF",
@@ -108,7 +108,7 @@ named_enum! {
     /// How urgent a problem is. The more urgent one sorts first.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Severity {
-        /// Email is not being accepted, sent or delivered at present.
+        /// Email is being refused or lost, or waits, at present.
         Critical = "CRITICAL",
         /// It can wait for working hours.
         Warning = "WARNING",

@@ -2,8 +2,6 @@
 
 use super::{Problem, ProblemCode as Code, Severity};
 
-const STOPPED: &str = "No email is going out.";
-
 /// How many causes the headline names.
 const MAX_CAUSES: usize = 2;
 
@@ -18,6 +16,8 @@ pub struct Situation {
     pub headline: String,
     /// How serious it is that email is held up; `None` if none is.
     pub severity: Option<Severity>,
+    /// Whether no chain sends.
+    pub(crate) is_stopped: bool,
     pub(super) routes: Vec<Route>,
 }
 
@@ -42,26 +42,24 @@ impl Situation {
                 route.risks.clear();
             }
         }
-        let (severity, headline) = judge(problems, &routes);
-        Self { headline, severity, routes }
-    }
-
-    /// Whether no chain sends, although the database works.
-    pub(crate) fn is_stopped(&self) -> bool {
-        self.headline == STOPPED
+        let stops_all = |problem: &Problem| problem.code == Code::NothingSent && problem.subject.chain.is_none();
+        let is_stopped = (!routes.is_empty() && routes.iter().all(Route::is_stopped)) || problems.iter().any(stops_all);
+        let (severity, headline) = judge(problems, &routes, is_stopped);
+        Self { headline, severity, is_stopped, routes }
     }
 }
 
-fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
+fn judge(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Severity>, String) {
     let critical = |text: &str| (Some(Severity::Critical), text.to_owned());
     // Without a start, only one query for the list has failed, and the process may still be sending.
     if problems.iter().any(|problem| problem.code == Code::DatabaseUnavailable && problem.since.is_some()) {
         return critical("No email is going out, and none is accepted, while Postrider cannot use its database.");
     }
-    let is_stopped = !routes.is_empty() && routes.iter().all(Route::is_stopped);
-    if is_stopped || problems.iter().any(|problem| problem.code == Code::NothingSent && problem.subject.chain.is_none())
-    {
-        return critical(STOPPED);
+    // A chain that sends nothing is only a warning while none of its emails waits.
+    let of_stops =
+        problems.iter().filter(|problem| problem.code == Code::NothingSent).map(|problem| problem.severity).min();
+    if is_stopped {
+        return (of_stops.or(Some(Severity::Critical)), "No email is going out.".to_owned());
     }
     if routes.is_empty() || problems.iter().any(|problem| problem.code.makes_list_incomplete()) {
         return (Some(Severity::Warning), "It is not known whether email is going out.".to_owned());
@@ -75,7 +73,8 @@ fn judge(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     let blocking: Vec<&Problem> = problems.iter().filter(|problem| holds_up_email(problem, problems)).collect();
     let stopped = routes.iter().filter(|route| route.is_stopped());
     let mut causes: Vec<String> = stopped.map(|route| format!("chain {} sends nothing", route.chain)).collect();
-    let is_critical = !causes.is_empty() || blocking.iter().any(|problem| problem.severity == Severity::Critical);
+    let is_critical =
+        of_stops == Some(Severity::Critical) || blocking.iter().any(|problem| problem.severity == Severity::Critical);
     causes.extend(blocking.iter().map(|problem| clause(problem)));
     let verb = if causes.is_empty() { "may not be" } else { "is not" };
     causes.extend(risks);

@@ -1,4 +1,4 @@
-//! Sends a test email or a notice directly to a provider's adapter, within the provider's daily limit.
+//! Sends a test email or a notice directly to a provider's adapter, and counts it for the daily limit.
 
 use std::time::Duration;
 
@@ -40,6 +40,11 @@ impl<'a> DirectSender<'a> {
 
     pub(super) fn uncounted(adapter: &'a dyn Provider) -> Self {
         Self { adapter, daily_limit: None }
+    }
+
+    /// Counts the emails, but lets them exceed the limit.
+    pub(super) fn beyond_limit(self) -> Self {
+        Self { daily_limit: self.daily_limit.map(|(outbox, _)| (outbox, u64::MAX)), ..self }
     }
 
     pub(super) async fn send(self, request: SendRequest) -> Result<Outcome, DirectSendError> {

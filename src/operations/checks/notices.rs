@@ -1,6 +1,7 @@
 //! Sends the email of a notice through one provider. Like a test email, it goes directly to the adapter. But nothing is
 //! recorded, so neither a refusal nor its delivery events affect the provider's health. The email counts for the
-//! daily limit. A refused login is counted too, since repeated refused logins could get our IP address banned.
+//! daily limit but may exceed it, since it may be the one that tells of that limit. A refused login is counted too,
+//! since repeated refused logins could get our IP address banned.
 
 use std::sync::Arc;
 
@@ -68,7 +69,7 @@ pub(crate) async fn send_notice(
         patience: Default::default(),
         traceparent: String::new(),
     };
-    match sender.send(request).await {
+    match sender.beyond_limit().send(request).await {
         Ok(outcome) => recipients.iter().map(|recipient| recipient_step(&outcome, *recipient)).collect(),
         Err(error) => vec![failed_step(error.to_string())],
     }

@@ -42,12 +42,16 @@ impl CheckReporter {
         let mut gauges = CheckGauges::default();
         let mut states = BTreeMap::new();
         self.logged.retain(|provider, _| records.contains_key(provider));
+        let mut failing = BTreeMap::new();
         // A provider that is in no chain must raise no alert.
         for (provider, record) in records.iter().filter(|(provider, _)| !chains_with(settings, provider).is_empty()) {
-            let state = registry.provider(&ProviderName::new(provider)).unwrap_or_default();
+            let name = ProviderName::new(provider);
+            let state = registry.provider(&name).unwrap_or_default();
             let assessment = record.evidence.assess(&state.health, &state.demotions, now);
             self.log_change(provider, &assessment);
-            states.insert(provider.as_str(), (state.mode, assessment.condition));
+            let in_chain = registry.availability(&name, &state, now).condition_in_chain(assessment.condition);
+            states.insert(provider.as_str(), (state.mode, in_chain));
+            failing.extend(record.evidence.failing_after(&state.health, now).map(|after| (name, after)));
             let values = Condition::ALL
                 .map(|condition| (provider.clone(), condition.as_str(), (condition == assessment.condition).into()));
             gauges.conditions.extend(values);
@@ -60,6 +64,7 @@ impl CheckReporter {
             let counts = [("working", working), ("failing", failing), ("unknown", unknown), ("off", off)];
             gauges.chains.extend(counts.map(|(state, providers)| (chain.clone(), state, providers.len() as u64)));
         }
+        registry.replace_failing(failing);
         *self.gauges.lock() = gauges;
     }
 

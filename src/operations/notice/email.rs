@@ -20,7 +20,10 @@ use crate::{
     operations::checks::{DirectSender, NOTICE_STEP, ask_another_process, notice_message, send_notice},
     provider::{
         Provider,
-        health::{Condition, Demotion, DemotionStrength, ProviderMode, registry::ProviderState},
+        health::{
+            Availability, Condition, DailyUsage, Demotion, DemotionStrength, Rank, UnavailableReason,
+            registry::ProviderState,
+        },
     },
     store::{ProviderRecord, StoreError},
 };
@@ -34,26 +37,12 @@ pub(super) struct NoticeEmailResult {
     attempts: Vec<(String, String)>,
 }
 
-/// How likely a provider is to deliver, best first. A failing provider ranks above a demoted one: it returns an error,
-/// so the next provider is tried, while a demoted one accepts the email and may lose it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
-    Healthy,
-    Failing,
-    Draining,
-    /// A suspended provider is never tried.
-    Demoted(DemotionStrength),
-    AtDailyLimit,
-    /// The provider's account is in sandbox (test) mode, and discards all emails. So it is used only in a test system
-    /// that has no other provider.
-    Sandbox,
-}
-
 /// A provider that might send the notice.
 struct Candidate {
     name: String,
-    rank: Rank,
-    is_off: bool,
+    availability: Availability,
+    /// Whether its account discards all emails. It is then used only in a test system that has no other provider.
+    is_sandbox: bool,
     /// This process's adapter for the provider, if it has one.
     adapter: Option<Arc<dyn Provider>>,
     /// Whether any running process sends emails through this provider.
@@ -165,19 +154,15 @@ impl NoticeSender {
             Some((is_sandbox, _)) => is_sandbox && may_discard,
             None => self.providers.discards_emails(&provider),
         };
-        // This matters while the database is down. Otherwise the count there decides.
-        let is_at_daily_limit =
-            self.registry.daily_usage(&provider, self.now()).is_some_and(|usage| usage.is_reached());
+        let usage = record.daily_usage.or_else(|| self.registry.daily_usage(&provider, self.now()));
+        // The limit must have room for every recipient.
+        let further = email.to.len().saturating_sub(1) as u64;
+        let usage = usage.map(|usage| DailyUsage { recipients: usage.recipients + further, ..usage });
+        let rank = rank(&state, &record, email, self.now());
         Candidate {
             name: name.to_owned(),
-            rank: if is_sandbox {
-                Rank::Sandbox
-            } else if is_at_daily_limit {
-                Rank::AtDailyLimit
-            } else {
-                rank(&state, &record, email, self.now())
-            },
-            is_off: state.mode == ProviderMode::Off,
+            availability: Availability::from_shared(state.mode, &state.health, usage, rank, self.now()),
+            is_sandbox,
             adapter: self.providers.adapters().into_iter().find(|adapter| *adapter.name() == provider),
             is_in_use: shared.in_use.iter().any(|in_use| in_use == name),
         }
@@ -240,31 +225,28 @@ fn rank(state: &ProviderState, record: &ProviderRecord, email: &NoticeEmail, now
     let sender = domain_of(&email.from);
     let demotions =
         state.demotions.iter().filter(|demotion| email.to.iter().any(|to| demotion.covers(&sender, &domain_of(to))));
-    let is_failing = state.health.unavailable(now).is_some()
-        || record.evidence.assess(&state.health, &[], now).condition == Condition::Failing;
-    if let Some(strength) = demotions.map(Demotion::strength).max() {
-        Rank::Demoted(strength)
-    } else if state.mode == ProviderMode::Drain {
-        Rank::Draining
-    } else if is_failing {
-        Rank::Failing
-    } else {
-        Rank::Healthy
-    }
+    let condition = record.evidence.assess(&state.health, &[], now).condition;
+    Rank::new(condition == Condition::Failing, demotions.map(Demotion::strength).max())
 }
 
 fn domain_of(address: &str) -> String {
     EmailAddress::parse(address).map(|address| address.domain().to_owned()).unwrap_or_default()
 }
 
-/// Returns the providers to try, best first.
+/// Returns the providers to try, best first. A notice also goes to a provider that is unavailable, unless it is off.
 fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
-    if candidates.iter().any(|candidate| candidate.rank != Rank::Sandbox) {
-        candidates.retain(|candidate| candidate.rank != Rank::Sandbox);
+    if candidates.iter().any(|candidate| !candidate.is_sandbox) {
+        candidates.retain(|candidate| !candidate.is_sandbox);
     }
-    candidates.retain(|candidate| !candidate.is_off && (candidate.adapter.is_some() || candidate.is_in_use));
-    candidates.retain(|candidate| candidate.rank != Rank::Demoted(DemotionStrength::Suspended));
-    candidates.sort_by_key(|candidate| candidate.rank);
+    candidates.retain(|Candidate { availability, adapter, is_in_use, .. }| {
+        let is_off = availability.reason() == Some(&UnavailableReason::TurnedOff);
+        !is_off && availability.rank != Rank::Demoted(DemotionStrength::Suspended) && (adapter.is_some() || *is_in_use)
+    });
+    candidates.sort_by_key(|Candidate { availability, .. }| {
+        let reason = availability.reason();
+        let rank = if reason.is_some() { availability.rank.max(Rank::Failing) } else { availability.rank };
+        (availability.is_at_daily_limit(), rank, reason == Some(&UnavailableReason::Draining))
+    });
     candidates
 }
 
@@ -273,30 +255,38 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::provider::health::{DemotionReason, DemotionScope, OpenCircuit};
+    use crate::provider::health::{DemotionReason, DemotionScope, OpenCircuit, Unavailable};
 
-    /// Each provider is named by its position.
-    fn order(providers: &[(Rank, bool)]) -> String {
-        let candidates = providers.iter().enumerate().map(|(index, &(rank, is_off))| Candidate {
-            name: index.to_string(),
-            rank,
-            is_off,
-            adapter: None,
-            is_in_use: true,
+    /// Each provider is described by a word, and named by its position.
+    fn order(providers: &str) -> String {
+        let candidates = providers.split(' ').enumerate().map(|(index, word)| {
+            let (rank, reason) = match word {
+                "failing" => (Rank::Failing, None),
+                "slow" => (Rank::Demoted(DemotionStrength::Slow), None),
+                "blocked" => (Rank::Demoted(DemotionStrength::Blocked), None),
+                "suspended" => (Rank::Demoted(DemotionStrength::Suspended), None),
+                "throttled" => (Rank::Working, Some(UnavailableReason::Throttled)),
+                "limited" => (Rank::Working, Some(UnavailableReason::DailyLimit)),
+                "draining" => (Rank::Working, Some(UnavailableReason::Draining)),
+                "off" => (Rank::Working, Some(UnavailableReason::TurnedOff)),
+                _ => (Rank::Working, None),
+            };
+            let unavailable = reason.map(|reason| Unavailable::ends_at(OffsetDateTime::UNIX_EPOCH, reason));
+            let (name, availability) = (index.to_string(), Availability { unavailable, rank });
+            Candidate { name, availability, is_sandbox: word == "sandbox", adapter: None, is_in_use: true }
         });
         providers_to_try(candidates.collect()).into_iter().map(|candidate| candidate.name).collect()
     }
 
     #[test]
     fn healthy_providers_come_first_and_one_that_is_off_is_never_asked() {
-        use DemotionStrength::{Blocked, Slow, Suspended};
-        use Rank::{Demoted, Draining, Failing, Healthy, Sandbox};
-        assert_eq!(order(&[Demoted(Slow), Draining, Failing, Healthy, Healthy].map(|rank| (rank, false))), "34210");
-        assert_eq!(order(&[(Healthy, true), (Demoted(Slow), false)]), "1");
-        assert_eq!(order(&[Suspended, Blocked, Slow].map(|strength| (Demoted(strength), false))), "21");
-        assert_eq!(order(&[(Sandbox, false), (Failing, false)]), "1");
-        assert_eq!(order(&[(Sandbox, false), (Healthy, true)]), "");
-        assert_eq!(order(&[(Sandbox, false)]), "0");
+        assert_eq!(order("slow draining failing working working"), "34210");
+        assert_eq!(order("limited blocked throttled working"), "3210");
+        assert_eq!(order("off slow"), "1");
+        assert_eq!(order("suspended blocked slow"), "21");
+        assert_eq!(order("sandbox failing"), "1");
+        assert_eq!(order("sandbox off"), "");
+        assert_eq!(order("sandbox"), "0");
     }
 
     #[test]
@@ -311,7 +301,7 @@ mod tests {
         let rank = |state: &ProviderState| rank(state, &ProviderRecord::default(), &email, now);
         let demoted = Rank::Demoted(DemotionStrength::Slow);
         for (domain, expected) in
-            [(None, demoted), (Some("example.org"), demoted), (Some("example.net"), Rank::Healthy)]
+            [(None, demoted), (Some("example.org"), demoted), (Some("example.net"), Rank::Working)]
         {
             let scope = DemotionScope { recipient_domain: domain.map(str::to_owned), sender_domain: None };
             let demotions = vec![Demotion::new(scope, DemotionReason::Silent, now, Duration::ZERO)];

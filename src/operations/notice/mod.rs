@@ -128,7 +128,7 @@ impl NoticeSender {
             Channel::Webhook => self.post(notice).await,
         };
         // While no email is sent at all, a failure of this one is part of that incident.
-        let is_expected = channel == Channel::Email && notice.situation.is_stopped();
+        let is_expected = channel == Channel::Email && notice.situation.is_stopped;
         if result.is_ok() || !is_expected {
             self.record(channel, result.as_ref().err().map(String::as_str)).await;
         }

@@ -2,125 +2,61 @@
 
 use std::collections::BTreeMap;
 
-use super::{Availability, Operator, ProviderView};
+use super::{Operator, ProviderLabel, ProviderView};
 use crate::{
     config::Settings,
     provider::health::{DemotionScope, DemotionStrength},
 };
 
-/// The states in which a provider still gets emails, best first. Columns: the state; how good a fallback such a
-/// provider is; the caveat that is printed after the provider's name.
-const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
-    (Availability::Available, Fallback::Working, ""),
-    (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),
-    (Availability::PartlyDemoted, Fallback::Uncertain, ", which is demoted for some emails"),
-    (Availability::PartlyAvailable, Fallback::Uncertain, ", which refuses some sender domains"),
-    (Availability::Probing, Fallback::Uncertain, ", which may not have recovered"),
-    (Availability::Failing, Fallback::Failing, ", which is not working"),
-    (Availability::Demoted, Fallback::Failing, ", which is demoted"),
-];
-
-/// The effect of a provider's problem on the emails that the provider gets.
-#[derive(Clone, Copy)]
-pub(crate) enum TrafficEffect<'a> {
-    /// The provider gets none of the affected emails.
-    Stopped,
-    /// It is tried after the other providers for the emails in this scope: all emails, or those of a sender or
-    /// recipient domain.
-    Demoted(&'a DemotionScope),
-    /// It keeps its position in the chain.
-    Unchanged,
-    /// The provider's account is in sandbox (test) mode. Some kinds of provider then discard emails, and the
-    /// dispatchers skip them. The others refuse the emails that they will not deliver.
-    Sandbox,
-}
-
-/// How likely the other providers of a chain are to deliver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fallback {
-    Working,
-    Uncertain,
-    /// The other providers are tried, but they are failing or demoted.
-    Failing,
-    /// No other provider takes messages.
-    None,
-}
-
 /// The effect of a provider's problem on one chain.
 pub(crate) struct ChainEffect {
     pub chain: String,
-    pub fallback: Fallback,
+    /// The label of the best other provider, for the affected emails; `None` if no other one takes them.
+    pub fallback: Option<ProviderLabel>,
     pub text: String,
 }
 
 /// The names of the providers at each position of a chain. Providers at the same position share the traffic.
 type Positions<'a> = Vec<Vec<&'a str>>;
 
-/// The best fallback in a chain: the other providers that are in the best state. There may be several.
+/// The other providers of a chain that have the best label.
 struct Alternative {
-    state: Availability,
-    fallback: Fallback,
+    label: ProviderLabel,
     names: String,
-    caveat: &'static str,
     /// The weakest of their demotions for the affected emails.
     strength: Option<DemotionStrength>,
 }
 
-impl<'a> TrafficEffect<'a> {
-    /// Derives the effect on traffic from the provider's current state.
-    pub(crate) fn from_view(view: &'a ProviderView) -> Self {
-        if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
-            return Self::Stopped;
-        }
-        match view.provider.demotions.iter().find(|demotion| demotion.covers_all()) {
-            Some(demotion) => Self::Demoted(&demotion.scope),
-            None if view.state == Availability::PartlyAvailable => Self::Stopped,
-            None if view.provider.is_sandbox => Self::Sandbox,
-            None => Self::Unchanged,
-        }
-    }
-}
-
-impl TrafficEffect<'_> {
-    /// How strongly a provider is demoted for the affected emails.
-    fn strength_of(self, view: &ProviderView) -> Option<DemotionStrength> {
-        match self {
-            Self::Demoted(scope) => view.strength_for(scope),
-            _ => view.strength_for(&DemotionScope::default()),
-        }
-    }
-}
-
-impl Fallback {
-    pub(crate) fn is_likely_to_fail(self) -> bool {
-        matches!(self, Self::Failing | Self::None)
+impl ChainEffect {
+    pub(crate) fn is_likely_to_fail(&self) -> bool {
+        self.fallback.is_none_or(|label| label >= ProviderLabel::Failing)
     }
 }
 
 impl Operator {
-    /// Returns the effect on each chain that contains the provider `name`.
+    /// Returns the effect on each chain that contains the provider `name`. If the problem is a demotion, `demoted_for`
+    /// is its scope.
     pub(crate) fn chain_effects(
         &self,
         views: &[ProviderView],
         name: &str,
-        traffic: TrafficEffect<'_>,
+        demoted_for: Option<&DemotionScope>,
     ) -> Vec<ChainEffect> {
         let settings = self.settings();
+        let strength = demoted_for.and_then(|scope| find_view(views, name)?.strength_for(scope));
+        let scope = demoted_for.cloned().unwrap_or_default();
         let mut effects = Vec::new();
         for (chain, positions) in chains(&settings, views) {
-            if !positions.iter().any(|members| members.contains(&name)) {
+            let members = positions.concat();
+            if !members.contains(&name) {
                 continue;
             }
-            // If an available provider comes first, the emails do not reach this one, so describe it as getting none.
-            let is_bypassed =
-                matches!(traffic, TrafficEffect::Unchanged) && is_behind_available(&positions, views, name);
-            let traffic = if is_bypassed { TrafficEffect::Stopped } else { traffic };
-            let alternative = best_alternative(&positions, views, name, traffic);
-            let strength = find_view(views, name).and_then(|view| traffic.strength_of(view));
+            let others = members.iter().filter(|member| **member != name).filter_map(|other| find_view(views, other));
+            let alternative = best_alternative(others, &scope);
             effects.push(ChainEffect {
                 chain: chain.to_owned(),
-                fallback: alternative.as_ref().map_or(Fallback::None, |alternative| alternative.fallback),
-                text: format!("Chain {chain} {}.", describe(name, strength, traffic, alternative.as_ref())),
+                fallback: alternative.as_ref().map(|alternative| alternative.label),
+                text: format!("Chain {chain} {}.", describe(name, strength, alternative)),
             });
         }
         effects
@@ -147,75 +83,37 @@ pub(super) fn chains<'a>(settings: &'a Settings, views: &'a [ProviderView]) -> B
     chains
 }
 
-fn describe(
-    name: &str,
-    strength: Option<DemotionStrength>,
-    traffic: TrafficEffect<'_>,
-    alternative: Option<&Alternative>,
-) -> String {
-    let Some(Alternative { state, names, caveat, strength: other_strength, .. }) = alternative else {
-        return match traffic {
-            TrafficEffect::Demoted(_) if strength == Some(DemotionStrength::Suspended) => {
-                "has no other available provider, so emails wait".to_owned()
-            }
-            TrafficEffect::Demoted(_) => format!("has no other available provider, so these emails stay with {name}"),
-            _ => "has no other available provider".to_owned(),
+/// `strength` is that of the demotion of the provider `name`, if that is its problem.
+fn describe(name: &str, strength: Option<DemotionStrength>, alternative: Option<Alternative>) -> String {
+    let Some(Alternative { label, names, strength: other_strength }) = alternative else {
+        return match strength {
+            Some(DemotionStrength::Suspended) => "has no other available provider, so emails wait".to_owned(),
+            Some(_) => format!("has no other available provider, so these emails stay with {name}"),
+            None => "has no other available provider".to_owned(),
         };
     };
-    match (traffic, state) {
-        (TrafficEffect::Unchanged, _) => {
-            format!("tries {name} first, and then {names}{caveat}")
-        }
-        (TrafficEffect::Sandbox, _) => format!("tries the emails that {name} does not take with {names}{caveat}"),
-        (TrafficEffect::Demoted(_), Availability::Demoted) if *other_strength == strength => {
-            format!("keeps its order, since {names} is demoted too")
-        }
-        (TrafficEffect::Demoted(_), Availability::Demoted) if *other_strength > strength => {
+    match (label, strength.zip(other_strength)) {
+        (ProviderLabel::Available, _) => format!("continues with {names}"),
+        (_, Some((own, other))) if other == own => format!("keeps its order, since {names} is demoted too"),
+        (_, Some((own, other))) if other > own => {
             format!("keeps these emails with {name}, since they bounce at {names}")
         }
-        (_, Availability::Available) => format!("continues with {names}"),
-        _ => format!("depends on {names}{caveat}"),
+        _ => format!("depends on {names}, which is {}", label.text()),
     }
 }
 
-fn best_alternative(
-    chain: &Positions<'_>,
-    views: &[ProviderView],
-    name: &str,
-    traffic: TrafficEffect<'_>,
-) -> Option<Alternative> {
-    let others: Vec<&ProviderView> = chain
-        .iter()
-        .flatten()
-        .copied()
-        .filter(|member| *member != name)
-        .filter_map(|member| find_view(views, member))
-        .filter(|view| traffic.strength_of(view) != Some(DemotionStrength::Suspended))
-        .filter(|view| !view.is_at_daily_limit())
-        .collect();
-
-    for (state, fallback, caveat) in ALTERNATIVES {
-        let in_state = others.iter().filter(|view| state_for(view, traffic) == state);
-        let names: Vec<&str> = in_state.clone().map(|view| view.provider.name.as_str()).collect();
-        if !names.is_empty() {
-            let strength = in_state.map(|view| traffic.strength_of(view)).min().flatten();
-            return Some(Alternative { state, fallback, names: names.join(", "), caveat, strength });
+fn best_alternative<'a>(others: impl Iterator<Item = &'a ProviderView>, scope: &DemotionScope) -> Option<Alternative> {
+    let mut candidates = Vec::new();
+    for view in others.filter(|view| view.label.takes_emails()) {
+        match view.strength_for(scope) {
+            Some(DemotionStrength::Suspended) => {}
+            Some(strength) => candidates.push((ProviderLabel::Demoted, Some(strength), view.provider.name.as_str())),
+            None => candidates.push((view.label, None, view.provider.name.as_str())),
         }
     }
-    None
-}
-
-/// The state of a fallback provider for the affected emails: `Demoted` if it is demoted for them too.
-fn state_for(view: &ProviderView, traffic: TrafficEffect<'_>) -> Availability {
-    let is_tried = view.state.takes_messages() || view.state == Availability::Probing;
-    let is_demoted = traffic.strength_of(view).is_some();
-    if is_tried && is_demoted { Availability::Demoted } else { view.state }
-}
-
-/// Whether an available provider comes earlier in the chain, and so is offered every email first.
-fn is_behind_available(chain: &Positions<'_>, views: &[ProviderView], name: &str) -> bool {
-    let earlier = chain.iter().take_while(|members| !members.contains(&name));
-    earlier.flatten().any(|member| find_view(views, member).is_some_and(|view| view.state == Availability::Available))
+    let &(label, strength, _) = candidates.iter().min()?;
+    let best = candidates.iter().filter(|(other, ..)| *other == label);
+    Some(Alternative { label, names: Vec::from_iter(best.map(|(.., name)| *name)).join(", "), strength })
 }
 
 fn find_view<'a>(views: &'a [ProviderView], name: &str) -> Option<&'a ProviderView> {

@@ -11,7 +11,6 @@
 
 mod alert_tests;
 mod audit;
-mod availability;
 mod bulk_actions;
 mod chain_effects;
 mod deliveries;
@@ -22,6 +21,7 @@ mod messages;
 mod modes;
 mod problems;
 mod provider_tests;
+mod provider_views;
 mod providers;
 mod resend;
 mod resend_refusal;
@@ -40,15 +40,14 @@ use crate::{
     provider::ProviderLists,
     store::{BacklogCache, Notifier, Store},
 };
-pub(crate) use availability::{Availability, ProviderView};
 pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
-pub(crate) use chain_effects::{Fallback, TrafficEffect};
 pub(crate) use deliveries::{Deliveries, DeliveryFigure};
 pub(crate) use error::Error;
 pub(crate) use messages::{FilterText, MessageContent};
 pub(crate) use modes::LaneName;
 pub(crate) use problems::database_problem;
 pub(crate) use provider_tests::ProviderTest;
+pub(crate) use provider_views::{ProviderLabel, ProviderView};
 pub(crate) use providers::ProviderSummary;
 pub(crate) use resend::{
     BulkResendPage, BulkResendRequest, ResendPlan, ResendRequest, ResendResult, resending_clients,

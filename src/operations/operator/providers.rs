@@ -10,8 +10,8 @@ use crate::{
     email::delivery::StepResult,
     primitives::rfc3339,
     provider::health::{
-        Assessment, ChainCondition, CircuitState, Condition, DailyUsage, Demotion, FailureKind, ProblemOrigin,
-        ProviderMode, ProviderStatus, UnavailableReason, with_cause,
+        Assessment, Availability, ChainCondition, CircuitState, Condition, DailyUsage, Demotion, FailureKind,
+        ProblemOrigin, ProviderMode, ProviderStatus, Rank, UnavailableReason, with_cause,
     },
     store::ProviderRecord,
 };
@@ -22,8 +22,11 @@ pub(crate) struct ProviderSummary {
     pub kind: String,
     pub mode: ProviderMode,
     pub circuit: CircuitState,
-    /// The end of its cooldown, open circuit or other unavailability, if that is known.
-    pub unavailable_until: Option<OffsetDateTime>,
+    pub availability: Availability,
+    /// Whether it fails for emails in general, and not only for a sender.
+    pub has_fault: bool,
+    /// Whether it has refused a sender address.
+    pub refuses_sender: bool,
     /// All reasons why the provider is not used, joined by semicolons; empty if there is no reason.
     pub reason: String,
     /// Whether it has refused our credentials or settings.
@@ -73,9 +76,7 @@ impl Operator {
 
         let state = |name: &str| {
             let provider = providers.iter().find(|provider| provider.name == name)?;
-            // A provider at its daily limit cannot take over from another one.
-            let is_at_limit = provider.daily_usage.is_some_and(|usage| usage.is_reached());
-            Some((provider.mode, if is_at_limit { Condition::Failing } else { provider.assessment.condition }))
+            Some((provider.mode, provider.availability.condition_in_chain(provider.assessment.condition)))
         };
         chains.into_iter().map(|(chain, members)| ChainCondition::new(chain, members, state)).collect()
     }
@@ -105,19 +106,24 @@ impl Operator {
 
 impl ProviderSummary {
     fn new(state: &ProviderStatus, record: ProviderRecord, now: OffsetDateTime) -> Self {
-        // A provider that is off has no end time: it stays off until an operator turns it on.
-        // `known` is the health that all processes share: circuit breaker, cooldown and misconfigurations.
-        let unavailable = state.known.unavailable(now).filter(|_| state.mode != ProviderMode::Off);
+        let health = &state.known;
+        let assessment = record.evidence.assess(health, &state.demotions, now);
+        let failing_after = record.evidence.failing_after(health, now);
+        let rank = Rank::new(assessment.condition == Condition::Failing, Demotion::strongest_for_all(&state.demotions));
+        let availability = Availability::from_shared(state.mode, health, record.daily_usage, rank, now)
+            .until_recovery(health, failing_after);
         Self {
             name: state.provider.as_str().to_owned(),
             kind: state.kind.clone(),
             mode: state.mode,
             circuit: state.known.circuit_state(now),
-            unavailable_until: unavailable.map(|(_, until)| until),
-            reason: reasons(state, now).join("; "),
+            reason: reasons(state, &availability, now).join("; "),
+            availability,
+            has_fault: failing_after.is_some(),
+            refuses_sender: !health.domains.is_empty(),
             is_misconfigured: state.known.misconfigured_until.is_some(),
             demotions: state.demotions.clone(),
-            assessment: record.evidence.assess(&state.known, &state.demotions, now),
+            assessment,
             is_sandbox: record.evidence.sandbox_finding().is_some_and(|(is_sandbox, _)| is_sandbox),
             accepted_at: record.evidence.accepted_at,
             failed_email: record.evidence.failed_email.as_ref().map(|(kind, failure)| (*kind, failure.at)),
@@ -130,41 +136,36 @@ impl ProviderSummary {
     }
 }
 
-/// All reasons why the provider is not used.
-fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
+/// All reasons why the provider is not used: that of its availability, and then the others that are recorded.
+fn reasons(state: &ProviderStatus, availability: &Availability, now: OffsetDateTime) -> Vec<String> {
     let health = &state.known;
-    let mut reasons = Vec::new();
-    if let Some(reason) = state.mode.unavailable_reason() {
-        reasons.push(reason.describe_for(&state.provider));
-    }
-    if let Some(circuit) = health.circuit
-        && circuit.until > now
-    {
-        reasons.push(describe_reason(state, UnavailableReason::CircuitOpen, circuit.until, now));
-    }
-    if let Some(cooldown) = &health.cooldown
-        && cooldown.until > now
-    {
-        reasons.push(describe_reason(state, cooldown.reason.clone(), cooldown.until, now));
-    }
-    if let Some(until) = health.misconfigured_until {
-        reasons.push(describe_reason(state, UnavailableReason::Misconfigured, until, now));
-    }
+    let circuit = health.circuit.map(|circuit| (UnavailableReason::CircuitOpen, circuit.until));
+    let cooldown = health.cooldown.clone().map(|cooldown| (cooldown.reason, cooldown.until));
+    let mut recorded = Vec::from_iter(circuit.into_iter().chain(cooldown).filter(|(_, until)| *until > now));
+    recorded.extend(health.misconfigured_until.map(|until| (UnavailableReason::Misconfigured, until)));
     for (domain, until) in &health.domains {
-        let reason = UnavailableReason::MisconfiguredForSenderDomain(domain.clone());
-        reasons.push(describe_reason(state, reason, *until, now));
+        recorded.push((UnavailableReason::MisconfiguredForSenderDomain(domain.clone()), *until));
     }
-    reasons
+    recorded.retain(|(reason, _)| Some(reason) != availability.reason());
+    let first = availability.unavailable.clone().map(|unavailable| (unavailable.reason, unavailable.until));
+    first.into_iter().chain(recorded).map(|(reason, until)| describe_reason(state, &reason, until, now)).collect()
 }
 
 fn describe_reason(
     state: &ProviderStatus,
-    reason: UnavailableReason,
+    reason: &UnavailableReason,
     until: OffsetDateTime,
     now: OffsetDateTime,
 ) -> String {
-    let text = reason.describe_for(&state.provider);
-    let cause = state.known.causes.get(&reason);
+    let text = match reason {
+        UnavailableReason::TurnedOff | UnavailableReason::Draining => return reason.describe_for(&state.provider),
+        // Only the emails from the refused address are held, but an address is not stored here.
+        UnavailableReason::MisconfiguredForSenderDomain(domain) => {
+            format!("provider {} refuses a sender address at {domain}", state.provider)
+        }
+        _ => reason.describe_for(&state.provider),
+    };
+    let cause = state.known.causes.get(reason);
     if until > now {
         with_cause(format!("{text} until {}", rfc3339::rounded_up(until)), cause)
     } else {
@@ -179,7 +180,7 @@ mod tests {
     use super::*;
     use crate::{
         email::delivery::{HealthCause, ProviderName},
-        provider::health::{Cooldown, OpenCircuit, ProviderHealth},
+        provider::health::{Cooldown, Evidence, Failure, OpenCircuit, ProviderHealth},
     };
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
@@ -201,11 +202,11 @@ mod tests {
         let summary =
             ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
         assert_eq!((summary.mode, summary.circuit), (ProviderMode::On, CircuitState::Closed));
-        assert_eq!((summary.unavailable_until, summary.reason.as_str()), (None, ""));
+        assert_eq!((summary.availability.known_end(), summary.reason.as_str()), (None, ""));
     }
 
     #[test]
-    fn every_reason_is_named_with_the_latest_end_unless_the_provider_is_off() {
+    fn every_reason_is_named_with_the_latest_end_unless_an_operator_has_to_end_it() {
         let known = ProviderHealth {
             circuit: Some(OpenCircuit { until: NOW + Duration::SECOND, reopened: 0 }),
             cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: NOW + Duration::HOUR }),
@@ -217,9 +218,11 @@ mod tests {
             ]),
         };
         let end = Some(NOW + Duration::HOUR);
-        for (mode, until) in [(ProviderMode::On, end), (ProviderMode::Drain, end), (ProviderMode::Off, None)] {
+        for (mode, until) in [(ProviderMode::On, end), (ProviderMode::Drain, None), (ProviderMode::Off, None)] {
             assert_eq!(
-                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW).unavailable_until,
+                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW)
+                    .availability
+                    .known_end(),
                 until,
                 "{mode:?}"
             );
@@ -232,8 +235,36 @@ mod tests {
              circuit of provider primary is open until 2026-12-01T12:00:01Z (slow answers); \
              quota of provider primary is used up until 2026-12-01T13:00:00Z; \
              provider primary is misconfigured (certificate expired), and is tried again; \
-             provider primary is misconfigured for sender domain shop.example until 2026-12-01T12:01:00Z"
+             provider primary refuses a sender address at shop.example until 2026-12-01T12:01:00Z"
         );
+    }
+
+    #[test]
+    fn a_reason_outlasts_its_time_until_the_provider_has_recovered() {
+        use UnavailableReason::{CircuitOpen, Misconfigured, QuotaUsedUp, Throttled};
+        let ago = |minutes| NOW - Duration::minutes(minutes);
+        let cooldown =
+            |reason| ProviderHealth { cooldown: Some(Cooldown { reason, until: ago(5) }), ..Default::default() };
+        let open = ProviderHealth { circuit: Some(OpenCircuit { until: ago(5), reopened: 0 }), ..Default::default() };
+        let wrong_key = ProviderHealth { misconfigured_until: Some(ago(5)), ..Default::default() };
+        let with_sender =
+            |until| ProviderHealth { domains: [("shop.example".to_owned(), until)].into(), ..cooldown(QuotaUsedUp) };
+        for (name, health, kind, failed_at, accepted_at, expected) in [
+            ("an outage", open.clone(), FailureKind::Outage, ago(6), None, Some(CircuitOpen)),
+            ("a probe was accepted", open, FailureKind::Outage, ago(6), Some(ago(4)), None),
+            ("a wrong key", wrong_key, FailureKind::Setup, ago(6), Some(ago(9)), Some(Misconfigured)),
+            ("a quota", cooldown(QuotaUsedUp), FailureKind::Refusal, ago(6), Some(ago(9)), Some(QuotaUsedUp)),
+            ("a past quota", cooldown(QuotaUsedUp), FailureKind::Outage, ago(1), Some(ago(4)), None),
+            ("throttling", cooldown(Throttled), FailureKind::Outage, ago(6), None, None),
+            ("a quota after a sender", with_sender(ago(8)), FailureKind::Refusal, ago(6), None, Some(QuotaUsedUp)),
+            ("a sender after a quota", with_sender(ago(1)), FailureKind::Refusal, ago(2), None, None),
+        ] {
+            let failure = Failure { at: failed_at, cause: "503".to_owned(), reply: String::new() };
+            let evidence = Evidence { accepted_at, failed_email: Some((kind, failure)), ..Evidence::default() };
+            let record = ProviderRecord { evidence, ..ProviderRecord::default() };
+            let availability = ProviderSummary::new(&state(ProviderMode::On, health), record, NOW).availability;
+            assert_eq!((availability.reason(), availability.known_end()), (expected.as_ref(), None), "{name}");
+        }
     }
 
     #[test]
@@ -246,6 +277,6 @@ mod tests {
         let summary = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
         assert_eq!(summary.circuit, CircuitState::HalfOpen);
         assert_eq!(summary.reason, "provider primary is being drained for an operator");
-        assert_eq!(summary.unavailable_until, None);
+        assert_eq!(summary.availability.known_end(), None);
     }
 }

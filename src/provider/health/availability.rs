@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{DailyUsage, DemotionStrength, ProviderHealth, ProviderMode, UnavailableReason};
+use super::{
+    Condition, DailyUsage, Demotion, DemotionStrength, Evidence, FailureKind, ProblemOrigin, ProviderHealth,
+    ProviderMode, UnavailableReason,
+};
 
 /// How soon to look again at the mode of a provider that an operator turned off.
 pub(crate) const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
@@ -55,6 +58,54 @@ impl Availability {
         let by_limit = used_up.map(|usage| Unavailable::ends_at(usage.resets_at(), UnavailableReason::DailyLimit));
         let by_health = health.unavailable(now).map(|(reason, until)| Unavailable::ends_at(until, reason));
         Self { unavailable: by_mode.or(by_limit).or(by_health), rank }
+    }
+
+    /// Keeps a reason whose time has passed, without a known end, while the provider still fails and so gets only
+    /// probes. What is shown then does not change between two probes. See [`Evidence::failing_after`].
+    pub(crate) fn until_recovery(self, health: &ProviderHealth, failing_after: Option<OffsetDateTime>) -> Self {
+        // Throttling ends without a probe.
+        let cooldown = health.cooldown.clone().filter(|cooldown| cooldown.reason == UnavailableReason::QuotaUsedUp);
+        let lasting = failing_after.and_then(|after| ProviderHealth { cooldown, ..health.clone() }.unavailable(after));
+        let lasting = lasting.map(|(reason, until)| Unavailable::recheck_at(until, reason));
+        Self { unavailable: self.unavailable.or(lasting), ..self }
+    }
+
+    pub(crate) fn reason(&self) -> Option<&UnavailableReason> {
+        self.unavailable.as_ref().map(|unavailable| &unavailable.reason)
+    }
+
+    /// When the provider is expected to be available again, if that is known.
+    pub(crate) fn known_end(&self) -> Option<OffsetDateTime> {
+        self.unavailable.as_ref().filter(|unavailable| unavailable.has_known_end).map(|unavailable| unavailable.until)
+    }
+
+    pub(crate) fn is_at_daily_limit(&self) -> bool {
+        self.reason() == Some(&UnavailableReason::DailyLimit)
+    }
+
+    /// The condition with which the provider counts in its chains: at its daily limit, it cannot take over.
+    pub(crate) fn condition_in_chain(&self, condition: Condition) -> Condition {
+        if self.is_at_daily_limit() { Condition::Failing } else { condition }
+    }
+}
+
+impl Demotion {
+    /// The strength of the strongest of these demotions that covers all emails.
+    pub(crate) fn strongest_for_all(demotions: &[Self]) -> Option<DemotionStrength> {
+        demotions.iter().filter(|demotion| demotion.covers_all()).map(Self::strength).max()
+    }
+}
+
+impl Evidence {
+    /// If the provider fails for emails in general, the time after which it has accepted none. Neither a demotion nor
+    /// a refused sender is such a failure.
+    pub(crate) fn failing_after(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<OffsetDateTime> {
+        let problem = self.assess(health, &[], now).problem?;
+        let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
+        let other_end = health.unavailable(OffsetDateTime::UNIX_EPOCH).map(|(_, until)| until);
+        let is_sender_latest = health.domains.values().any(|until| other_end.is_none_or(|end| *until > end));
+        let is_about_sender = problem.origin == ProblemOrigin::Emails && is_refusal && is_sender_latest;
+        (!is_about_sender).then(|| self.accepted_at.unwrap_or(OffsetDateTime::UNIX_EPOCH))
     }
 }
 

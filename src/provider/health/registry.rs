@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::RwLock;
 use time::OffsetDateTime;
 
-use super::{DailyUsage, Demotion, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason, with_cause};
+use super::{Availability, DailyUsage, Demotion, ProviderHealth, ProviderMode, ProviderStatus, Rank, with_cause};
 use crate::{email::delivery::ProviderName, primitives::rfc3339};
 
 /// The state of one provider when it last changed.
@@ -29,6 +29,8 @@ pub struct ProviderRegistry {
     chains: Arc<RwLock<BTreeMap<String, Vec<ProviderName>>>>,
     /// What this process has last seen of the providers that have a daily limit.
     daily_usage: Arc<RwLock<BTreeMap<ProviderName, DailyUsage>>>,
+    /// The providers that this process has last seen failing, each with the time after which it has accepted no email.
+    failing: Arc<RwLock<BTreeMap<ProviderName, OffsetDateTime>>>,
 }
 
 impl ProviderRegistry {
@@ -80,6 +82,23 @@ impl ProviderRegistry {
         self.daily_usage.read().get(provider).copied().filter(|usage| now < usage.resets_at())
     }
 
+    pub(crate) fn replace_failing(&self, failing: BTreeMap<ProviderName, OffsetDateTime>) {
+        *self.failing.write() = failing;
+    }
+
+    /// The answer of a provider in this state, for emails in general.
+    pub(crate) fn availability(
+        &self,
+        provider: &ProviderName,
+        state: &ProviderState,
+        now: OffsetDateTime,
+    ) -> Availability {
+        let failing_after = self.failing.read().get(provider).copied();
+        let rank = Rank::new(failing_after.is_some(), Demotion::strongest_for_all(&state.demotions));
+        Availability::from_shared(state.mode, &state.health, self.daily_usage(provider, now), rank, now)
+            .until_recovery(&state.health, failing_after)
+    }
+
     /// All providers with their states.
     pub fn providers(&self) -> Vec<(ProviderName, ProviderState)> {
         let states = self.states.read();
@@ -97,18 +116,13 @@ impl ProviderRegistry {
         chains.get(chain).cloned()
     }
 
-    /// Why a provider is unavailable, as text; `None` if it is available.
+    /// Why a provider gets no call, not even a probe, as text; `None` if it gets one.
     pub(crate) fn unavailable_text(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
-        let states = self.states.read();
-        let ProviderState { health, mode, .. } = states.get(provider)?;
-        if let Some(reason) = mode.unavailable_reason() {
-            return Some(reason.describe_for(provider));
-        }
-        let used_up = self.daily_usage(provider, now).filter(DailyUsage::is_reached);
-        let daily_limit = used_up.map(|usage| (UnavailableReason::DailyLimit, usage.resets_at()));
-        let (reason, until) = daily_limit.or_else(|| health.unavailable(now))?;
-        let text = format!("{} until {}", reason.describe_for(provider), rfc3339::rounded_up(until));
-        Some(with_cause(text, health.causes.get(&reason)))
+        let state = self.provider(provider)?;
+        let availability = self.availability(provider, &state, now);
+        let reason = &availability.unavailable.as_ref().filter(|unavailable| unavailable.until > now)?.reason;
+        let until = availability.known_end().map(|end| format!(" until {}", rfc3339::rounded_up(end)));
+        Some(with_cause(reason.describe_for(provider) + &until.unwrap_or_default(), state.health.causes.get(reason)))
     }
 
     /// Describes why each provider of a chain is unavailable, and thus why its messages wait; `None` if a provider is

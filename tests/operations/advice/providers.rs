@@ -46,6 +46,7 @@ pub async fn the_provider_at_which_emails_hang_is_shown(code: &str) {
     slow.hold_answers();
     let hanging = |setup: Setup| setup.set("providers.primary.port", slow.address.port()).set("dispatch.lease", "5m");
     let system = System::start_with(hanging).await;
+    system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
     let ids = system.send("hanging", 2, Status::InProcess).await;
     until("both hang", || async { slow.arrivals().len() == 2 }).await;
     let is_stall = |problem: &Problem| problem.code == code && problem.summary.contains("hang");
@@ -54,7 +55,14 @@ pub async fn the_provider_at_which_emails_hang_is_shown(code: &str) {
     assert!(shown.out.contains("the answer of provider primary"), "{shown:#?}");
     let all = problems(&system.app).await;
     let suggests_draining = all.iter().any(|problem| problem.next_step.contains("drain"));
+    assert!(all.iter().all(|problem| !problem.next_step.contains("turn it off")), "{all:#?}");
     assert!(!(all.iter().any(is_stall) && suggests_draining), "{all:#?}");
+
+    // Beside a backup that works, the relay is only slow.
+    system.app.set_provider_mode("backup", ProviderMode::On).await.unwrap();
+    system.problem_after(Duration::seconds(31), |problem| problem.next_step.contains("set primary drain")).await;
+    let all = problems(&system.app).await;
+    assert!(!all.iter().any(is_stall), "{all:#?}");
     slow.release_answers();
     system.app.wait_for_all(&ids, Status::SuccessSent).await;
     system.app.finish().await;

@@ -253,6 +253,8 @@ async fn a_client_reads_and_cancels_only_its_own_emails_within_its_scopes() {
     }
     assert_error(&JsonAnswer::to(api.anonymous(Method::GET, &path)).await, 401, "missing_api_key", "");
 
+    // It is scheduled even if it has something else to wait for.
+    api.service.database.execute("update lane set paused = true").await;
     let shown = api.call(Method::GET, &path).await.ok();
     assert_eq!((&shown["id"], &shown["tags"], &shown["to"]), (&id, &tags, &json!(["ada@example.net"])));
     assert_eq!([&shown["last_event"], &shown["scheduled_at"], &shown["subject"]], ["scheduled", at.as_str(), ""]);

@@ -30,7 +30,7 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
         "Email is going out through backup. Needs attention",
         "(1) Overview",
         "Closed for good",
-        "tries primary first, and then backup. If that fails too, emails have to wait.",
+        "continues with backup. If that fails too, emails have to wait.",
     ] {
         overview.assert(200, text);
     }
@@ -63,7 +63,7 @@ async fn a_card_lists_the_last_failed_attempts_until_their_messages_are_erased()
 }
 
 #[tokio::test]
-async fn the_daily_count_is_shown_and_a_provider_at_its_limit_stays_available() {
+async fn the_daily_count_is_shown_and_a_provider_at_its_limit_is_not_available() {
     let database = Database::new().await;
     // Tomorrow too, in case the test runs at midnight.
     let used_up = "insert into provider_daily_count (provider, day, recipients) \
@@ -72,7 +72,8 @@ async fn the_daily_count_is_shown_and_a_provider_at_its_limit_stays_available() 
     let system = System::start_on(database, |setup| setup.set("providers.backup.messages_per_day", 100)).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let page = visitor.get("providers").await;
-    page.assert(200, "backup Available");
+    page.assert(200, "backup At its daily limit");
+    page.assert(200, "Provider backup is at its daily limit until");
     page.assert(200, "Daily limit 100 of 100 used today (UTC): it gets no more emails");
     visitor.get("").await.assert(200, "Provider backup has used 100 of its daily limit of 100");
     system.app.finish().await;

@@ -12,7 +12,11 @@ use postrider::{
 };
 
 use super::{KEY, System, visitor::Visitor};
-use crate::support::{caller::emails, postgres::Database, statements::StatementCounter};
+use crate::support::{
+    caller::{emails, until},
+    postgres::Database,
+    statements::StatementCounter,
+};
 
 /// The operator of a process with these settings.
 pub(super) fn operator(store: Store, settings: Settings) -> Operator {
@@ -57,6 +61,9 @@ async fn a_failed_message_and_a_provider_with_a_backup_are_not_critical_in_any_p
     assert!(entries.iter().all(|(severity, _)| *severity == Severity::Warning), "{entries:?}");
     assert!(entries.iter().any(|(_, key)| key == "PROVIDER_OFF provider=primary"), "{entries:?}");
     visitor.post("provider-mode", "provider=backup&mode=off").await;
+    assert_eq!(list().await[0], (Severity::Warning, "NOTHING_SENT".to_owned()));
+    until("both are off", || async { ["primary", "backup"].iter().all(|name| system.app.mode_is(name, "off")) }).await;
+    system.app.send_all(emails("waiting", 1)).await;
     assert_eq!(list().await[0].0, Severity::Critical);
     system.app.finish().await;
 }

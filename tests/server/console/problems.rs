@@ -227,8 +227,8 @@ async fn a_chain_is_not_said_to_continue_with_a_provider_that_has_problems_itsel
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     for (state, text) in [
-        (r#"domains = '{"shop.example": "2999-01-01T00:00:00Z"}'"#, "backup, which refuses some sender domains"),
-        ("domains = '{}', open_until = now() - interval '1 minute'", "backup, which may not have recovered"),
+        (r#"domains = '{"shop.example": "2999-01-01T00:00:00Z"}'"#, "backup, which is refusing a sender"),
+        ("domains = '{}', open_until = now() - interval '1 minute'", "backup, which is being tested"),
     ] {
         system.app.database.execute(&format!("update provider_state set {state}")).await;
         visitor.get("").await.assert(200, text);

@@ -199,7 +199,7 @@ pub(crate) fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone +
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {
         circuits().into_iter().flat_map(|gauges| flag_series(provider_label(&gauges.provider), "state", gauges.circuit))
     });
-    let description = "Why a provider is not used: 1 for each reason that applies.";
+    let description = "Why a provider is not used: 1 for the current reason.";
     gauge_by("postrider.provider.out", description, "{provider}", move || {
         read().into_iter().flat_map(|gauges| flag_series(provider_label(&gauges.provider), "reason", gauges.out))
     });

@@ -2,41 +2,31 @@
 //! of the providers.
 //!
 //! This module looks only at the recorded state of the providers, so it finds a problem even if no message is waiting.
-//! An untested provider counts as working, because checks may be turned off.
+//! It is then only a warning. An untested provider counts as working, because checks may be turned off.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use time::OffsetDateTime;
 
-use super::Snapshot;
+use super::{Snapshot, providers::RECENT_MINUTES};
 use crate::{
     monitoring::{
         problem::{Problem, ProblemCode, ProblemSubject, Severity},
         wording,
     },
-    operations::operator::{Availability, Operator, ProviderView},
-    provider::health::{ChainCondition, ProblemOrigin},
-    store::Backlog,
+    operations::operator::{Operator, ProviderLabel, ProviderView},
+    provider::health::{ChainCondition, ProviderMode, Rank},
+    store::{Backlog, Statistics},
 };
 
 const NEXT_STEP: &str = "Get a provider to send again. `postrider providers` shows the state of each.";
 
-/// Whether a provider is sending the emails of its chains.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SendingState {
-    Sends,
-    /// The provider takes emails, but its last test email has failed.
-    Suspect,
-    /// The provider is suspended or at its daily limit. That is a problem of its own, so it matters here only if no
-    /// other provider sends.
-    Withheld,
-    Stopped,
-}
-
 /// A provider in a chain.
 struct Member<'a> {
     name: &'a str,
-    state: SendingState,
+    is_stopped: bool,
+    /// Whether it is off or fails. A suspension or a daily limit is a problem of its own, and does not count.
+    is_out_of_order: bool,
     /// Why it does not send, if it does not.
     reason: &'static str,
     /// When the provider stopped being fully available, if that is known.
@@ -62,6 +52,52 @@ pub(super) fn merge_delayed_lanes(problems: &[Problem], lanes: &mut Vec<Problem>
     }
 }
 
+/// Turns the critical problems of providers and chains into warnings while no email is affected.
+pub(super) fn downgrade_idle(
+    operator: &Operator,
+    problems: &mut [Problem],
+    snapshot: &Snapshot,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+) {
+    let mut affected = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    affected.retain(|chain| is_affected(chain, snapshot, backlog, last_hour));
+    for problem in problems {
+        let ProblemSubject { provider, chain: name, .. } = &problem.subject;
+        let is_idle = match (problem.code, provider) {
+            (ProblemCode::NothingSent, _) if snapshot.has_dispatcher => {
+                !affected.iter().any(|chain| name.as_ref().is_none_or(|name| *name == chain.chain))
+            }
+            (ProblemCode::ProviderFailing | ProblemCode::ProviderOff, Some(provider)) => {
+                let effects = operator.chain_effects(&snapshot.providers, provider, None);
+                let mut stopped = effects.iter().filter(|effect| effect.is_likely_to_fail());
+                !stopped.any(|effect| affected.iter().any(|chain| chain.chain == effect.chain))
+            }
+            _ => false,
+        };
+        if is_idle {
+            problem.severity = Severity::Warning;
+        }
+    }
+}
+
+/// Whether emails of the chain wait, or have just gone to a provider that may lose them.
+fn is_affected(chain: &ChainCondition, snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) -> bool {
+    let mut lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
+    let names = provider_names(chain);
+    let may_lose_emails = snapshot.providers.iter().filter(|view| {
+        let is_demoted = matches!(view.provider.availability.rank, Rank::Demoted(_));
+        names.contains(&view.provider.name) && (is_demoted || view.provider.is_sandbox || view.has_failed_test_email())
+    });
+    let minutes = may_lose_emails.filter_map(|view| last_hour.providers.get(&view.provider.name));
+    let mut recent = minutes.flat_map(|minutes| minutes.iter().rev().take(RECENT_MINUTES));
+    lanes.any(|lane| backlog.lane(lane.id).waiting > 0) || recent.any(|minute| minute.sent + minute.failures > 0)
+}
+
+fn provider_names(chain: &ChainCondition) -> BTreeSet<&String> {
+    [&chain.working, &chain.failing, &chain.unknown, &chain.off].into_iter().flatten().collect()
+}
+
 /// Adds the number of waiting messages to each problem about chains that send nothing.
 pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backlog: &Backlog) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
@@ -77,14 +113,13 @@ pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backl
 
 /// The providers of a chain, sorted by name.
 fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>> {
-    let names: BTreeSet<&String> =
-        [&chain.working, &chain.failing, &chain.unknown, &chain.off].into_iter().flatten().collect();
     let mut members = Vec::new();
-    for name in names {
+    for name in provider_names(chain) {
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
         members.push(Member {
             name,
-            state: view.map_or(SendingState::Sends, SendingState::from_view),
+            is_stopped: view.is_some_and(ProviderView::is_stopped),
+            is_out_of_order: view.is_some_and(|view| view.provider.mode != ProviderMode::On || view.provider.has_fault),
             reason: view.map_or("", reason),
             since: view.and_then(|view| view.since),
         });
@@ -101,8 +136,7 @@ fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut reported = BTreeSet::new();
     for (chain, members) in chains {
-        let (sending, not_sending): (Vec<_>, Vec<_>) =
-            members.iter().partition(|member| matches!(member.state, SendingState::Sends | SendingState::Withheld));
+        let (sending, not_sending): (Vec<_>, Vec<_>) = members.iter().partition(|member| !member.is_out_of_order);
         let lacks_second_provider = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
             nothing_sent(
@@ -122,7 +156,7 @@ fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
 }
 
 fn is_stopped(members: &[Member<'_>]) -> bool {
-    members.iter().all(|member| matches!(member.state, SendingState::Stopped | SendingState::Withheld))
+    members.iter().all(|member| member.is_stopped)
 }
 
 fn nothing_sent(summary: String, not_sending: &[&Member<'_>]) -> Problem {
@@ -143,10 +177,10 @@ fn no_second_provider(chain: &str, not_sending: &[&Member<'_>]) -> Problem {
 }
 
 fn reason(view: &ProviderView) -> &'static str {
-    match view.state {
-        Availability::Off | Availability::Draining => "Off or draining",
+    match view.label {
+        ProviderLabel::Off | ProviderLabel::Draining => "Off or draining",
         _ if view.is_suspended() => "Suspended",
-        _ if view.is_at_daily_limit() => "At the daily limit",
+        ProviderLabel::AtDailyLimit => "At the daily limit",
         _ => "Not working",
     }
 }
@@ -165,27 +199,6 @@ fn names(members: &[&Member<'_>]) -> String {
     Vec::from_iter(names).join(", ")
 }
 
-impl SendingState {
-    pub(super) fn from_view(view: &ProviderView) -> Self {
-        match Self::new(view.state, view.problem().map(|problem| problem.origin)) {
-            Self::Sends | Self::Suspect if view.is_suspended() || view.is_at_daily_limit() => Self::Withheld,
-            state => state,
-        }
-    }
-
-    /// `failure` says how the provider's current problem was found, if it has one. A provider that only throttles us
-    /// has no `failure`, and counts as sending. A demoted provider also counts as sending, because the demotion is
-    /// reported as a separate problem.
-    fn new(state: Availability, failure: Option<ProblemOrigin>) -> Self {
-        match (state, failure) {
-            (Availability::Off | Availability::Draining, _) => Self::Stopped,
-            (Availability::PartlyAvailable, _) | (_, None | Some(ProblemOrigin::Demotion)) => Self::Sends,
-            (Availability::Unavailable, _) | (_, Some(ProblemOrigin::Check | ProblemOrigin::Emails)) => Self::Stopped,
-            (_, Some(ProblemOrigin::TestEmail)) => Self::Suspect,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -193,13 +206,13 @@ mod tests {
     /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or suspect.
     fn problems(chains: &[&str]) -> Vec<Problem> {
         fn member(name: &str) -> Member<'_> {
-            let state = match name.trim_end_matches(char::is_numeric) {
-                "down" => SendingState::Stopped,
-                "suspect" => SendingState::Suspect,
-                "suspended" => SendingState::Withheld,
-                _ => SendingState::Sends,
+            let (is_stopped, is_out_of_order) = match name.trim_end_matches(char::is_numeric) {
+                "down" => (true, true),
+                "suspect" => (false, true),
+                "suspended" => (true, false),
+                _ => (false, false),
             };
-            Member { name, state, reason: "Off", since: None }
+            Member { name, is_stopped, is_out_of_order, reason: "Off", since: None }
         }
         let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
         chain_problems(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
@@ -225,24 +238,6 @@ mod tests {
         ];
         for (chains, expected) in cases {
             assert_eq!(problems(chains).iter().map(Problem::key).collect::<Vec<_>>(), expected, "{chains:?}");
-        }
-    }
-
-    #[test]
-    fn only_a_failure_or_an_operator_stops_a_provider() {
-        for (state, failure, expected) in [
-            (Availability::Untested, None, SendingState::Sends),
-            (Availability::Unavailable, None, SendingState::Sends),
-            (Availability::Probing, None, SendingState::Sends),
-            (Availability::Demoted, None, SendingState::Sends),
-            (Availability::PartlyAvailable, Some(ProblemOrigin::Emails), SendingState::Sends),
-            (Availability::Failing, Some(ProblemOrigin::TestEmail), SendingState::Suspect),
-            (Availability::Unavailable, Some(ProblemOrigin::TestEmail), SendingState::Stopped),
-            (Availability::Failing, Some(ProblemOrigin::Check), SendingState::Stopped),
-            (Availability::Probing, Some(ProblemOrigin::Emails), SendingState::Stopped),
-            (Availability::Draining, None, SendingState::Stopped),
-        ] {
-            assert_eq!(SendingState::new(state, failure), expected, "{state:?} {failure:?}");
         }
     }
 

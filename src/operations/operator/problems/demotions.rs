@@ -20,7 +20,7 @@ use crate::{
         problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
         wording,
     },
-    operations::operator::{Error, Operator, ProviderView, TrafficEffect},
+    operations::operator::{Error, Operator, ProviderView},
     provider::health::{Demotion, DemotionReason, DemotionStrength},
     store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
 };
@@ -215,9 +215,9 @@ fn demotion_problem(
     } else if demotion.is_silence() {
         detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
     }
-    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::Demoted(&demotion.scope)) {
+    for effect in operator.chain_effects(&snapshot.providers, name, Some(&demotion.scope)) {
         detail += &format!(" {}", effect.text);
-        if effect.fallback.is_likely_to_fail() {
+        if effect.is_likely_to_fail() {
             detail += &snapshot.affected_clients(&effect.chain);
         }
     }

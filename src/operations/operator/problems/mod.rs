@@ -3,7 +3,7 @@
 //!
 //! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
 //! see the problem, detect it in a [`ProblemSource`](crate::monitoring::problem::ProblemSource) instead. Make it
-//! critical only if email is not being accepted, sent or delivered at present: a single message or a past failure must
+//! critical only if email is being refused or lost, or waits, at present: a single message or a past failure must
 //! not page anybody. If it replaces another problem, add the pair to `Problem::replacement`.
 
 mod alert_channels;
@@ -167,6 +167,7 @@ impl Operator {
         // The statistics of one hour, and the cached counts of waiting and failed messages.
         let last_hour = store.statistics.read(1).await?;
         let backlog = self.backlog.get().await?;
+        chains::downgrade_idle(self, problems, &snapshot, &backlog, &last_hour);
         problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
         let mut lanes = lanes::find(&snapshot, &backlog);
         let stalls = stalls::find(self, &snapshot, &backlog, &last_hour, problems);

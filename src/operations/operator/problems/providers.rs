@@ -9,9 +9,9 @@ use crate::{
         problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
         wording,
     },
-    operations::operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
+    operations::operator::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect},
     primitives::rfc3339,
-    provider::health::{Assessment, Condition, ProblemOrigin},
+    provider::health::{Assessment, Condition, DemotionScope, ProblemOrigin, Rank},
     store::{RecentBounces, Statistics, StoreError},
 };
 
@@ -21,7 +21,7 @@ const SLOW_MEDIAN: Duration = Duration::seconds(10);
 const MIN_ATTEMPTS_FOR_MEDIAN: u64 = 5;
 
 /// The window for the failure rate, in minutes. A slow median must also be this recent.
-const RECENT_MINUTES: usize = 5;
+pub(super) const RECENT_MINUTES: usize = 5;
 /// A failure rate is reported only if at least this many attempts have failed in the window.
 const MANY_FAILURES: u64 = 20;
 /// An available provider is reported if at least this percentage of its attempts has failed.
@@ -38,12 +38,12 @@ const HALF_OPEN_REASON: &str =
 
 /// Returns a problem for each provider that is off or does not work.
 pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
-    // Demotions are reported separately, in `demotions.rs`.
-    let not_reported =
-        [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
-    let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.state));
+    use ProviderLabel::{AtDailyLimit, Available, Demoted, PartlyDemoted, Untested};
+    // Demotions and daily limits are problems of their own.
+    let not_reported = [Available, Untested, Demoted, PartlyDemoted, AtDailyLimit];
+    let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.label));
     let impaired =
-        impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.provider.check, view.since));
+        impaired.filter(|view| !has_recovered(view.label, &view.provider.assessment, view.provider.check, view.since));
     impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
 }
 
@@ -51,7 +51,7 @@ pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem>
 /// it became unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would
 /// never end. The check of some accounts is always inconclusive.
 fn has_recovered(
-    state: Availability,
+    label: ProviderLabel,
     assessment: &Assessment,
     check: Option<(OffsetDateTime, StepResult)>,
     unavailable_since: Option<OffsetDateTime>,
@@ -59,7 +59,7 @@ fn has_recovered(
     let answered_at = check.filter(|(_, result)| *result != StepResult::Failed).map(|(at, _)| at);
     let mut good_signs = assessment.worked_at.into_iter().chain(answered_at);
     let has_good_sign = unavailable_since.is_some_and(|since| good_signs.any(|at| at > since));
-    state == Availability::Probing && assessment.condition != Condition::Failing && has_good_sign
+    label == ProviderLabel::Probing && assessment.condition != Condition::Failing && has_good_sign
 }
 
 /// One warning from the point where `BULK` stops until the day ends. Reaching the limit changes only its text, so that
@@ -87,7 +87,8 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics)
             let detail = format!("The median attempt takes {}.", wording::duration(median));
             problems.push(Problem::slow_provider(name, since, detail));
         }
-        problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
+        let is_in_use = view.provider.availability.unavailable.is_none() && view.label != ProviderLabel::Probing;
+        problems.extend(high_failure_rate(name, last_hour).filter(|_| is_in_use));
     }
     problems
 }
@@ -99,7 +100,7 @@ pub(super) fn advise_on_slow(operator: &Operator, snapshot: &Snapshot, problems:
     let stopped = Vec::from_iter(stopped.map(|problem| problem.subject.chain.clone()));
     let slow = Vec::from_iter(problems.iter_mut().filter(|problem| problem.code == ProblemCode::ProviderSlow));
     let slow_names = Vec::from_iter(slow.iter().filter_map(|problem| problem.subject.provider.clone()));
-    let available = snapshot.providers.iter().filter(|view| view.state == Availability::Available);
+    let available = snapshot.providers.iter().filter(|view| view.label == ProviderLabel::Available);
     let fast = Vec::from_iter(available.map(|view| &view.provider.name).filter(|name| !slow_names.contains(name)));
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
     for problem in slow {
@@ -130,29 +131,31 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
     let name = &provider.name;
     let mut severity = Severity::Warning;
     let mut detail = cause(view);
-    if view.state == Availability::PartlyAvailable {
-        detail += " For those senders:";
+    if view.label == ProviderLabel::PartlyAvailable {
+        detail += " For emails from that address:";
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
-    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::from_view(view)) {
+    let demoted_for = matches!(provider.availability.rank, Rank::Demoted(_)).then(DemotionScope::default);
+    let demoted_for = demoted_for.filter(|_| view.label.takes_emails());
+    for effect in operator.chain_effects(&snapshot.providers, name, demoted_for.as_ref()) {
         let lacks_second_provider =
             chains.iter().any(|chain| chain.chain == effect.chain && !chain.has_second_provider());
         detail += &format!(" {}", effect.text);
-        if effect.fallback != Fallback::Working {
+        if effect.fallback != Some(ProviderLabel::Available) {
             detail += &snapshot.affected_clients(&effect.chain);
         } else if lacks_second_provider {
             detail += " If that fails too, emails have to wait.";
         }
-        if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
+        if stops_chain(view.label, provider.has_fault, &effect) {
             severity = Severity::Critical;
         }
     }
 
     let turn_on = format!("`postrider providers set {name} on`");
-    let (code, next_step) = if matches!(view.state, Availability::Off | Availability::Draining) {
+    let (code, next_step) = if matches!(view.label, ProviderLabel::Off | ProviderLabel::Draining) {
         (ProblemCode::ProviderOff, format!("Turn it on when it may send again: {turn_on}."))
     } else {
-        let remedy = if provider.is_misconfigured || view.state == Availability::PartlyAvailable {
+        let remedy = if provider.is_misconfigured || view.label == ProviderLabel::PartlyAvailable {
             format!(
                 "Waiting will not help: correct its account, or its key or settings in `providers.{name}`. {RELOAD}"
             )
@@ -165,25 +168,22 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
             format!("{remedy} {test} Once the cause is gone, use it without delay: {turn_on}."),
         )
     };
-    // A provider that keeps failing is tested again and again.
-    let is_still_failing = view.state == Availability::Probing && view.problem().is_some();
-    let state = if is_still_failing { Availability::Failing } else { view.state };
     Problem {
         subject: ProblemSubject::provider(name),
         since: view.since,
         detail,
         reply: view.problem().map(|problem| problem.reply.clone()).unwrap_or_default(),
-        ..Problem::new(code, severity, format!("Provider {name} is {}", state.label()), next_step)
+        ..Problem::new(code, severity, format!("Provider {name} is {}", view.label.text()), next_step)
     }
 }
 
 /// Why a provider is not fully available, in sentences.
 fn cause(view: &ProviderView) -> String {
-    let is_out_of_use = matches!(view.state, Availability::Unavailable | Availability::Probing);
+    let is_out_of_use = matches!(view.label, ProviderLabel::Unavailable | ProviderLabel::Probing);
     let reason = match view.provider.reason.as_str() {
         // The state of the circuit or the cooldown would only repeat the failure.
         _ if is_out_of_use && view.problem().is_some_and(|problem| problem.origin == ProblemOrigin::Emails) => None,
-        "" if view.state == Availability::Failing => None,
+        "" if view.label == ProviderLabel::Failing => None,
         "" => Some(HALF_OPEN_REASON),
         reason => Some(reason),
     };
@@ -191,15 +191,12 @@ fn cause(view: &ProviderView) -> String {
     causes.map(|cause| format!("{}.", wording::capitalized(cause))).collect::<Vec<_>>().join(" ")
 }
 
-/// Whether this provider's state leaves a chain unable to send. `fallback` says how likely the chain's other providers
-/// are to deliver. A provider does not count as failed if it only throttles us, or is only waiting for the call that
-/// shows whether it has recovered. `PartlyAvailable` (it refuses some sender domains) never stops a chain, since a
-/// single email with a wrong sender can put a provider into that state.
-fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
-    match state {
-        Availability::Off | Availability::Draining => fallback == Fallback::None,
-        Availability::PartlyAvailable => false,
-        _ => condition == Condition::Failing && fallback.is_likely_to_fail(),
+/// Whether this provider's state leaves a chain unable to send. One that only throttles us, refuses a sender, or waits
+/// for the call that shows whether it has recovered has no fault, and stops no chain.
+fn stops_chain(label: ProviderLabel, has_fault: bool, effect: &ChainEffect) -> bool {
+    match label {
+        ProviderLabel::Off | ProviderLabel::Draining => effect.fallback.is_none(),
+        _ => has_fault && effect.is_likely_to_fail(),
     }
 }
 
@@ -306,40 +303,45 @@ mod tests {
     #[test]
     fn a_half_open_provider_has_recovered_once_it_has_worked_again() {
         let since = OffsetDateTime::UNIX_EPOCH;
-        for (state, condition, worked_at, expected) in [
-            (Availability::Probing, Condition::Working, since + Duration::MINUTE, true),
-            (Availability::Probing, Condition::Working, since - Duration::MINUTE, false),
-            (Availability::Probing, Condition::Failing, since + Duration::MINUTE, false),
-            (Availability::Unavailable, Condition::Working, since + Duration::MINUTE, false),
+        for (label, condition, worked_at, expected) in [
+            (ProviderLabel::Probing, Condition::Working, since + Duration::MINUTE, true),
+            (ProviderLabel::Probing, Condition::Working, since - Duration::MINUTE, false),
+            (ProviderLabel::Probing, Condition::Failing, since + Duration::MINUTE, false),
+            (ProviderLabel::Unavailable, Condition::Working, since + Duration::MINUTE, false),
         ] {
             let assessment = Assessment { condition, worked_at: Some(worked_at), problem: None };
             assert_eq!(
-                has_recovered(state, &assessment, None, Some(since)),
+                has_recovered(label, &assessment, None, Some(since)),
                 expected,
-                "{state:?} {condition:?} {worked_at}"
+                "{label:?} {condition:?} {worked_at}"
             );
         }
         let unknown = Assessment { condition: Condition::Unknown, worked_at: None, problem: None };
         for (result, expected) in [(StepResult::Inconclusive, true), (StepResult::Failed, false)] {
             let check = Some((since + Duration::MINUTE, result));
-            assert_eq!(has_recovered(Availability::Probing, &unknown, check, Some(since)), expected);
+            assert_eq!(has_recovered(ProviderLabel::Probing, &unknown, check, Some(since)), expected);
         }
     }
 
     #[test]
     fn a_provider_is_critical_only_if_its_chain_sends_nothing() {
-        for (state, condition, fallback, expected) in [
-            (Availability::Unavailable, Condition::Failing, Fallback::None, true),
-            (Availability::Failing, Condition::Failing, Fallback::Failing, true),
-            (Availability::Unavailable, Condition::Failing, Fallback::Working, false),
-            (Availability::Unavailable, Condition::Failing, Fallback::Uncertain, false),
-            (Availability::Unavailable, Condition::Working, Fallback::None, false),
-            (Availability::Probing, Condition::Working, Fallback::None, false),
-            (Availability::PartlyAvailable, Condition::Failing, Fallback::None, false),
-            (Availability::Off, Condition::Working, Fallback::None, true),
-            (Availability::Draining, Condition::Working, Fallback::Working, false),
+        use ProviderLabel::{
+            Available, Draining, Failing, InCooldown, Off, PartlyAvailable, Probing, Unavailable, Untested,
+        };
+        for (label, has_fault, fallback, expected) in [
+            (Unavailable, true, None, true),
+            (Failing, true, Some(Failing), true),
+            (Unavailable, true, Some(Available), false),
+            (Unavailable, true, Some(Untested), false),
+            (Unavailable, true, Some(InCooldown), false),
+            (InCooldown, false, None, false),
+            (Probing, false, None, false),
+            (PartlyAvailable, false, None, false),
+            (Off, false, None, true),
+            (Draining, false, Some(Available), false),
         ] {
-            assert_eq!(stops_chain(state, condition, fallback), expected, "{state:?} {condition:?} {fallback:?}");
+            let effect = ChainEffect { chain: String::new(), fallback, text: String::new() };
+            assert_eq!(stops_chain(label, has_fault, &effect), expected, "{label:?} {fallback:?}");
         }
     }
 }

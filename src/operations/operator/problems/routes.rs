@@ -2,11 +2,11 @@
 
 use tokio::time::timeout;
 
-use super::{FIRST_QUERY_TIMEOUT, chains::SendingState, has_database_problem};
+use super::{FIRST_QUERY_TIMEOUT, has_database_problem};
 use crate::{
     monitoring::problem::{Problem, Route, Situation},
-    operations::operator::{Availability, Operator, ProviderView, chain_effects},
-    provider::health::Demotion,
+    operations::operator::{Operator, ProviderLabel, ProviderView, chain_effects},
+    provider::health::Rank,
 };
 
 impl Operator {
@@ -43,22 +43,19 @@ enum Handling {
     Part(&'static str),
     /// It passes them on for this reason, but gets them if no other provider can.
     LastResort(&'static str),
-    /// It may accept and lose them, and then no other provider is tried.
-    Suspect,
     Nothing,
 }
 
 impl Handling {
     fn of(view: &ProviderView) -> Self {
-        let is_demoted = view.provider.demotions.iter().any(Demotion::covers_all);
         let stops_bulk = view.provider.daily_usage.is_some_and(|usage| usage.stops_bulk());
-        match (SendingState::from_view(view), view.state) {
-            (SendingState::Stopped | SendingState::Withheld, _) => Self::Nothing,
-            _ if is_demoted => Self::LastResort("may not deliver what it accepts"),
-            (SendingState::Suspect, _) => Self::Suspect,
-            (_, Availability::Unavailable) => Self::LastResort("is in a cooldown"),
-            (_, Availability::PartlyAvailable) => Self::Part("refuses some sender domains"),
-            (_, Availability::PartlyDemoted) => Self::Part("may not deliver for some domains"),
+        match (view.provider.availability.rank, view.label) {
+            _ if view.is_stopped() => Self::Nothing,
+            (Rank::Demoted(_), _) => Self::LastResort("may not deliver what it accepts"),
+            (_, ProviderLabel::Failing) => Self::LastResort("has failed with its last test email"),
+            (_, ProviderLabel::InCooldown) => Self::LastResort("is in a cooldown"),
+            (_, ProviderLabel::PartlyAvailable) => Self::Part("refuses a sender address"),
+            (_, ProviderLabel::PartlyDemoted) => Self::Part("may not deliver for some domains"),
             _ if stops_bulk => Self::Part("gets no more BULK emails today"),
             _ => Self::All,
         }
@@ -83,7 +80,6 @@ fn route(chain: &str, positions: &[Vec<(&str, Handling)>]) -> Route {
             }
             match handling {
                 Handling::Part(why) | Handling::LastResort(why) => passed_on.push(format!("provider {name} {why}")),
-                Handling::Suspect => route.risks.push(format!("the last test email of provider {name} has failed")),
                 Handling::All | Handling::Nothing => {}
             }
         }
@@ -102,12 +98,12 @@ mod tests {
     #[test]
     fn a_working_backup_ends_only_the_risks_for_emails_that_reach_it() {
         for (first, second, senders, risks) in [
-            (Handling::All, Handling::Suspect, "p", 0),
+            (Handling::All, Handling::LastResort("is demoted"), "p", 0),
             (Handling::Nothing, Handling::All, "q", 0),
             (Handling::LastResort("is demoted"), Handling::All, "q", 0),
             (Handling::Part("refuses some"), Handling::All, "p q", 0),
             (Handling::Part("refuses some"), Handling::Nothing, "p", 1),
-            (Handling::Suspect, Handling::All, "q", 1),
+            (Handling::LastResort("is demoted"), Handling::Nothing, "", 1),
         ] {
             let route = route("default", &[vec![("p", first)], vec![("q", second)]]);
             assert_eq!((route.senders.join(" ").as_str(), route.risks.len()), (senders, risks), "{route:?}");

@@ -1,8 +1,7 @@
 //! Finds chains whose emails wait while no provider accepts any.
 //!
-//! The state of the providers does not always show that. A relay that hangs has not failed until its timeout, the
-//! backup is not tried before then, and a check can pass while every email fails. So a stall ends only with an accepted
-//! email, or when none waits.
+//! The state of the providers does not always show that. A relay that hangs has not failed until its timeout, and a
+//! check can pass while every email fails. A chain is not stalled while it has a provider against which nothing speaks.
 
 use time::{Duration, OffsetDateTime};
 
@@ -11,7 +10,7 @@ use crate::{
     email::message::MessageId,
     monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
     operations::operator::{Operator, ProviderView},
-    provider::health::{ChainCondition, FailureKind},
+    provider::health::{Availability, ChainCondition, FailureKind, Rank},
     store::{Backlog, Statistics},
 };
 
@@ -24,6 +23,9 @@ const MIN_WAITING: u64 = 2;
 /// A few emails with a wrong sender are refused by every provider, and are no outage.
 const MIN_WAITING_AFTER_REFUSALS: u64 = 5;
 
+/// A provider with a failed attempt in this many minutes, the current one included, may not take the waiting emails.
+const FAILURE_MINUTES: usize = 2;
+
 /// The waiting emails of a chain, and what its providers last did.
 struct Progress {
     waiting: u64,
@@ -35,6 +37,8 @@ struct Progress {
     /// The last failed email of each provider.
     failures: Vec<Option<(FailureKind, OffsetDateTime)>>,
     has_slow_provider: bool,
+    /// Whether a provider is available, is not slow, and has had no failed attempt lately.
+    has_working_provider: bool,
 }
 
 /// Returns a problem for each chain that is stalled or rejects every email, unless `listed` already says that it sends
@@ -51,24 +55,37 @@ pub(super) fn find(
     for chain in &chains {
         // The key is the one that `chains.rs` gives to the same outage, so that it stays one problem.
         let key = (chains.len() > 1).then_some(chain.chain.as_str());
-        let problem = match Progress::read(chain, snapshot, backlog, listed) {
+        let problem = match Progress::read(chain, snapshot, backlog, last_hour, listed) {
             Some(progress) if progress.is_stalled(snapshot.now) => Some(progress.problem(key)),
             _ => rejections::find(chain, key, snapshot, backlog, last_hour),
         };
-        problems.extend(problem.filter(|problem| !listed.iter().any(|other| other.supersedes(problem))));
+        let mut critical = listed.iter().filter(|other| other.severity == Severity::Critical);
+        problems.extend(problem.filter(|problem| !critical.any(|other| other.supersedes(problem))));
     }
     problems
 }
 
 impl Progress {
     /// Returns `None` if no email waits, other than those that are paused or that a receiver has deferred.
-    fn read(chain: &ChainCondition, snapshot: &Snapshot, backlog: &Backlog, listed: &[Problem]) -> Option<Self> {
+    fn read(
+        chain: &ChainCondition,
+        snapshot: &Snapshot,
+        backlog: &Backlog,
+        last_hour: &Statistics,
+        listed: &[Problem],
+    ) -> Option<Self> {
         let lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
         let lanes: Vec<_> = lanes.map(|lane| backlog.lane(lane.id)).collect();
         let names: Vec<&String> = [&chain.working, &chain.failing, &chain.unknown].into_iter().flatten().collect();
         let views: Vec<&ProviderView> =
             snapshot.providers.iter().filter(|view| names.contains(&&view.provider.name)).collect();
         let slow = listed.iter().filter(|problem| problem.code == ProblemCode::ProviderSlow);
+        let slow = Vec::from_iter(slow.filter_map(|slow| slow.subject.provider.as_ref()));
+        let has_working_provider = views.iter().map(|view| &view.provider).any(|provider| {
+            let mut recent = last_hour.providers.get(&provider.name).into_iter().flatten().rev().take(FAILURE_MINUTES);
+            let is_available = provider.availability == Availability { unavailable: None, rank: Rank::Working };
+            is_available && !slow.contains(&&provider.name) && recent.all(|minute| minute.failures == 0)
+        });
         let oldest = lanes.iter().filter_map(|lane| lane.oldest_not_deferred).min_by_key(|oldest| oldest.since)?;
         Some(Self {
             waiting: lanes.iter().map(|lane| lane.waiting).sum(),
@@ -76,7 +93,8 @@ impl Progress {
             oldest: oldest.id,
             accepted_at: views.iter().filter_map(|view| view.provider.accepted_at).max(),
             failures: views.iter().map(|view| view.provider.failed_email).collect(),
-            has_slow_provider: slow.filter_map(|slow| slow.subject.provider.as_ref()).any(|name| names.contains(&name)),
+            has_slow_provider: slow.iter().any(|name| names.contains(name)),
+            has_working_provider,
         })
     }
 
@@ -90,7 +108,7 @@ impl Progress {
 
     /// Emails that only wait for a rate limit or a cooldown are no stall.
     fn is_stalled(&self, now: OffsetDateTime) -> bool {
-        if now - self.since() < MIN_STALL {
+        if self.has_working_provider || now - self.since() < MIN_STALL {
             return false;
         }
         let failures = self.failures.iter().flatten().filter(|(_, at)| !self.has_accepted_since(*at));
@@ -109,8 +127,7 @@ impl Progress {
         };
         // A test of the providers sends no email, so it may pass.
         let next_step = format!(
-            "`postrider show {}` says at which provider the oldest email hangs or fails. Repair that provider, or turn \
-             it off if another one works.",
+            "`postrider show {}` says at which provider the oldest email hangs or fails. Repair that provider.",
             self.oldest
         );
         Problem {
@@ -134,7 +151,7 @@ mod tests {
             ("a relay hangs", 2, 99, [None, None], true, true),
             ("one email hangs", 1, 99, [None, None], true, false),
             ("others are accepted", 9, 20, [None, None], true, false),
-            ("the backup is not reached", 2, 99, [outage, None], false, true),
+            ("the backup throttles", 2, 99, [outage, None], false, true),
             ("the backup has taken over", 2, 40, [outage, None], false, false),
             ("one email fails everywhere", 1, 99, [outage, outage], false, true),
             ("a rate limit", 99, 99, [None, None], false, false),
@@ -144,9 +161,17 @@ mod tests {
         ] {
             let (accepted_at, failures) = (Some(ago(accepted_ago)), failures.to_vec());
             let oldest = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
-            let progress =
-                Progress { waiting, waiting_since: ago(60), oldest, accepted_at, failures, has_slow_provider };
+            let progress = Progress {
+                waiting,
+                waiting_since: ago(60),
+                oldest,
+                accepted_at,
+                failures,
+                has_slow_provider,
+                has_working_provider: false,
+            };
             assert_eq!(progress.is_stalled(ago(0)), expected, "{name}");
+            assert!(!Progress { has_working_provider: true, ..progress }.is_stalled(ago(0)), "{name}");
         }
     }
 }

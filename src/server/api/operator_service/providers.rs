@@ -26,7 +26,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         kind: summary.kind,
         mode: to_proto::mode(summary.mode).into(),
         circuit: to_proto::circuit(summary.circuit).into(),
-        resting_until: summary.unavailable_until.map(to_proto::timestamp),
+        resting_until: summary.availability.known_end().map(to_proto::timestamp),
         reason: summary.reason,
         condition: condition.into(),
         worked_at: summary.assessment.worked_at.map(to_proto::timestamp),

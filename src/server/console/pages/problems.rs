@@ -7,7 +7,7 @@ use super::{bulk_resend, filter, lanes, providers};
 use crate::{
     email::delivery::Status,
     monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation},
-    operations::operator::{Availability, ProviderView},
+    operations::operator::{ProviderLabel, ProviderView},
     server::console::{
         format::{self, Severity},
         parameters::{Parameters, link},
@@ -29,7 +29,7 @@ pub(crate) async fn list(
     situation: &Situation,
     incidents: &[Incident<'_>],
 ) -> Markup {
-    let untested = providers.iter().filter(|view| view.state == Availability::Untested);
+    let untested = providers.iter().filter(|view| view.label == ProviderLabel::Untested);
     let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
     let mut incidents = Vec::from_iter(incidents);
     incidents.sort_by_key(|incident| color(incident.lead));

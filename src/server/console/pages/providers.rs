@@ -7,7 +7,7 @@ use super::{period, provider_checks};
 use crate::{
     config::{self, WhenBusy},
     monitoring::problem::{Problem, ProblemCode},
-    operations::operator::{Availability, Fallback, ProviderView, TrafficEffect},
+    operations::operator::{ProviderLabel, ProviderView},
     provider::health::{CircuitState, DailyUsage, Demotion, ProviderMode},
     server::console::{
         charts,
@@ -70,12 +70,12 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
         section.card aria-label=(provider.name) {
             div.heading {
                 div.buttons {
-                    h2 { (provider.name) } (severity(view.state).badge(&format::capitalized(view.state.label())))
+                    h2 { (provider.name) } (severity(view.label).badge(&format::capitalized(view.label.text())))
                 }
                 @if context.may(Access::Operate) { (buttons(context, view)) }
             }
             @if !provider.reason.is_empty() {
-                p.notice.(severity(view.state).class()) {
+                p.notice.(severity(view.label).class()) {
                     (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) "."
                 }
             }
@@ -86,8 +86,8 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
             @if let Some(gap) = &provider.watch.gap { p { small { (gap) } } }
             dl {
                 @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
-                @if let Some(end) = provider.unavailable_until {
-                    dt { "Cooldown ends" } dd { "In " (format::age(end, context.now)) }
+                @if let Some(end) = provider.availability.known_end() {
+                    dt { "Tried again" } dd { "In " (format::age(end, context.now)) }
                 }
                 (provider_checks::times(context, provider))
                 (dl_item("Kind", &provider.kind))
@@ -110,16 +110,12 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
     }
 }
 
-fn severity(state: Availability) -> Severity {
-    match state {
-        Availability::Available => Severity::Good,
-        Availability::PartlyAvailable
-        | Availability::PartlyDemoted
-        | Availability::Probing
-        | Availability::Draining
-        | Availability::Off => Severity::Warning,
-        Availability::Untested => Severity::Neutral,
-        Availability::Unavailable | Availability::Failing | Availability::Demoted => Severity::Bad,
+fn severity(label: ProviderLabel) -> Severity {
+    match label {
+        ProviderLabel::Available => Severity::Good,
+        ProviderLabel::Untested => Severity::Neutral,
+        ProviderLabel::Unavailable | ProviderLabel::Failing | ProviderLabel::Demoted => Severity::Bad,
+        _ => Severity::Warning,
     }
 }
 
@@ -188,7 +184,7 @@ fn buttons(context: &PageContext, view: &ProviderView) -> Markup {
         div.buttons {
             @if mode != ProviderMode::On {
                 (mode_form(context, &turn_on, "Turn on"))
-            } @else if let Some(text) = reset_button_text(view.state) {
+            } @else if let Some(text) = reset_button_text(view.label) {
                 (mode_form(context, &turn_on.with("only_if_on", "1"), text))
             }
             a.button href=(link("test-provider", &[("provider", name)])) { "Test…" }
@@ -218,15 +214,17 @@ pub(crate) fn problem_buttons(context: &PageContext, problem: &Problem) -> Marku
 }
 
 /// The label of the button that resets the health of a provider that is on; `None` if there is nothing to reset.
-fn reset_button_text(state: Availability) -> Option<&'static str> {
-    match state {
-        Availability::Unavailable | Availability::PartlyAvailable => Some("End the cooldown"),
-        Availability::Failing => Some("Clear the problem"),
-        Availability::Demoted | Availability::PartlyDemoted => Some("End the demotion"),
+fn reset_button_text(label: ProviderLabel) -> Option<&'static str> {
+    match label {
+        ProviderLabel::Unavailable | ProviderLabel::InCooldown | ProviderLabel::PartlyAvailable => {
+            Some("End the cooldown")
+        }
+        ProviderLabel::Failing => Some("Clear the problem"),
+        ProviderLabel::Demoted | ProviderLabel::PartlyDemoted => Some("End the demotion"),
         // Probing ends when calls succeed. A provider that is not first in any chain may get no calls, so an operator
         // can end its probing.
-        Availability::Probing => Some("Mark as available"),
-        Availability::Available | Availability::Untested | Availability::Draining | Availability::Off => None,
+        ProviderLabel::Probing => Some("Mark as available"),
+        _ => None,
     }
 }
 
@@ -261,17 +259,17 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = mode_parameters(name, mode);
-    let effects = context.operator().chain_effects(&views, name, TrafficEffect::Stopped);
+    let effects = context.operator().chain_effects(&views, name, None);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
         @for effect in effects {
             @let severity = match effect.fallback {
-                Fallback::Working => Severity::Good,
-                Fallback::Uncertain => Severity::Warning,
-                Fallback::Failing | Fallback::None => Severity::Bad,
+                Some(ProviderLabel::Available) => Severity::Good,
+                _ if effect.is_likely_to_fail() => Severity::Bad,
+                _ => Severity::Warning,
             };
             p.notice.(severity.class()) {
-                (effect.text) @if effect.fallback == Fallback::None { " Its messages will wait." }
+                (effect.text) @if effect.fallback.is_none() { " Its messages will wait." }
             }
         }
         (forms::post(&context.session, "provider-mode", &hidden, buttons))

@@ -1,0 +1,150 @@
+//! Labels each provider for people. A label is derived from the provider's
+//! [`Availability`](crate::provider::health::Availability).
+
+use time::OffsetDateTime;
+
+use super::{Error, Operator, ProviderSummary};
+use crate::{
+    config,
+    provider::health::{
+        CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
+        UnavailableReason,
+    },
+};
+
+/// A provider's summary together with its label.
+pub(crate) struct ProviderView {
+    pub provider: ProviderSummary,
+    pub label: ProviderLabel,
+    /// When the provider stopped being fully available, if that is known.
+    pub since: Option<OffsetDateTime>,
+}
+
+/// The state of a provider as people are shown it, best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ProviderLabel {
+    Available,
+    /// The provider gets messages, but no check or email has shown yet that it works.
+    Untested,
+    /// It is demoted only for some sender or recipient domains.
+    PartlyDemoted,
+    /// It refuses a sender address, and takes all other messages.
+    PartlyAvailable,
+    /// It has failed, and the next calls will show whether it has recovered.
+    Probing,
+    /// It works, and has asked us to wait.
+    InCooldown,
+    /// A check, an email or a test email has failed, so it is tried after the providers that work.
+    Failing,
+    /// It accepts emails and does not deliver them, so it is tried last.
+    Demoted,
+    /// It gets only probes.
+    Unavailable,
+    AtDailyLimit,
+    /// It gets no new messages, only retries of messages that it has deferred or may already have received.
+    Draining,
+    Off,
+}
+
+impl ProviderLabel {
+    fn new(provider: &ProviderSummary) -> Self {
+        let is_half_open = provider.circuit == CircuitState::HalfOpen;
+        // The first label that applies wins, so the order of the arms matters.
+        match (provider.availability.reason(), provider.availability.rank) {
+            (Some(UnavailableReason::TurnedOff), _) => Self::Off,
+            (Some(UnavailableReason::Draining), _) => Self::Draining,
+            (Some(_), _) if provider.has_fault => Self::Unavailable,
+            (Some(UnavailableReason::DailyLimit), _) => Self::AtDailyLimit,
+            (Some(UnavailableReason::Throttled | UnavailableReason::AskedToWait), _) => Self::InCooldown,
+            (Some(_), _) => Self::Unavailable,
+            // A demotion must not hide that emails fail, or that failure would seem to be over.
+            _ if provider.has_fault => Self::Failing,
+            (_, Rank::Demoted(_)) if !is_half_open => Self::Demoted,
+            _ if is_half_open || provider.is_misconfigured => Self::Probing,
+            _ if provider.refuses_sender => Self::PartlyAvailable,
+            _ if !provider.demotions.is_empty() => Self::PartlyDemoted,
+            _ if provider.assessment.condition == Condition::Working => Self::Available,
+            _ => Self::Untested,
+        }
+    }
+
+    /// Returns the words that complete the sentence "the provider is …".
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Available => "available",
+            Self::Untested => "not known to work",
+            Self::PartlyDemoted => "demoted for some emails",
+            Self::PartlyAvailable => "refusing a sender",
+            Self::Probing => "being tested",
+            Self::InCooldown => "in a cooldown",
+            Self::Failing => "not working",
+            Self::Demoted => "demoted",
+            Self::Unavailable => "unavailable",
+            Self::AtDailyLimit => "at its daily limit",
+            Self::Draining => "draining",
+            Self::Off => "off",
+        }
+    }
+
+    /// Whether the provider gets emails, at the latest after a cooldown.
+    pub(crate) fn takes_emails(self) -> bool {
+        self < Self::Unavailable
+    }
+}
+
+impl ProviderView {
+    /// The strength of the strongest demotion that covers all emails of this scope.
+    pub(crate) fn strength_for(&self, scope: &DemotionScope) -> Option<DemotionStrength> {
+        let [sender, recipient] = [&scope.sender_domain, &scope.recipient_domain].map(|domain| domain.as_deref());
+        let covering = self.provider.demotions.iter().filter(|demotion| {
+            if scope.is_all() {
+                return demotion.covers_all();
+            }
+            demotion.covers(sender.unwrap_or_default(), recipient.unwrap_or_default())
+        });
+        covering.map(Demotion::strength).max()
+    }
+
+    /// Whether the provider gets only trials.
+    pub(crate) fn is_suspended(&self) -> bool {
+        self.provider.availability.rank == Rank::Demoted(DemotionStrength::Suspended)
+    }
+
+    /// Whether no email can be expected to leave through the provider. One that has only lost a test email may send.
+    pub(crate) fn is_stopped(&self) -> bool {
+        let fails = self.provider.has_fault && !self.has_failed_test_email();
+        !self.label.takes_emails() || self.is_suspended() || fails
+    }
+
+    pub(crate) fn has_failed_test_email(&self) -> bool {
+        self.problem().is_some_and(|problem| problem.origin == ProblemOrigin::TestEmail)
+    }
+
+    /// The provider's current problem, unless that problem is a demotion.
+    pub(crate) fn problem(&self) -> Option<&ProviderProblem> {
+        self.provider.assessment.problem.as_ref().filter(|problem| problem.origin != ProblemOrigin::Demotion)
+    }
+}
+
+impl Operator {
+    /// All providers, in the order of their chains.
+    pub(crate) async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
+        let providers = self.providers().await?;
+        let times = self.store.cluster.provider_times().await?;
+        let mut views = Vec::new();
+        for provider in providers {
+            let times = times.get(&provider.name).copied().unwrap_or_default();
+            let label = ProviderLabel::new(&provider);
+            let since = match label {
+                ProviderLabel::Off | ProviderLabel::Draining => times.mode_since,
+                _ => times.unavailable_since.filter(|_| label >= ProviderLabel::Probing),
+            };
+            views.push(ProviderView { provider, label, since });
+        }
+
+        let settings = self.settings();
+        let chain_order: Vec<&str> = settings.chains.values().flat_map(config::Chain::providers).collect();
+        views.sort_by_key(|view| chain_order.iter().position(|name| *name == view.provider.name).unwrap_or(usize::MAX));
+        Ok(views)
+    }
+}
