@@ -10,7 +10,13 @@ alter table provider_traffic
     -- When it last reported a reactivation. The account is suspended if `suspended_at` is later.
     add column reactivated_at timestamptz;
 
--- A stored suspension may stand for a quota that has long been renewed, so its next trial is due within 5 minutes.
+-- Resend and Brevo report no suspension, so a stored one stands for a quota. It ends when it is a day old.
+update provider_traffic
+set reactivated_at = suspended_at + interval '1 day'
+where suspended_at is not null
+    and provider in (select provider from provider_state where kind in ('resend', 'brevo'));
+
+-- Another stored suspension may stand for a quota too, so its next trial is due within 5 minutes.
 -- Times in `demotions` are microseconds since 1970.
 update provider_state
 set demotions = (

@@ -1,5 +1,5 @@
 -- Since when a provider's emails fail, and whether its last failed email and check were costly: they took a second or
--- more, or left the outcome unknown.
+-- more, left the outcome unknown or lost the email.
 --
 -- Why: emails ask a provider with costly failures last. A single failure must move traffic only briefly, and a series
 -- of them for longer.

@@ -9,7 +9,7 @@ use super::{
     Chain, DemotionPolicy, Offer,
     decision::{self, Answer, Candidate, Situation, Trial},
     demotions::{DemotedProviders, tolerates_trial},
-    managed_provider::{ManagedProvider, health_tracker::CallContext},
+    managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
 };
 use crate::email::{
     delivery::{BlockReason, DailyDemand, DemotionWait},
@@ -65,6 +65,7 @@ impl Chain {
             bound_to: offer.try_first.clone().filter(|_| offer.only_first),
             incapable,
             sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
+            sender_hash: call.sender.and_then(|sender| sender.hash).filter(|_| is_about_sender),
             demotion_wait: demotion_wait.map(Box::new),
             daily_demand: exceeds_daily_limit.then_some(demand),
         }
@@ -153,7 +154,7 @@ fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
     let demand = reason.daily_demand;
     let by_demand = if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal };
     CallContext {
-        sender: reason.sender_domain.as_deref(),
+        sender: reason.sender_domain.as_deref().map(|domain| Sender { domain, hash: reason.sender_hash }),
         priority: reason.demotion_wait.as_ref().map_or(by_demand, |wait| wait.priority),
         recipients: demand.map_or(1, |demand| demand.recipients),
         is_retry: reason.bound_to.is_some(),
@@ -169,7 +170,7 @@ mod tests {
     use crate::{
         dispatch::chain::{
             Offer,
-            test_support::{MockProvider, TestChain, answer, offer, takes},
+            test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes},
         },
         email::delivery::{OutcomeClass, ProviderName, ProviderSignal},
         provider::health::ProviderMode,
@@ -201,6 +202,7 @@ mod tests {
             bound_to: None,
             incapable: vec![name("small")],
             sender_domain: Some("example.org".into()),
+            sender_hash: Sender::new(&offer(1).message.email.from.address).hash,
             demotion_wait: None,
             daily_demand: None,
         };
@@ -219,6 +221,27 @@ mod tests {
         let (probe, (state, second_reason)) = tokio::join!(probe, during);
         assert_eq!((probe.attempts.len(), state, second_reason), (1, BlockState::Blocked, Some(expected)));
         assert!(matches!(test.check_block(&block_reason), BlockState::Clear(2..)));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_repaired_sender_does_not_wait_for_another_that_is_still_refused() {
+        let test = TestChain::with_names(["a"]);
+        let refused = answer(OutcomeClass::Misconfigured, ProviderSignal::MisconfiguredForSenderDomain);
+        let send = |sender| {
+            let mut message = message(1);
+            message.email.from = mailbox(sender);
+            test.send(offer_of(message))
+        };
+        test.mock("a").will(vec![refused; 3]);
+        let cron = send("cron@example.org").await.block_reason.unwrap();
+        let shop = send("shop@example.org").await.block_reason.unwrap();
+        advance(Duration::from_secs(300)).await;
+        assert_eq!(send("cron@example.org").await.block_reason.as_ref(), Some(&cron));
+        assert_eq!([test.check_block(&cron), test.check_block(&shop)], [BlockState::Blocked, BlockState::Probe(1)]);
+        assert_eq!(send("shop@example.org").await.block_reason, None);
+        assert!(
+            test.check_block(&cron) == BlockState::Blocked && matches!(test.check_block(&shop), BlockState::Clear(_))
+        );
     }
 
     #[tokio::test(start_paused = true)]

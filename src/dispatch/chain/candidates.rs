@@ -1,6 +1,6 @@
 //! Reads the state of a chain's providers into the [`Candidate`]s that `decision.rs` decides about.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use tokio::time::Instant;
 
@@ -56,6 +56,7 @@ impl Chain {
             has_slots: provider.admission.has_slots(),
             has_place: true,
             down_for: health.down_for,
+            failing_for: if self.excludes(provider) { Duration::MAX } else { health.failing_for },
             is_down: health.is_down,
             yields_until: health.yields_until,
             wait_end: None,

@@ -51,7 +51,7 @@ impl DailyCharge {
 impl Chain {
     /// The provider whose daily count has a message already: it may have the message, and sends a retry only once.
     pub fn has_counted(&self, state: &DeliveryState) -> Option<ProviderName> {
-        // The outbox names that provider only until another attempt has been made.
+        // The outbox names that provider only until an attempt ends otherwise. With one provider it is still clear.
         let only = self.providers().next().filter(|_| state.unknown_since.is_some() && self.providers().count() == 1);
         let provider = state.unknown_provider.as_ref().or(only.map(|only| only.name()))?;
         self.idempotency_window(provider).map(|_| provider.clone())

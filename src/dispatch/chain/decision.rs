@@ -12,7 +12,7 @@ use crate::{
     email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal},
     provider::{
         Patience,
-        health::{Availability, DemotionStrength, Rank, Unavailable},
+        health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason},
     },
 };
 
@@ -43,6 +43,8 @@ pub(super) struct Candidate {
     pub(super) has_place: bool,
     /// For how long its circuit has not been closed.
     pub(super) down_for: Duration,
+    /// For how long its emails have failed in a row, for whatever reason.
+    pub(super) failing_for: Duration,
     /// Whether it fails for every email.
     pub(super) is_down: bool,
     /// If it is being probed and this email has just failed there, until when other emails go first.
@@ -65,7 +67,7 @@ pub(super) enum Preference {
 pub(super) enum Turn {
     /// It is still to be asked, or to be asked again.
     Open,
-    /// It was at one of our own limits. The email queues for it if no other provider takes it.
+    /// It was at one of our own limits, or at one of its own that passes in a moment. The email queues for it if no other provider takes it.
     Busy,
     /// A demotion has kept the email from it.
     Withheld,
@@ -138,6 +140,8 @@ pub(super) struct Queue {
 pub(super) struct Wait {
     /// When the first provider is available that this round could not ask.
     pub(super) ready_at: Option<Instant>,
+    /// Whether one that it has not asked is available.
+    pub(super) has_other_provider: bool,
     /// If no provider that could send the email is available, those providers. The email is then blocked.
     pub(super) blocked_by: Vec<usize>,
 }
@@ -210,9 +214,26 @@ fn is_withheld(candidates: &[Candidate], index: usize, situation: &Situation<'_>
     if candidate.turn == Turn::Withheld || (candidate.is_suspended() && candidate.trial != Trial::Due) {
         return true;
     }
-    let time_left = candidate.wait_end.map_or(situation.slow_after, |end| end.saturating_duration_since(situation.now));
     let mut better = candidates[..index].iter().filter(|other| other.is_less_demoted_than(candidate));
-    better.any(|other| is_worth_waiting_for(other, time_left, situation))
+    match candidate.wait_end {
+        Some(end) => {
+            let time_left = end.saturating_duration_since(situation.now);
+            better.any(|other| is_worth_waiting_for(other, time_left, situation))
+        }
+        None => better.any(|other| is_way_out(other, situation)),
+    }
+}
+
+/// Whether an email should rather wait for this provider than risk being lost at a suspended one.
+fn is_way_out(candidate: &Candidate, situation: &Situation<'_>) -> bool {
+    let is_out_for_long = candidate.availability.unavailable.as_ref().is_some_and(|unavailable| {
+        matches!(unavailable.reason, UnavailableReason::TurnedOff | UnavailableReason::Draining)
+            || unavailable.until >= situation.now + situation.slow_after
+    });
+    candidate.incapable.is_none()
+        && !situation.attempts_at(candidate).any(Attempt::is_declined)
+        && !is_out_for_long
+        && candidate.failing_for < situation.slow_after
 }
 
 fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &Situation<'_>) -> bool {
@@ -365,7 +386,11 @@ fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
     let is_blocked = situation.may_continue
         && candidates.iter().all(|candidate| situation.has_failed_only_through(candidate))
         && !capable.iter().any(|&index| is_available(&candidates[index], candidates, situation));
-    Wait { ready_at, blocked_by: if is_blocked { capable } else { Vec::new() } }
+    let has_other_provider = (0..candidates.len()).any(|index| {
+        situation.attempts_at(&candidates[index]).next().is_none()
+            && answer(candidates, index, situation) == Answer::Yes
+    });
+    Wait { ready_at, has_other_provider, blocked_by: if is_blocked { capable } else { Vec::new() } }
 }
 
 fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &Situation<'_>) -> bool {

@@ -215,7 +215,14 @@ impl FailoverRound {
                 self.record_providers_before(candidates, index);
                 self.attempt(candidates[index].position, permits, patience).await;
             }
-            Some((Err(unavailable), index, ..)) => self.pass_over(&candidates[index], Answer::Unavailable(unavailable)),
+            Some((Err(unavailable), index, ..)) => {
+                // If it has turned out to be failing, it keeps its turn, and the next step puts it last.
+                let provider = &self.providers[candidates[index].position].provider;
+                let is_failing = queue.has_alternative && provider.health.is_avoided(self.call_context(provider));
+                if !is_failing {
+                    self.skip_unavailable(candidates[index].position, &unavailable);
+                }
+            }
             None => {}
         }
     }
@@ -453,6 +460,7 @@ impl FailoverRound {
     fn record_wait(&mut self, candidates: &[Candidate], wait: &Wait) {
         let clocks = ClockPair::now(&self.chain.clock);
         self.round.ready_at = wait.ready_at.map(|at| clocks.to_time(at));
+        self.round.has_other_provider = wait.has_other_provider;
         let is_offered = !self.offered.is_empty();
         let withheld: Vec<_> = candidates.iter().filter(|one| is_offered && one.turn == Turn::Withheld).collect();
         for candidate in &withheld {

@@ -214,8 +214,8 @@ pub enum ProviderSignal {
         /// How long it asked us to wait.
         retry_after: Option<Duration>,
     },
-    /// It deferred the message, for a reason that has nothing to do with the message. That counts as a failure,
-    /// unless it accepts other messages.
+    /// It deferred the message, for a reason that has nothing to do with the message. Several such answers in a row
+    /// mean that it is unhealthy.
     Deferring,
     /// It refused the message because of our account or because of the message: the reply does not say which. Several
     /// such answers in a row mean that our account is not set up.

@@ -1,5 +1,5 @@
 //! Quick retries: when a message need not wait for its backoff, because its provider is at fault or its time is short.
-//! They apply unless `retry.pause` is set. The circuit breaker limits how often a provider that is down is called.
+//! They apply unless `retry.pause` is set or `retry.max_rounds` is lowered. The circuit breaker limits how often a provider that is down is called.
 
 use std::time::Duration;
 
@@ -51,12 +51,12 @@ fn after_lost_reply(
     now: OffsetDateTime,
 ) -> Option<OffsetDateTime> {
     let is_recent = state.unknown_since.is_none_or(|since| now < since + MAX_DOUBT);
-    let has_other_provider = round.ready_at.is_some();
     if lost.recognizes_key_for.is_some() {
         let is_outage = blames_provider(lost) && lost.outcome.signal != ProviderSignal::Healthy;
-        return (is_recent || is_outage).then(|| now + if has_other_provider { DELAY } else { delay_after(lost) });
+        return (is_recent || is_outage)
+            .then(|| now + if round.has_other_provider { DELAY } else { delay_after(lost) });
     }
-    let is_worth_a_copy = state.unknown_since.is_none() || (is_recent && has_other_provider);
+    let is_worth_a_copy = state.unknown_since.is_none() || (is_recent && round.has_other_provider);
     is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + DOUBT))
 }
 
@@ -88,9 +88,9 @@ pub(super) fn before_expiry(
     due_at: OffsetDateTime,
     now: OffsetDateTime,
 ) -> Option<OffsetDateTime> {
-    let (expire_at, ready_at) = state.expire_at.zip(round.ready_at)?;
+    let expire_at = state.expire_at.filter(|_| round.has_other_provider)?;
     let is_pressed = expire_at < due_at + (due_at - now).unsigned_abs().max(TIME_FOR_TWO_ATTEMPTS);
     let is_free_to_move = !state.is_bound_after(round) && !round.attempts.is_empty() && round.block_reason.is_none();
     let half_time = now + (expire_at - now) / 2_u32;
-    (is_pressed && is_free_to_move && ready_at < expire_at).then(|| due_at.min(half_time.max(now + DELAY)))
+    (is_pressed && is_free_to_move).then(|| due_at.min(half_time.max(now + DELAY)))
 }

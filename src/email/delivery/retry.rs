@@ -35,7 +35,8 @@ impl From<&config::Retry> for RetryPolicy {
             ceiling: retry.ceiling,
             jitter: retry.jitter,
             max_deferral_retries: MAX_DEFERRAL_RETRIES,
-            has_quick_retries: retry.pause.is_none(),
+            // Fewer rounds than usual ask for an early failure.
+            has_quick_retries: retry.pause.is_none() && retry.max_rounds >= config::Retry::default().max_rounds,
             longest_wait: retry.longest_wait,
         }
     }

@@ -98,6 +98,8 @@ pub struct Round {
     pub skipped: Vec<Skip>,
     /// The earliest time at which a provider that is able to send the message becomes available; `None` if unknown.
     pub ready_at: Option<OffsetDateTime>,
+    /// Whether a provider that the round has not asked would take the message.
+    pub has_other_provider: bool,
     /// What blocks the message, if no provider that can send it is available.
     pub block_reason: Option<BlockReason>,
 }
@@ -165,6 +167,8 @@ pub struct BlockReason {
     /// The sender domain, if the block depends on it. That is so if a provider could otherwise send the messages, but
     /// is not set up for that domain, or is excluded because its account is a sandbox.
     pub sender_domain: Option<String>,
+    /// With `sender_domain`, a short hash of the sender's address. It tells a few addresses apart, and identifies none.
+    pub sender_hash: Option<u32>,
     /// Set if demotions keep the messages from a provider.
     pub demotion_wait: Option<Box<DemotionWait>>,
     /// What each message needs of a daily limit, if a provider has room for other messages but not for these.

@@ -193,9 +193,10 @@ pub fn next(
     let mut due_at = quick_retry::retry_at(state, round, policy, now)
         .unwrap_or_else(|| next_try_at(round, backoff_steps, policy, now, random));
     if is_used_up && rounds >= policy.max_rounds {
-        // Quick retries have shortened the backoff, and must not make the message fail sooner.
+        // Quick retries have shortened the backoff, and must not make the message fail sooner. But a further round
+        // must not be a further copy.
         due_at = state.give_up_at - policy.longest_wait + policy.total_backoff();
-        if !policy.has_quick_retries || policy.max_rounds == 1 || due_at <= now {
+        if !policy.has_quick_retries || sent == Sent::Unknown || due_at <= now {
             return end(state.end_status(EndReason::NoRoundLeft, sent), open);
         }
     }

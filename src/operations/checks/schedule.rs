@@ -45,6 +45,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Emails avoid a provider that has lost a test email for at most this many times `events.report_timeout`.
+const LOST_TEST_EMAIL_LASTS: u32 = 3;
+
 /// What this process has done for one adapter.
 struct AdapterProgress {
     adapter: Weak<dyn Provider>,
@@ -136,7 +139,7 @@ impl Schedule {
         for provider in providers {
             let name = provider.adapter.name();
             let Some(record) = records.get_mut(name.as_str()) else { continue };
-            self.share_evidence(&settings.checks, provider, record);
+            self.share_evidence(settings, provider, record);
             let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
             let chains = chains_with(settings, name.as_str());
             self.stop_logins_if_needed(provider, record);
@@ -161,11 +164,13 @@ impl Schedule {
     }
 
     /// Tells the chains what all processes know about the provider, and adds to the record what only they know so far.
-    fn share_evidence(&self, settings: &config::Checks, provider: &ProviderInUse, record: &mut ProviderRecord) {
+    fn share_evidence(&self, settings: &Settings, provider: &ProviderInUse, record: &mut ProviderRecord) {
         let mut evidence = std::mem::take(&mut record.evidence);
-        evidence.has_checks = !settings.interval.is_zero() && record.next_check_at.is_none();
-        // Only a test email could end this failure.
-        evidence.failed_delivery = evidence.failed_delivery.filter(|_| settings.to.is_some());
+        evidence.has_checks = !settings.checks.interval.is_zero() && record.next_check_at.is_none();
+        // Only a test email ends this failure, and each lost one renews it. So an old one means that none is being sent,
+        // as after the address was suppressed.
+        let oldest = self.checker.store.database.clock().now() - settings.events.report_timeout * LOST_TEST_EMAIL_LASTS;
+        evidence.failed_delivery = evidence.failed_delivery.filter(|failure| failure.at > oldest);
         record.evidence = self.checker.providers.merge_evidence(&provider.adapter, evidence);
     }
 

@@ -259,7 +259,7 @@ mod tests {
             ("a quota after a sender", with_sender(ago(8)), FailureKind::Refusal, ago(6), None, Some(QuotaUsedUp)),
             ("a sender after a quota", with_sender(ago(1)), FailureKind::Refusal, ago(2), None, None),
         ] {
-            let failure = Failure { at: failed_at, cause: "503".to_owned(), reply: String::new() };
+            let failure = Failure { at: failed_at, cause: "503".to_owned(), reply: String::new(), is_costly: false };
             let evidence = Evidence { accepted_at, failed_email: Some((kind, failure)), ..Evidence::default() };
             let record = ProviderRecord { evidence, ..ProviderRecord::default() };
             let availability = ProviderSummary::new(&state(ProviderMode::On, health), record, NOW).availability;

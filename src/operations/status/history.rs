@@ -11,6 +11,10 @@ use crate::{
     store::{HistoryEntry, HistoryKind, MessageStatus},
 };
 
+/// This many entries at each end of a history are always shown. A message that probes a provider through an outage of
+/// days has thousands, which would not fit into an answer.
+const WHOLE_ENDS: usize = 100;
+
 /// One item in the history of a message.
 pub(crate) enum HistoryItem {
     /// An action of Postrider or an operator.
@@ -46,11 +50,16 @@ pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEve
     worst_first.into_iter().find(|kind| events.clone().any(|event| event.kind == *kind))
 }
 
-/// Merges the two lists by time. Each keeps its own order.
+/// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left out.
 pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
     let mut delivery_events = delivery_events.into_iter().peekable();
     let mut history = Vec::new();
-    for entry in entries {
+    let middle = WHOLE_ENDS..entries.len().saturating_sub(WHOLE_ENDS);
+    for (index, entry) in entries.into_iter().enumerate() {
+        let has_result = entry.verdicts.iter().any(|(_, verdict)| verdict.class.is_final());
+        if middle.contains(&index) && entry.kind == HistoryKind::Attempt && !has_result {
+            continue;
+        }
         while let Some(earlier) = delivery_events.next_if(|recorded| recorded.received_at < entry.at) {
             history.push(HistoryItem::Delivery(earlier));
         }

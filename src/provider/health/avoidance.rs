@@ -1,6 +1,6 @@
 //! Decides from the [`Evidence`] whether an email asks the other providers before a failing one.
 //!
-//! A failure is *costly* if it takes time or leaves the outcome unknown. Asking a provider that refuses immediately
+//! A failure is *costly* if it takes time, leaves the outcome unknown or loses the email. Asking a provider that refuses immediately
 //! costs an email nothing, so only urgent emails avoid it, and its circuit breaker limits the others.
 //!
 //! | the provider is failing because of | who avoids it | until |
@@ -8,6 +8,7 @@
 //! | an immediate failure | urgent emails | it is shown as working |
 //! | a costly check | all emails | a check passes |
 //! | a costly email | all emails | it is shown as working; after a check has answered, one email probes it earlier |
+//! | an email that it dropped for its quota | all emails | midnight (UTC), since a probe could be lost too |
 //! | a test email that was lost | all emails | a test email is delivered |
 
 use std::time::Duration;
@@ -26,7 +27,9 @@ const MAX_AVOIDANCE: Duration = Duration::from_secs(270);
 impl Evidence {
     /// Whether an email asks the other providers first. `max_time` shortens the time for which one failure is avoided.
     pub(crate) fn is_avoided(&self, is_urgent: bool, max_time: Option<Duration>, now: OffsetDateTime) -> bool {
-        if self.current_delivery_failure().is_some() {
+        let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
+        let dropped = self.current_email_failure().filter(|failure| is_refusal && failure.is_costly);
+        if self.current_delivery_failure().is_some() || dropped.is_some_and(|email| email.at.date() == now.date()) {
             return true;
         }
         let max_time = max_time.map_or(MAX_AVOIDANCE, |time| time.min(MAX_AVOIDANCE));
@@ -42,6 +45,12 @@ impl Evidence {
 
     pub(crate) fn has_costly_outage(&self, now: OffsetDateTime) -> bool {
         self.current_outage(now).is_some_and(|failure| failure.is_costly)
+    }
+
+    /// The time from the first to the last of the failed emails that no accepted one has followed.
+    pub(crate) fn failing_for(&self) -> Duration {
+        let series = self.failing_since.zip(self.current_email_failure());
+        series.and_then(|(since, last)| (last.at - since).try_into().ok()).unwrap_or_default()
     }
 
     /// Adds an attempt, as the statistics do for the stored evidence.
@@ -98,7 +107,8 @@ impl Failure {
     /// The failure of an attempt that no recipient was accepted in; `None` if the provider is not known to be at fault.
     pub(crate) fn from_attempt(attempt: &Attempt) -> Option<(FailureKind, Self)> {
         let kind = FailureKind::from_outcome(&attempt.outcome).filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
-        let is_costly = attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown);
+        let is_costly = kind == FailureKind::Outage
+            && (attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown));
         let cause = attempt.outcome.health_cause().map_or("no cause is known".to_owned(), |cause| cause.to_string());
         Some((kind, Self { cause, ..Self::new(attempt.started_at + attempt.duration, is_costly) }))
     }

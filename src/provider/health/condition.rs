@@ -67,7 +67,6 @@ impl FailureKind {
             }
             ProviderSignal::Misconfigured => Some(Self::Setup),
             ProviderSignal::Failing { .. } => Some(Self::Outage),
-            ProviderSignal::Deferring if class == OutcomeClass::Unavailable => Some(Self::Outage),
             ProviderSignal::Cooldown { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Refusal),
             _ => None,
         }
@@ -107,7 +106,7 @@ pub struct Failure {
     pub cause: String,
     /// The provider's reply with its text; may be empty.
     pub reply: String,
-    /// Whether it took time, or left the outcome unknown.
+    /// Whether it took time, left the outcome unknown or lost the email.
     pub is_costly: bool,
 }
 
@@ -277,7 +276,7 @@ impl Evidence {
     }
 
     /// The last failed email, unless its cause is known to be gone.
-    fn current_email_failure(&self) -> Option<&Failure> {
+    pub(super) fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
         let is_resolved = self.is_ended_by_check(*kind, failure) || self.has_recovered(*kind, failure);
         (self.is_current(failure) && !is_resolved).then_some(failure)

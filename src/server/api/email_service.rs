@@ -143,7 +143,7 @@ impl EmailService for EmailApi {
 
     async fn watch_status(&self, request: Request<pb::WatchStatusRequest>) -> Reply<Self::WatchStatusStream> {
         let (metadata, extensions, request) = request.into_parts();
-        let updates = watch(&self.context, &self.watchers, &metadata.into_headers(), request).await?;
+        let updates = Box::pin(watch(&self.context, &self.watchers, &metadata.into_headers(), request)).await?;
         Ok(Response::new(until_closing(&extensions, updates).boxed()))
     }
 

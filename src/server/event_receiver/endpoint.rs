@@ -73,7 +73,7 @@ impl EventSources {
             {
                 providers.insert(name.clone(), endpoint.clone());
             } else if let Some(source) = registry::build_event_source(name, provider)? {
-                let quota_cooldown = provider.account_rest.min(QUOTA_COOLDOWN);
+                let quota_cooldown = provider.account_rest.unwrap_or(QUOTA_COOLDOWN);
                 let endpoint = ProviderEndpoint {
                     name: ProviderName::new(name),
                     source,

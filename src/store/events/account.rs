@@ -10,8 +10,8 @@ use super::EventLog;
 use crate::{email::delivery::ProviderName, store::StoreError};
 
 impl EventLog {
-    /// Starts the cooldown of a provider that has dropped an email for its quota, unless an operator has set it to `on`
-    /// since. Returns whether the provider's shared state has changed. Runs one SQL statement.
+    /// Starts the cooldown of a provider that has dropped an email for its quota, and records the failure, unless an
+    /// operator has set it to `on` since. Returns whether the provider's shared state has changed. Runs one SQL statement.
     pub(crate) async fn start_quota_cooldown(
         &self,
         provider: &ProviderName,
@@ -22,6 +22,19 @@ impl EventLog {
         let statement = || {
             sqlx::query!(
                 "
+                with dropped as (
+                    insert into provider_traffic (provider, failed_at, failure_kind, failure_cause, is_failure_costly)
+                    select provider, now(), 'REFUSAL', 'quota used up', true
+                    from provider_state
+                    where provider = $1
+                        and $2 > coalesce(put_back_at, '-infinity')
+                        and $3 > now()
+                    on conflict (provider) do update
+                    set failed_at = excluded.failed_at,
+                        failure_kind = excluded.failure_kind,
+                        failure_cause = excluded.failure_cause,
+                        is_failure_costly = excluded.is_failure_costly
+                )
                 update provider_state
                 set resting_until = $3,
                     resting_reason = 'QUOTA_USED_UP',

@@ -4,6 +4,7 @@ mod accounts;
 mod bursts;
 mod classes;
 mod deferred;
+mod failing;
 mod failover;
 mod late;
 mod recipients;

@@ -64,6 +64,8 @@ pub enum Fault {
     },
     /// It reports that the account is suspended, and drops what it accepts.
     Suspended,
+    /// It accepts emails, and then reports that it has dropped them for its quota.
+    DropsForQuota,
     /// It is confirmed that its emails bounce.
     Blocked,
     /// It drops what it accepts, and has lost a test email.
@@ -222,7 +224,7 @@ impl Generator {
         let (providers, mut emails) = (self.accounts(), self.traffic());
         let flaw = Some(self.pick(&[Flaw::UnverifiedSender, Flaw::Unauthorized, Flaw::CausesError]));
         for _ in 0..self.pick(&[1, 1, 3]) {
-            // It expires, or its retries would take most of the time of the tests.
+            // It expires, since nothing else ends an email that waits for an operator within the time of a history.
             let at = emails[0].at - MINUTE + self.time(Duration::ZERO..3 * MINUTE);
             emails.push(Email { flaw, valid_for: Some(20 * MINUTE), ..Email::ordinary(at) });
         }
@@ -249,15 +251,15 @@ impl Generator {
 
     fn undelivered(&mut self) -> History {
         let mut providers = self.accounts();
-        let fault =
-            if providers.len() > 1 && self.0.random_bool(0.5) { Fault::NeverDelivers } else { Fault::Suspended };
-        let length = if fault == Fault::Suspended { self.pick(&[SECOND, 40 * MINUTE]) } else { DAY };
+        let fault = self.pick(&[Fault::Suspended, Fault::DropsForQuota, Fault::NeverDelivers]);
+        let fault = if providers.len() == 1 && fault == Fault::NeverDelivers { Fault::Suspended } else { fault };
+        let length = if fault == Fault::NeverDelivers { DAY } else { self.pick(&[5 * MINUTE, 40 * MINUTE]) };
         providers[0].incidents.push((fault, SECOND..SECOND + length));
         let interval = self.pick(&[4 * MINUTE, 20 * MINUTE]);
         History { providers, emails: self.emails((1..=36).map(|n| interval * n).collect()) }
     }
 
-    /// A few emails are retried under their keys for a while. All emails together just fit into the daily limit.
+    /// A few emails are retried under their keys for a while. The daily limit has room for just one more email.
     fn daily_limit(&mut self) -> History {
         let fault = Fault::LosesReplies { hangs: false, sends: self.0.random_bool(0.5) };
         let only = Account::healthy(Kind::ApiWithKeys).with(fault, MINUTE..self.time(3 * MINUTE..20 * MINUTE));

@@ -52,10 +52,12 @@ fn password_resets_do_not_wait_for_a_relay_that_never_greets() {
 
 #[test]
 fn one_event_about_the_account_does_not_stop_sign_in_codes_for_good() {
-    let only = Account::healthy(Kind::ApiWithKeys).with(Fault::Suspended, SECOND..2 * SECOND);
-    let emails = (1..=12).map(|n| Email::sign_in_code(4 * HOUR * n)).collect();
-    let run = assert_promises(&History { providers: vec![only], emails });
-    assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 12);
+    for fault in [Fault::Suspended, Fault::DropsForQuota] {
+        let only = Account::healthy(Kind::ApiWithKeys).with(fault, SECOND..MINUTE);
+        let emails = (0..=12).map(|n| Email::sign_in_code(30 * SECOND + 4 * HOUR * n)).collect();
+        let run = assert_promises(&History { providers: vec![only], emails });
+        assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 12, "{fault:?}");
+    }
 }
 
 #[test]

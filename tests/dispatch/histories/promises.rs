@@ -31,6 +31,7 @@ pub fn breaches(history: &History, run: &Run) -> Vec<String> {
             ("no needless duplicate", case.is_not_doubled()),
             ("a retry is recognized", case.retries_under_its_key()),
             ("traffic returns", case.returns_to_first_provider()),
+            ("its retries are few", case.is_retried_seldom()),
             ("what is shown is done", case.respects_what_is_shown()),
         ];
         let broken = checks.into_iter().filter_map(|(promise, result)| Some((promise, result.err()?)));
@@ -59,8 +60,12 @@ fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(),
             let later = calls.get(4).map_or(&[][..], |fifth| {
                 &calls[calls.partition_point(|call| call.start < fifth.start + 20 * SECOND)..]
             });
-            let crowded = later.windows(11).find(|calls| calls[10].start - calls[0].start < MINUTE);
-            require(crowded.is_none(), || format!("over 10 calls in the minute from {:?}", crowded.unwrap()[0].start))
+            // Four deferred emails do not open the circuit, and each is retried.
+            let max = if fault == Fault::Defers { 18 } else { 10 };
+            let crowded = later.windows(max + 1).find(|calls| calls[max].start - calls[0].start < MINUTE);
+            require(crowded.is_none(), || {
+                format!("over {max} calls in the minute from {:?}", crowded.unwrap()[0].start)
+            })
         }
         Fault::Throttles { per_second, .. } => {
             let accepted = calls.iter().filter(|call| call.delivers).count();
@@ -73,6 +78,13 @@ fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(),
             let risks_urgent = history.providers.len() > 1 && calls.iter().any(is_urgent);
             require(is_paced && !risks_urgent, || format!("it got more than trials: {calls:?}"))
         }
+        Fault::DropsForQuota => {
+            // Emails that wait together leave together, before the event of the first arrives.
+            let mut gaps = calls.windows(2).map(|pair| pair[1].start - pair[0].start);
+            let is_paced = gaps.all(|gap| gap < 10 * SECOND || gap >= 4 * MINUTE - SECOND);
+            let is_limited = if history.providers.len() > 1 { calls.len() == 1 } else { is_paced };
+            require(is_limited, || format!("it dropped {} emails", calls.len()))
+        }
         Fault::Blocked | Fault::NeverDelivers => Err(format!("{} emails were lost there", calls.len())),
         Fault::StrayError | Fault::Silent | Fault::LosesReplies { .. } | Fault::Slow => Ok(()),
     }
@@ -84,6 +96,8 @@ fn impairments(account: &Account) -> Vec<Range<Duration>> {
         let aftermath = match fault {
             // Its Retry-After, with jitter.
             Fault::AsksToWait => 66 * SECOND,
+            // The cooldown after an event, with jitter.
+            Fault::DropsForQuota => 265 * SECOND,
             // The longest time between trials, and the wait for an email that can be one.
             Fault::Suspended => 90 * MINUTE,
             _ => Duration::ZERO,
@@ -142,7 +156,7 @@ impl Case<'_> {
             Status::Expired => self.email.valid_for.is_some_and(|time| self.email.at + time <= at),
             Status::FailedOutcomeUnknown => self.is_held() || self.email.valid_for.is_some(),
             // Ten rounds with the default backoff take 45 minutes, less their jitter.
-            _ => self.email.at + 40 * MINUTE <= at,
+            _ => self.email.flaw.is_some() && self.email.at + 40 * MINUTE <= at,
         };
         require(is_allowed, || format!("it ended as {status:?} at {at:?}"))
     }
@@ -252,7 +266,10 @@ impl Case<'_> {
         let copies = self.calls.iter().filter(|call| call.delivers).count();
         let may_double = self.email.policy == UnknownOutcome::Resend
             && self.lost_replies().any(|call| call.delivers && call.fault != Some(Fault::Slow));
-        require(copies <= if may_double { 15 } else { 1 }, || format!("it was delivered {copies} times"))
+        // While a backup works, each provider that loses replies sends one copy at most.
+        let had_backup = self.lost_replies().all(|call| self.has_working_backup(call.provider, call.start));
+        let max = if had_backup { self.history.providers.len() } else { 10 };
+        require(copies <= if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
     }
 
     /// Promise 2: a provider that recognizes a retry is asked again before another one, unless it is down.
@@ -274,7 +291,8 @@ impl Case<'_> {
     fn returns_to_first_provider(&self) -> Result<(), String> {
         let first = &self.history.providers[0];
         let is_stray = matches!(first.incidents[..], [(Fault::StrayError, _)]);
-        let is_demoted = first.incidents.iter().any(|(fault, _)| *fault == Fault::Suspended);
+        // Beside a working backup, only emails that could be lost would show the recovery of these.
+        let is_demoted = matches!(first.incidents[..], [(Fault::Suspended | Fault::DropsForQuota, _)]);
         let at = self.email.at;
         let is_due = if is_stray {
             self.run.calls.iter().all(|call| call.fault != Some(Fault::StrayError) || call.end + MINUTE < at)
@@ -293,7 +311,22 @@ impl Case<'_> {
         })
     }
 
-    /// Promise 7: a provider that is shown as unavailable when an email is offered does not get it.
+    /// An email that is itself at fault gets few attempts, once providers have accepted three others.
+    fn is_retried_seldom(&self) -> Result<(), String> {
+        let Some(first) = self.calls.first().filter(|_| self.email.flaw == Some(Flaw::CausesError)) else {
+            return Ok(());
+        };
+        let mut shown_at = first.end;
+        for _ in 0..3 {
+            let accepted = self.run.calls.iter().find(|call| call.delivers && call.start > shown_at);
+            let Some(accepted) = accepted.filter(|_| self.history.providers.len() == 1) else { return Ok(()) };
+            shown_at = accepted.end + RECOVERY;
+        }
+        let later = self.calls.iter().filter(|call| call.start > shown_at).count();
+        require(later <= 11, || format!("it got {later} more attempts"))
+    }
+
+    /// A provider whose shared state says that it is unavailable when an email is offered does not get it.
     fn respects_what_is_shown(&self) -> Result<(), String> {
         let call = self.calls.first().filter(|call| call.start <= self.email.at + STATEMENT);
         require(call.is_none_or(|call| self.fate.shown[call.provider].is_available), || format!("{call:?}"))

@@ -107,7 +107,11 @@ impl Adapter {
             Fault::Throttles { per_second, limiter } if !state.take_token(per_second, limiter, now) => {
                 (Class::Throttled, Scope::Provider, COOLDOWN, LATENCY)
             }
-            Fault::Throttles { .. } | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers => ACCEPTED,
+            Fault::Throttles { .. }
+            | Fault::DropsForQuota
+            | Fault::Suspended
+            | Fault::Blocked
+            | Fault::NeverDelivers => ACCEPTED,
         };
         (answer, Some(fault))
     }
@@ -143,7 +147,7 @@ impl Provider for Adapter {
         let mut state = self.state.lock();
         let ((class, scope, signal, duration), fault) = self.answer(&request, email, &mut state);
         let sends = match fault {
-            Some(Fault::Suspended | Fault::Blocked | Fault::NeverDelivers) => false,
+            Some(Fault::DropsForQuota | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers) => false,
             Some(Fault::LosesReplies { sends, .. }) => sends,
             Some(Fault::Slow) => true,
             _ => class == Class::Accepted,

@@ -16,8 +16,8 @@ use postrider::{
     provider::{
         Provider,
         health::{
-            Availability, Condition, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure,
-            ProviderHealth, ProviderMode, ProviderStatus, Rank,
+            Availability, Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope,
+            Failure, FailureKind, ProviderHealth, ProviderMode, ProviderStatus, Rank, UnavailableReason,
             demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
             registry::ProviderRegistry,
         },
@@ -52,6 +52,7 @@ pub struct Row {
     trials: Vec<SentEmail>,
     version: i64,
     daily_count: u64,
+    dropped_at: Option<OffsetDateTime>,
 }
 
 /// What an operator sees of a provider.
@@ -118,7 +119,13 @@ impl Records {
             Some((Fault::NeverDelivers, _)) => row.record.evidence.failed_delivery = Some(Failure::new(START, false)),
             _ => {}
         }
-        if row.demotions != before {
+        // The event of a dropped email, as `start_quota_cooldown` stores it.
+        let dropped_at = row.dropped_at.take();
+        if let Some(at) = dropped_at {
+            row.health.cooldown = Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: at + 4 * MINUTE });
+            row.record.evidence.failed_email = Some((FailureKind::Refusal, Failure::new(self.clock.now(), true)));
+        }
+        if row.demotions != before || dropped_at.is_some() {
             self.publish(index, &mut row);
         }
     }
@@ -154,6 +161,8 @@ impl Row {
             last_event_at: Some(suspended_at),
             posts_refused_at: None,
             suspended_at: Some(suspended_at),
+            reactivated_at: None,
+            account_changed_at: None,
             reenabled_at: None,
         };
         let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.decision), &input, &[]);
@@ -184,13 +193,16 @@ impl AttemptLog for RoundLog {
         let attempt = finished.last().unwrap();
         let mut row = self.records.row(attempt.provider.as_ref().unwrap()).lock();
         row.record.evidence.record_attempt(attempt);
+        let fault = self.records.accounts[0].fault_at(self.records.elapsed()).map(|(fault, _)| fault);
+        if fault == Some(Fault::DropsForQuota) && attempt.provider.as_ref() == Some(self.records.adapters[0].0.name()) {
+            row.dropped_at = Some(attempt.started_at);
+        }
         let id = self.message.as_uuid();
         let is_trial = row.demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| trial.id == id));
         if is_trial && attempt.has_class(OutcomeClass::Accepted) {
             let at = attempt.started_at;
             let facts = EmailFacts::new("shop.example".into(), "gmail.com".into(), 0, at, at);
-            let is_delivered = self.records.accounts[0].fault_at(self.records.elapsed()).is_none();
-            row.trials = vec![SentEmail { delivered_at: is_delivered.then_some(at), ..SentEmail::new(id, facts) }];
+            row.trials = vec![SentEmail { delivered_at: fault.is_none().then_some(at), ..SentEmail::new(id, facts) }];
         }
         self.records.changed.notify_one();
     }

@@ -90,7 +90,9 @@ async fn two_processes_keep_the_limit_exactly_and_the_next_provider_takes_over_w
         assert!(!process.log().contains("went on through another provider"), "{}", process.log());
         let metrics = WebPort::of(process).await.metrics().await;
         for name in ["postrider_provider_out", "postrider_chain_failovers_total"] {
-            assert!(metrics.series(name).iter().all(|(_, value)| *value == 0.0), "{}", metrics.0);
+            let is_expected =
+                |(labels, value): &(_, f64)| *value == 0.0 || format!("{labels:?}").contains("DAILY_LIMIT");
+            assert!(metrics.series(name).iter().all(is_expected), "{}", metrics.0);
         }
     }
     let shown = run(postrider(["providers", "--address", one.url()])).await;
@@ -151,6 +153,22 @@ async fn without_another_provider_emails_wait_until_the_limit_is_raised_or_the_d
     assert_eq!(small.inbox().count(), 16);
     api.finish().await;
     sender.finish().await;
+}
+
+#[tokio::test]
+async fn a_mailing_waits_for_as_many_days_of_the_limit_as_it_needs() {
+    let (database, small) = (database().await, gateway("small").await);
+    let process = Process::start(&database, &Setup::new().http("small", &small.url()).set(LIMIT, 5)).await;
+    let bulk = |request| SendEmailRequest { priority: Priority::Bulk.into(), ..request };
+    let ids = process.send_all(emails("news", 6).into_iter().map(bulk)).await;
+    let blocked = "pending where obstacle is not null and give_up_at > now()";
+    until("two wait", || async { database.count(blocked).await == 2 && database.count("pending").await == 2 }).await;
+
+    database.execute("update pending set due_at = now(), give_up_at = now(), waits_again = true").await;
+    until("they wait on", || async { database.count(blocked).await == 2 }).await;
+    database.execute("update provider_daily_count set day = day - 1").await;
+    process.wait_for_all(&ids, Status::SuccessSent).await;
+    process.finish().await;
 }
 
 #[tokio::test]

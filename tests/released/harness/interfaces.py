@@ -24,6 +24,18 @@ REFLECTED: dict[tuple[pathlib.Path, str, str], list[descriptor_pb2.FileDescripto
 SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600, "day": 86_400, "month": 2_630_016, "year": 31_557_600}
 DURATION = r"(\d+)(day|month|year|ms|s|m|h)(?:s(?![a-z]))?"
 
+# Defaults that were recorded, and that depend on the situation in later versions. These print no value unless one is set.
+FORMER_DEFAULTS = {
+    "pause": "1m", "command_timeout": "5m", "data_timeout": "10m", "throttle_rest": "10s", "account_rest": "5m",
+    "slow_call": "20s", "open_longest": "5m",
+}
+
+
+def without_former_defaults(expected: dict[str, object], found: dict[str, object]) -> dict[str, object]:
+    """Leaves out the recorded values that nobody had set, and that have no fixed default any more."""
+    former = {key: duration_in_seconds(value) for key, value in FORMER_DEFAULTS.items()}
+    return {path: value for path, value in expected.items() if path in found or former.get(path.split(".")[-1]) != value}
+
 
 def parse_settings(text):
     """What `check-config` prints, one value for each path. A table may continue after one below it."""
@@ -54,6 +66,7 @@ def broken_settings(program):
     if code:
         yield from (f"settings.toml: {line.strip()}" for line in errors.splitlines()[1:] or [errors])
     else:
+        expected = without_former_defaults(expected, parse_settings(output))
         yield from (f"settings.toml: {line}" for line in differences(expected, parse_settings(output)))
     pairs = (line.split("\t") for line in lines_of(program.folder / "settings-keys.txt"))
     variables = dict(pair[1].split("=", 1) for pair in pairs if len(pair) > 1)

@@ -296,8 +296,7 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
     let round = Round {
         attempts: tries.iter().map(|one| one.attempt(setup, at(one.started_at))).collect(),
         skipped: skipped.iter().map(skip).collect(),
-        ready_at: None,
-        block_reason: None,
+        ..Round::default()
     };
     match next(&standing, &claimed_state.open.indices(), &round, &setup.policy(), at(now), 0.5) {
         Next::Finished(status) => Decision::Finished(status),

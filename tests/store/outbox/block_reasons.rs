@@ -17,6 +17,7 @@ fn of_domain(domain: &str) -> BlockReason {
         bound_to: None,
         incapable: Vec::new(),
         sender_domain: Some(domain.into()),
+        sender_hash: None,
         demotion_wait: None,
         daily_demand: None,
     }

@@ -74,6 +74,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
         bound_to: None,
         incapable: Vec::new(),
         sender_domain: None,
+        sender_hash: None,
         demotion_wait: None,
         daily_demand: None,
     };

@@ -370,7 +370,7 @@ async fn no_provider_is_tried_after_the_deadline() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_panic_the_outcome_is_unknown_and_the_adapter_stays_usable() {
-    let test = TestChain::with_names(["a", "b"]);
+    let test = TestChain::with_names(["a"]);
     test.mock("a").will([MockAnswer::Panic]);
     let round = test.send(offer(2)).await;
     assert_eq!(summary(&round), "a:OUTCOME_UNKNOWN,OUTCOME_UNKNOWN");

@@ -205,11 +205,8 @@ impl Admission {
         let mut changes = self.health.changes();
         let mut limit = pin!(limit);
         loop {
-            let health = self.health.for_call(call);
-            if let Some(unavailable) = health.unavailable {
-                return Err(unavailable);
-            }
-            if call.has_alternative && health.is_avoided {
+            self.health.admits(call)?;
+            if call.has_alternative && self.health.is_avoided(call) {
                 return Err(Unavailable::recheck_at(Instant::now(), reason));
             }
             tokio::select! {

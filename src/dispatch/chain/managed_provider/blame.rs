@@ -19,6 +19,9 @@ use crate::email::{
 /// The account counts as misconfigured once this many different emails get an unclear refusal in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
 
+/// A provider that defers this many different messages in a row is down.
+const DEFERRALS_OF_AN_OUTAGE: usize = 5;
+
 /// If more messages than this fail in a row, that was an outage, and it singles out none of them.
 const MAX_SUSPECTS: usize = 8;
 
@@ -78,15 +81,34 @@ impl Blame {
     }
 
     /// The failure of a message that was singled out does not count against the provider. That can happen once by
-    /// chance, so only from the second time on does it count against the message.
+    /// chance, so only from the second time on does it count against the message, unless others fail too.
     fn classify_failure(&mut self, message: MessageId, outcome: Outcome, now: Instant) -> Outcome {
-        let follows_acceptance = self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
+        let is_first = self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
+        let neutral = |outcome| Outcome { signal: ProviderSignal::Neutral, ..outcome };
         match self.singled_out.iter().filter(|id| **id == message).count() {
-            0 if outcome.signal == ProviderSignal::Deferring => outcome.with_deferrals_as_outage(),
+            0 if outcome.signal == ProviderSignal::Deferring => self.classify_deferral(outcome, is_first),
             0 => outcome,
-            2.. if follows_acceptance => scope_to_message(Outcome { signal: ProviderSignal::Neutral, ..outcome }),
-            _ => Outcome { signal: ProviderSignal::Neutral, ..outcome },
+            2.. if is_first || !self.has_fresh_failure() => scope_to_message(neutral(outcome)),
+            _ => neutral(outcome),
         }
+    }
+
+    /// Whether a message that was never singled out has failed since the provider last accepted one.
+    fn has_fresh_failure(&self) -> bool {
+        self.undecided.iter().any(|failed| !self.singled_out.contains(&failed.id))
+    }
+
+    /// The message goes to the next provider. Anybody can choose a recipient that is deferred, so each message counts
+    /// only once against the provider, and only several show an outage.
+    fn classify_deferral(&self, outcome: Outcome, is_first: bool) -> Outcome {
+        let signal = if self.undecided.len() >= DEFERRALS_OF_AN_OUTAGE {
+            ProviderSignal::Failing { retry_after: None }
+        } else if is_first {
+            ProviderSignal::Deferring
+        } else {
+            ProviderSignal::Neutral
+        };
+        Outcome { signal, ..outcome.with_deferrals_as_outage() }
     }
 
     /// The refusal of a message that was singled out starts no cooldown. The message goes on waiting for an operator.
@@ -365,7 +387,8 @@ mod tests {
                 for bad in &bad {
                     assert_eq!(summary(&test.send(bad.clone()).await), FAILED_OVER);
                 }
-                advance(Duration::from_secs(300)).await;
+                // The cooldown, and the time for which these messages let others probe first.
+                advance(Duration::from_secs(302)).await;
             }
             if others_wait {
                 assert_eq!(summary(&test.send(distinct_offer()).await), "a:ACCEPTED");

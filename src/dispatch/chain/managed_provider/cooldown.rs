@@ -6,14 +6,15 @@
 //! and after a successful account check, *slow start* raises the number of concurrent calls step by step. An *account
 //! check* is a check (it sends no email) that shows whether a misconfigured account works again.
 //!
-//! A *sender* is the From address of a call. Some providers verify single addresses, so a refusal holds only the senders
-//! that were refused, although it is shared and shown by their domain. A bare domain stands for all its senders.
+//! Some providers verify single addresses. So the refusal of a sender holds only that address, although it is shared and
+//! shown by its domain. Each process finds out for itself which addresses are refused.
 //!
 //! This module has no lock, clock or random numbers: callers pass the time and the random value. Verdicts on recipients
 //! never cause a cooldown.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, HashMap},
+    hash::{DefaultHasher, Hash, Hasher},
     time::Duration,
 };
 
@@ -22,7 +23,10 @@ use tokio::time::Instant;
 use super::slow_start::SlowStart;
 use crate::{
     config,
-    email::delivery::{Outcome, OutcomeClass, ProviderSignal},
+    email::{
+        delivery::{Outcome, OutcomeClass, ProviderSignal},
+        message::EmailAddress,
+    },
     provider::health::{self, Cooldown, ProviderHealth, UnavailableReason},
 };
 
@@ -46,6 +50,7 @@ const MAX_REFUSED_SENDERS: usize = 20;
 /// A cooldown that ends sooner is not shared, since other processes would learn of it too late.
 pub(in crate::dispatch::chain) const MIN_SHARED_COOLDOWN: Duration = Duration::from_secs(2);
 
+#[derive(Debug)]
 pub(super) struct Cooldowns {
     /// When this process read its settings. These settings may fix a misconfiguration that other processes found
     /// earlier.
@@ -180,7 +185,7 @@ impl Cooldowns {
     }
 
     /// Whether a call for this sender would be admitted now. `None` ignores refused senders.
-    pub(super) fn admits(&self, sender: Option<&str>, now: Instant) -> Result<(), Unavailable> {
+    pub(super) fn admits(&self, sender: Option<Sender<'_>>, now: Instant) -> Result<(), Unavailable> {
         let is_slow_start_full = self.slow_start_capacity() == Some(0);
         let by_slow_start = is_slow_start_full.then(|| Unavailable::being_probed(now));
         let by_account =
@@ -193,17 +198,23 @@ impl Cooldowns {
         }
     }
 
-    fn unavailable_for_sender(&self, sender: &str, now: Instant) -> Option<Unavailable> {
+    fn unavailable_for_sender(&self, sender: Sender<'_>, now: Instant) -> Option<Unavailable> {
         let misconfiguration = self.refusal_of(sender)?;
-        misconfiguration.unavailable(UnavailableReason::MisconfiguredForSenderDomain(domain_of(sender).to_owned()), now)
+        misconfiguration.unavailable(UnavailableReason::MisconfiguredForSenderDomain(sender.domain.to_owned()), now)
     }
 
-    fn refusal_of(&self, sender: &str) -> Option<&Misconfiguration> {
-        self.domains.get(domain_of(sender)).filter(|entry| entry.covers(sender))
+    fn refusal_of(&self, sender: Sender<'_>) -> Option<&Misconfiguration> {
+        let domain = self.domains.get(sender.domain)?;
+        if domain.covers_all(sender) { Some(domain) } else { domain.senders.get(&sender.hash?) }
+    }
+
+    fn refusal_mut(&mut self, sender: Sender<'_>) -> Option<&mut Misconfiguration> {
+        let domain = self.domains.get_mut(sender.domain)?;
+        if domain.covers_all(sender) { Some(domain) } else { domain.senders.get_mut(&sender.hash?) }
     }
 
     /// When the cooldowns end that are followed by probes for this sender, even if that is in the past.
-    pub(super) fn probed_from(&self, sender: &str) -> Option<Instant> {
+    pub(super) fn probed_from(&self, sender: Sender<'_>) -> Option<Instant> {
         let is_first_call = self.slow_start.as_ref().is_some_and(SlowStart::is_at_first_call);
         let cooldown = self.active.as_ref().filter(|_| is_first_call).map(|active| active.resume_at);
         self.account.iter().chain(self.refusal_of(sender)).map(|entry| entry.until).chain(cooldown).max()
@@ -227,7 +238,7 @@ impl Cooldowns {
     }
 
     /// Whether this sender is known to be refused, even if it is being probed.
-    pub(super) fn refuses(&self, sender: &str) -> bool {
+    pub(super) fn refuses(&self, sender: Sender<'_>) -> bool {
         self.refusal_of(sender).is_some()
     }
 
@@ -249,14 +260,14 @@ impl Cooldowns {
 
     /// Starts a call that [`Cooldowns::admits`]. Report its end with [`Cooldowns::finish_call`], or a probe would stay
     /// in progress.
-    pub(super) fn start_call(&mut self, sender: &str) -> CooldownCall {
+    pub(super) fn start_call(&mut self, sender: Sender<'_>) -> CooldownCall {
         let slow_start = self.slow_start.as_mut().map(SlowStart::start_call);
         let mut call = CooldownCall { generation: self.generation, slow_start, ..CooldownCall::default() };
         if let Some(account) = &mut self.account {
             account.probing = true;
             call.probes_account = true;
         }
-        if let Some(domain_entry) = self.domains.get_mut(domain_of(sender)).filter(|entry| entry.covers(sender)) {
+        if let Some(domain_entry) = self.refusal_mut(sender) {
             domain_entry.probing = true;
             call.probes_domain = true;
         }
@@ -269,9 +280,14 @@ impl Cooldowns {
     }
 
     /// Records the result of a call. Returns whether the domain was found misconfigured for the first time.
-    pub(super) fn finish_call(&mut self, call: CooldownCall, sender: &str, report: CallReport, now: Instant) -> bool {
-        let domain = domain_of(sender);
-        self.finish_probes(call, domain, &report);
+    pub(super) fn finish_call(
+        &mut self,
+        call: CooldownCall,
+        sender: Sender<'_>,
+        report: CallReport,
+        now: Instant,
+    ) -> bool {
+        self.finish_probes(call, sender, &report);
         let is_outdated = call.generation != self.generation;
         let until = now + self.account_cooldown;
         match report {
@@ -282,10 +298,12 @@ impl Cooldowns {
             }
             CallReport::Works => {
                 self.worked_at = Some(now);
-                // A refusal that another process has found, and that nobody has renewed, ends with any email.
-                let is_left_over =
-                    self.domains.get(domain).is_some_and(|entry| entry.senders.is_empty() && entry.until <= now);
-                self.clear_probed(CooldownCall { probes_domain: call.probes_domain || is_left_over, ..call }, domain);
+                self.clear_probed(call, sender);
+                // A refusal that only another process has found, and that nobody has renewed, ends with any email.
+                if self.domains.get(sender.domain).is_some_and(|entry| entry.senders.is_empty() && entry.until <= now) {
+                    self.domains.remove(sender.domain);
+                    self.record_change();
+                }
             }
             CallReport::AccountMisconfigured if is_outdated && !call.probes_account => {}
             CallReport::AccountMisconfigured => {
@@ -298,19 +316,26 @@ impl Cooldowns {
             CallReport::DomainMisconfigured if is_outdated && !call.probes_domain => {}
             CallReport::DomainMisconfigured => {
                 // A refusal of only the domain shows that the account works.
-                self.clear_probed(CooldownCall { probes_domain: false, ..call }, domain);
+                self.clear_probed(CooldownCall { probes_domain: false, ..call }, sender);
                 self.record_change();
-                // Forget domains that no message has probed for a whole `account_cooldown`, or the map would grow
-                // forever.
-                self.domains.retain(|_, entry| entry.probing || entry.until + self.account_cooldown > now);
-                let is_first = !self.domains.contains_key(domain);
-                let entry = self.domains.entry(domain.to_owned()).or_insert_with(|| Misconfiguration::new(until));
-                entry.until = until;
-                entry.senders.insert(sender.to_owned());
-                return is_first;
+                return self.refuse_sender(sender, now);
             }
         }
         false
+    }
+
+    /// Returns whether it is the first refused sender of its domain.
+    fn refuse_sender(&mut self, sender: Sender<'_>, now: Instant) -> bool {
+        // Forget what no message has probed for a whole cooldown, or the maps would grow forever.
+        let cooldown = self.account_cooldown;
+        let is_current = |entry: &Misconfiguration| entry.probing || entry.until + cooldown > now;
+        self.domains.retain(|_, entry| is_current(entry));
+        let is_first = !self.domains.contains_key(sender.domain);
+        let domain = self.domains.entry(sender.domain.to_owned()).or_insert_with(|| Misconfiguration::new(now));
+        (domain.until, domain.probing) = (now + cooldown, false);
+        domain.senders.retain(|_, entry| is_current(entry));
+        domain.senders.extend(sender.hash.map(|hash| (hash, Misconfiguration::new(now + cooldown))));
+        is_first
     }
 
     /// Records whether an account check succeeded.
@@ -363,7 +388,7 @@ impl Cooldowns {
         merge_misconfiguration(&mut self.account, account, now);
 
         for (_, local) in self.domains.iter_mut().filter(|(domain, _)| !remote.domains.contains_key(*domain)) {
-            local.until = local.until.min(now);
+            local.end_waits(now);
         }
         for (domain, until) in remote.domains {
             let mut local = self.domains.remove(&domain);
@@ -397,14 +422,14 @@ impl Cooldowns {
         if predates_settings { now } else { until.min(now + self.account_cooldown) }
     }
 
-    fn finish_probes(&mut self, call: CooldownCall, domain: &str, report: &CallReport) {
+    fn finish_probes(&mut self, call: CooldownCall, sender: Sender<'_>, report: &CallReport) {
         if call.probes_account
             && let Some(account) = &mut self.account
         {
             account.probing = false;
         }
         if call.probes_domain
-            && let Some(domain_entry) = self.domains.get_mut(domain)
+            && let Some(domain_entry) = self.refusal_mut(sender)
         {
             domain_entry.probing = false;
         }
@@ -420,12 +445,16 @@ impl Cooldowns {
 
     /// Ends the misconfigurations that this successful call probed. Only a probe can end one, because earlier calls say
     /// nothing about the current state.
-    fn clear_probed(&mut self, call: CooldownCall, domain: &str) {
+    fn clear_probed(&mut self, call: CooldownCall, sender: Sender<'_>) {
         if call.probes_account && self.account.take().is_some() {
             self.is_account_check_unreliable = false;
             self.record_change();
         }
-        if call.probes_domain && self.domains.remove(domain).is_some() {
+        let Some(domain) = self.domains.get_mut(sender.domain).filter(|_| call.probes_domain) else { return };
+        let was_for_all = domain.covers_all(sender);
+        domain.senders.retain(|hash, _| Some(*hash) != sender.hash);
+        if was_for_all || domain.senders.is_empty() {
+            self.domains.remove(sender.domain);
             self.record_change();
         }
     }
@@ -457,20 +486,27 @@ impl Cooldowns {
 
 /// A misconfigured account or sender domain: unavailable until a time, then probed by one call at a time until one
 /// succeeds.
+#[derive(Debug)]
 struct Misconfiguration {
     until: Instant,
     probing: bool,
-    /// For a domain, the senders that were refused in this process.
-    senders: BTreeSet<String>,
+    /// For a domain, its senders that were refused in this process, by their hash.
+    senders: BTreeMap<u32, Misconfiguration>,
 }
 
 impl Misconfiguration {
     fn new(until: Instant) -> Self {
-        Self { until, probing: false, senders: BTreeSet::new() }
+        Self { until, probing: false, senders: BTreeMap::new() }
     }
 
-    fn covers(&self, sender: &str) -> bool {
-        domain_of(sender) == sender || self.senders.contains(sender) || self.senders.len() >= MAX_REFUSED_SENDERS
+    /// Whether the refusal of a whole domain applies to this sender, rather than one of its own.
+    fn covers_all(&self, sender: Sender<'_>) -> bool {
+        sender.hash.is_none() || self.senders.len() >= MAX_REFUSED_SENDERS
+    }
+
+    fn end_waits(&mut self, now: Instant) {
+        self.until = self.until.min(now);
+        self.senders.values_mut().for_each(|sender| sender.end_waits(now));
     }
 
     /// Why and until when a call has to wait, if it has to.
@@ -507,9 +543,24 @@ impl Unavailable {
     }
 }
 
-/// The domain of a sender.
-pub(super) fn domain_of(sender: &str) -> &str {
-    sender.rsplit_once('@').map_or(sender, |(_, domain)| domain)
+/// The From address of a call.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::dispatch::chain) struct Sender<'a> {
+    pub(in crate::dispatch::chain) domain: &'a str,
+    /// A short hash of the address; `None` stands for all addresses of the domain.
+    pub(in crate::dispatch::chain) hash: Option<u32>,
+}
+
+impl<'a> Sender<'a> {
+    pub(in crate::dispatch::chain) fn new(address: &'a EmailAddress) -> Self {
+        let mut hasher = DefaultHasher::new();
+        address.as_str().hash(&mut hasher);
+        Self { domain: address.domain(), hash: Some(hasher.finish() as u32) }
+    }
+
+    pub(super) fn whole_domain(domain: &'a str) -> Self {
+        Self { domain, hash: None }
+    }
 }
 
 /// Returns the reason that ends last, ignoring reasons that have already ended.

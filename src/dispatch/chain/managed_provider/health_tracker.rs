@@ -20,7 +20,11 @@ use tokio::{
 
 pub(super) use self::permit::HealthPermit;
 use self::state::TrackerState;
-use super::{cooldown::Unavailable, health_log::log_changes, throttle::Throttle};
+use super::{
+    cooldown::{Sender, Unavailable},
+    health_log::log_changes,
+    throttle::Throttle,
+};
 use crate::{
     config,
     dispatch::chain::clock_pair::ClockPair,
@@ -38,8 +42,8 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(in crate::dispatch::chain) struct CallContext<'a> {
     pub(in crate::dispatch::chain) message: Option<MessageId>,
-    /// The sender's address, or only its domain. `None` ignores refused senders.
-    pub(in crate::dispatch::chain) sender: Option<&'a str>,
+    /// `None` ignores refused senders.
+    pub(in crate::dispatch::chain) sender: Option<Sender<'a>>,
     /// The client of the message; `None` if only availability is checked.
     pub(in crate::dispatch::chain) client: Option<&'a ClientId>,
     pub(in crate::dispatch::chain) priority: Priority,
@@ -70,7 +74,7 @@ impl<'a> CallContext<'a> {
     pub(in crate::dispatch::chain) fn for_message(message: &'a Message) -> Self {
         Self {
             message: Some(message.id),
-            sender: Some(message.email.from.address.as_str()),
+            sender: Some(Sender::new(&message.email.from.address)),
             client: Some(&message.client),
             priority: message.priority,
             ..Self::ANY_MESSAGE
@@ -84,6 +88,7 @@ pub(in crate::dispatch::chain) struct CallHealth {
     /// Whether it is failing, so that the call is to ask the other providers first.
     pub(in crate::dispatch::chain) is_avoided: bool,
     pub(in crate::dispatch::chain) down_for: Duration,
+    pub(in crate::dispatch::chain) failing_for: Duration,
     pub(in crate::dispatch::chain) is_down: bool,
     pub(in crate::dispatch::chain) yields_until: Option<Instant>,
 }
@@ -191,9 +196,14 @@ impl HealthTracker {
             unavailable: state.admits(call, now).and(daily_limit).err(),
             is_avoided: self.shared.is_avoided(&state, call.is_urgent),
             down_for: state.breaker.down_since().map(|since| now - since).unwrap_or_default(),
+            failing_for: state.evidence.failing_for(),
             is_down: state.breaker.is_down(),
             yields_until: state.yields_until(call).filter(|until| *until > now),
         }
+    }
+
+    pub(in crate::dispatch::chain) fn is_avoided(&self, call: CallContext<'_>) -> bool {
+        self.shared.is_avoided(&self.shared.state.lock(), call.is_urgent)
     }
 
     /// When it last accepted an email.
@@ -230,7 +240,7 @@ impl HealthTracker {
     /// if they can fill every probe slot.
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
         let now = Instant::now();
-        let sender = call.sender.unwrap_or_default();
+        let sender = call.sender.unwrap_or(Sender::whole_domain(""));
         let (breaker, cooldowns) = self.shared.change(now, |state| {
             state.admits(call, now)?;
             if state.probe_capacity().is_some_and(|capacity| less_urgent >= capacity) {
@@ -242,7 +252,8 @@ impl HealthTracker {
         })?;
         Ok(HealthPermit {
             health: self.clone(),
-            sender: sender.to_owned(),
+            domain: sender.domain.to_owned(),
+            sender_hash: sender.hash,
             started_at: now,
             breaker: Some(breaker),
             cooldowns: Some(cooldowns),

@@ -85,7 +85,7 @@ fn each_class_decides_what_happens_next() {
         (Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (QuotaUsedUp, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (Misconfigured, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
-        (OutcomeUnknown, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
+        (OutcomeUnknown, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
     ];
     for (class, expected) in table {
         assert_eq!(summary(&state(), &round(&[("a", class)])), expected, "{class:?}");
@@ -208,6 +208,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
         bound_to: None,
         incapable: Vec::new(),
         sender_domain: None,
+        sender_hash: None,
         demotion_wait: None,
         daily_demand: None,
     };
@@ -281,8 +282,8 @@ fn with_hold_an_unknown_outcome_fails_unless_the_provider_recognizes_the_key() {
 }
 
 #[test]
-fn with_resend_a_provider_that_may_have_the_message_is_tried_first_once_and_then_last() {
-    let unknown = round(&[("a", OutcomeUnknown)]);
+fn with_resend_a_provider_that_recognizes_the_retry_is_tried_first_once_and_then_last() {
+    let unknown = round_of(vec![Attempt { recognizes_key_for: Some(MINUTE), ..attempt("a", &[OutcomeUnknown]) }]);
     let asked_again = |by: &str| DeliveryState {
         rounds: 1,
         untried: false,
@@ -426,7 +427,7 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
         attempt.recognizes_key_for = has_key.then_some(24 * 60 * MINUTE);
         attempt.outcome.signal = ProviderSignal::Failing { retry_after: None };
         attempt.outcome.verdicts[0].1.scope = scope;
-        Round { ready_at: Some(NOW), ..round_of(vec![attempt]) }
+        Round { has_other_provider: true, ..round_of(vec![attempt]) }
     };
     let [down, lost, lost_with_key, deferred] =
         [(Unavailable, false), (OutcomeUnknown, false), (OutcomeUnknown, true), (Deferred, false)]

@@ -242,7 +242,7 @@ fn end_reason(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd>
 
 /// What has ended the suspension that was last reported at this time, apart from trials and operators.
 fn end_of_suspension(suspended_at: OffsetDateTime, input: &DecisionInput) -> Option<DemotionEnd> {
-    if input.reactivated_at.is_some_and(|at| at > suspended_at) {
+    if input.reactivated_at.is_some_and(|at| suspended_at < at && at <= input.now) {
         Some(DemotionEnd::Reactivated)
     } else if input.account_changed_at.is_some_and(|at| at > suspended_at) {
         Some(DemotionEnd::AccountChanged)

@@ -22,6 +22,8 @@ struct StoredBlockReason {
     unfit: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sender_domain: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sender_hash: Option<u32>,
     /// The number of recipients, and whether the messages are `BULK`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     daily_demand: Option<(u64, bool)>,
@@ -167,6 +169,7 @@ pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
         bound_to: block_reason.bound_to.as_ref().map(|provider| provider.as_str().to_owned()),
         unfit: block_reason.incapable.iter().map(|provider| provider.as_str().to_owned()).collect(),
         sender_domain: block_reason.sender_domain.clone(),
+        sender_hash: block_reason.sender_hash,
         daily_demand: block_reason.daily_demand.map(|demand| (demand.recipients, demand.is_bulk)),
     };
     let json = match &block_reason.demotion_wait {
@@ -193,6 +196,7 @@ fn read(json: &str) -> Option<BlockReason> {
         bound_to: stored.bound_to.as_deref().map(ProviderName::new),
         incapable: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
         sender_domain: stored.sender_domain,
+        sender_hash: stored.sender_hash,
         demotion_wait: demotion_wait.map(Box::new),
         daily_demand: stored.daily_demand.map(|(recipients, is_bulk)| DailyDemand { recipients, is_bulk }),
     })
@@ -239,6 +243,7 @@ mod tests {
             bound_to: None,
             incapable: Vec::new(),
             sender_domain: None,
+            sender_hash: None,
             demotion_wait: None,
             daily_demand: None,
         };

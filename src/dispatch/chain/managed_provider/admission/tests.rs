@@ -116,9 +116,10 @@ async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
         late.await;
         assert_eq!(summary(&test.send(offer(1)).await), format!("b:ACCEPTED a({reason})"), "{seconds} s");
         advance(Duration::from_secs(seconds.max(9)) - Duration::from_millis(1)).await;
-        assert_eq!(first_ready(&test.chain), Some(ProviderName::new("b")), "{seconds} s");
+        let is_ready = || test.providers.get(&ProviderName::new("a")).unwrap().is_ready();
+        assert!(!is_ready(), "{seconds} s");
         advance(Duration::from_millis(1)).await;
-        assert_eq!(first_ready(&test.chain), Some(ProviderName::new("a")), "{seconds} s");
+        assert!(is_ready(), "{seconds} s");
     }
 }
 
@@ -389,8 +390,18 @@ async fn the_provider_to_try_first_is_waited_for_even_with_when_busy_next() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_limit_is_waited_for_until_the_deadline_of_the_round() {
+async fn a_message_leaves_the_queue_of_a_provider_that_turns_out_to_hang() {
     let test = test_chain(|a| a.concurrency = 1);
+    test.mock("a").will([takes(100)]);
+    let started_at = Instant::now();
+    let waiting = async { (summary(&test.send(offer(1)).await), started_at.elapsed()) };
+    let (_, left) = tokio::join!(biased; test.send(offer(1)), waiting);
+    assert_eq!(left, ("b:ACCEPTED a(failing, so it is asked last)".to_owned(), Duration::from_secs(20)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_limit_is_waited_for_until_the_deadline_of_the_round() {
+    let test = test_chain(|a| (a.concurrency, a.breaker.slow_call) = (1, Some(Duration::from_secs(200))));
     test.mock("a").will([takes(100)]);
     let waiting = async { test.send(Offer { deadline: Instant::now() + Duration::from_secs(30), ..offer(1) }).await };
     let (_, round) = tokio::join!(test.send(offer(1)), waiting);
@@ -515,7 +526,7 @@ async fn claimed_messages_of_the_lowest_priority_become_probes() {
     let table = [
         ([High, Normal, Bulk], "bba", "BULK before NORMAL before HIGH"),
         ([High, High, Normal], "bba", "NORMAL before HIGH"),
-        ([High, High, High], "abb", "HIGH where nothing else is there"),
+        ([High, High, High], "bbb", "an urgent message is no probe while another provider works"),
         ([Bulk, Normal, High], "abb", "it came first anyway"),
     ];
     for (priorities, expected, why) in table {

@@ -23,12 +23,12 @@ impl CooldownTest {
     }
 
     fn begin(&mut self, domain: &str) -> CooldownCall {
-        self.cooldowns.admits(Some(domain), self.now).expect("is admitted");
-        self.cooldowns.start_call(domain)
+        self.cooldowns.admits(Some(Sender::whole_domain(domain)), self.now).expect("is admitted");
+        self.cooldowns.start_call(Sender::whole_domain(domain))
     }
 
     fn end(&mut self, call: CooldownCall, domain: &str, report: CallReport) {
-        self.cooldowns.finish_call(call, domain, report, self.now);
+        self.cooldowns.finish_call(call, Sender::whole_domain(domain), report, self.now);
     }
 
     fn call(&mut self, domain: &str, report: CallReport) {
@@ -42,7 +42,7 @@ impl CooldownTest {
 
     /// Why a call for this domain is not admitted, and in how many seconds it would be.
     fn wait(&self, domain: &str) -> Option<(UnavailableReason, u64)> {
-        let wait = self.cooldowns.admits(Some(domain), self.now).err()?;
+        let wait = self.cooldowns.admits(Some(Sender::whole_domain(domain)), self.now).err()?;
         Some((wait.reason, (wait.until - self.now).as_secs()))
     }
 }

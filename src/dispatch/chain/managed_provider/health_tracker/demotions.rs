@@ -42,7 +42,7 @@ impl HealthTracker {
     /// Its rank for an ordinary email that no narrower demotion applies to.
     pub(in crate::dispatch::chain) fn rank_for_all(&self) -> Rank {
         let state = self.shared.state.lock();
-        let demotion = state.demotions.iter().filter(|demotion| demotion.covers_all()).map(Demotion::strength).max();
+        let demotion = Demotion::strongest_for_all(&state.demotions);
         Rank::new(self.shared.is_avoided(&state, false), demotion)
     }
 

@@ -9,7 +9,7 @@ use crate::{
     dispatch::chain::managed_provider::{
         blame::Judgment,
         circuit_breaker::{BreakerCall, CallResult},
-        cooldown::{CallReport, CooldownCall, domain_of},
+        cooldown::{CallReport, CooldownCall, Sender},
     },
     email::{
         delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal},
@@ -23,7 +23,8 @@ use crate::{
 /// canceled, does not affect the provider's health.
 pub(in crate::dispatch::chain::managed_provider) struct HealthPermit {
     pub(super) health: HealthTracker,
-    pub(super) sender: String,
+    pub(super) domain: String,
+    pub(super) sender_hash: Option<u32>,
     pub(super) started_at: Instant,
     pub(super) breaker: Option<BreakerCall>,
     pub(super) cooldowns: Option<CooldownCall>,
@@ -53,10 +54,9 @@ impl HealthPermit {
         if outcome.has_class(OutcomeClass::Accepted) {
             state.success_duration = self.started_at.elapsed();
             state.blame.record_acceptance(self.started_at);
-            for key in [&self.sender, domain_of(&self.sender)] {
-                if let Some(blame) = state.blame_by_sender.get_mut(key) {
-                    blame.record_acceptance(self.started_at);
-                }
+            let of_domain = state.blame_by_sender.iter_mut().filter(|((domain, _), _)| *domain == self.domain);
+            for (_, blame) in of_domain.filter(|((_, hash), _)| hash.is_none() || *hash == self.sender_hash) {
+                blame.record_acceptance(self.started_at);
             }
             // This call has been reported as slow, and that failure is over.
             if self.breaker.is_none() {
@@ -64,7 +64,8 @@ impl HealthPermit {
             }
         }
         let is_about_sender = outcome.signal == ProviderSignal::MisconfiguredForSenderDomain;
-        let blame = if is_about_sender { state.blame_for(&self.sender) } else { &mut state.blame };
+        let blame =
+            if is_about_sender { state.blame_for(Sender::new(&message.email.from.address)) } else { &mut state.blame };
         blame.classify(message, outcome, Instant::now())
     }
 
@@ -85,8 +86,8 @@ impl HealthPermit {
     /// ends. The breaker uses only the first report. The cooldowns use only the second, which has a [`CallReport`].
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
-        let Self { health, sender, breaker, cooldowns, .. } = self;
-        let domain = domain_of(sender);
+        let Self { health, domain, sender_hash, breaker, cooldowns, .. } = self;
+        let sender = Sender { domain, hash: *sender_hash };
         let should_log_domain = health.shared.change(now, |state| {
             if let Some(call) = breaker.take() {
                 state.report_to_breaker(call, result, cause.as_ref(), now);
@@ -126,16 +127,23 @@ impl HealthTracker {
         outcome: Outcome,
         has_failed_over: bool,
     ) -> Judgment {
-        let (sender, now) = (&message.email.from.address, Instant::now());
+        let (sender, now) = (Sender::new(&message.email.from.address), Instant::now());
         let mut state = self.shared.state.lock();
-        let judgment = state.blame_for(sender.domain()).judge(message, outcome, has_failed_over, now);
+        let judgment =
+            state.blame_for(Sender::whole_domain(sender.domain)).judge(message, outcome, has_failed_over, now);
         let call = state.cooldowns.past_call();
         drop(state);
 
         let report = CallReport::from_outcome(&judgment.outcome, &self.shared.settings, self.shared.context.random);
-        let sender = sender.as_str().to_owned();
-        let mut permit =
-            HealthPermit { health: self.clone(), sender, started_at: now, breaker: None, cooldowns: Some(call) };
+        let (domain, sender_hash) = (sender.domain.to_owned(), sender.hash);
+        let mut permit = HealthPermit {
+            health: self.clone(),
+            domain,
+            sender_hash,
+            started_at: now,
+            breaker: None,
+            cooldowns: Some(call),
+        };
         permit.report(CallResult::Neutral, Some(report), judgment.outcome.health_cause());
         judgment
     }

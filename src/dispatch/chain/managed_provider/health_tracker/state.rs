@@ -13,7 +13,7 @@ use crate::{
     dispatch::chain::managed_provider::{
         blame::Blame,
         circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
-        cooldown::{Cooldowns, Unavailable, jitter},
+        cooldown::{Cooldowns, Sender, Unavailable, jitter},
         health_log::LoggedHealth,
     },
     email::delivery::HealthCause,
@@ -40,9 +40,9 @@ pub(super) struct TrackerState {
     pub(super) breaker: CircuitBreaker,
     pub(super) cooldowns: Cooldowns,
     pub(super) blame: Blame,
-    /// The blame for refusals that an accepted email says nothing about, unless it has the same sender. The key is the
-    /// address for a refused sender, and the domain for words that may be a receiver's.
-    pub(super) blame_by_sender: BTreeMap<String, Blame>,
+    /// The blame for refusals that an accepted email says nothing about, unless it has the same sender. The key has
+    /// the hash of the address for a refused sender, and only the domain for words that may be a receiver's.
+    pub(super) blame_by_sender: BTreeMap<(String, Option<u32>), Blame>,
     pub(super) evidence: Evidence,
     /// When the last call began.
     pub(super) called_at: Option<Instant>,
@@ -146,16 +146,19 @@ impl TrackerState {
         let (message, sender) = call.message.zip(call.sender)?;
         let circuit = self.breaker.snapshot().map(|circuit| circuit.until);
         let probed_from = circuit.into_iter().chain(self.cooldowns.probed_from(sender)).max()?;
-        let by_sender = self.blame_by_sender.get(sender).and_then(|blame| blame.failed_lately(message));
+        let by_sender = self
+            .blame_by_sender
+            .get(&(sender.domain.to_owned(), sender.hash))
+            .and_then(|blame| blame.failed_lately(message));
         let failed_at = self.blame.failed_lately(message).or(by_sender)?;
         Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 4))
     }
 
-    pub(super) fn blame_for(&mut self, key: &str) -> &mut Blame {
+    pub(super) fn blame_for(&mut self, sender: Sender<'_>) -> &mut Blame {
         if self.blame_by_sender.len() > MAX_SENDERS {
             self.blame_by_sender.clear();
         }
-        self.blame_by_sender.entry(key.to_owned()).or_default()
+        self.blame_by_sender.entry((sender.domain.to_owned(), sender.hash)).or_default()
     }
 
     /// The duration after which a call counts as failed. By default, a provider that is slow and works stays in use.

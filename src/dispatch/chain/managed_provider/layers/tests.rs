@@ -193,7 +193,7 @@ async fn a_provider_turned_off_by_an_operator_does_not_count_as_failed() {
 async fn the_log_contains_no_address() {
     let (log, _guard) = log_of_this_thread();
     let test = TestChain::with_names(["a", "b"]);
-    test.mock("a").will([crate::dispatch::chain::test_support::MockAnswer::Panic, down(), down(), down(), down()]);
+    test.mock("a").will([down(), down(), down(), crate::dispatch::chain::test_support::MockAnswer::Panic]);
     for _ in 0..5 {
         test.send(offer(2)).await;
     }
