@@ -135,7 +135,7 @@ fn a_wrong_row_is_found() {
         ("max_rounds` | `10`", "max_rounds` | `11`", "retry.max_rounds: wrong default"),
         ("max_rounds` | `10`", "max_rounds` | none", "retry.max_rounds: wrong default"),
         ("max_connection_age` | none", "max_connection_age` | `\"1h\"`", "server.max_connection_age: wrong default"),
-        ("`\"1m\"`, `\"1h\"`", "`\"1m\"`, `\"2h\"`", "retry.ceiling: wrong default"),
+        ("`\"5s\"`, `\"1h\"`", "`\"5s\"`, `\"2h\"`", "clients.NAME.webhook.ceiling: wrong default"),
         ("\"text/csv\", ", "", "policy.attachment_types: wrong default"),
         ("`\"us\"` | `mailgun`", "`\"eu\"` | `mailgun`", "providers.NAME.region: wrong default"),
         ("`postmark`: ", "`brevo`: ", "providers.NAME.message_stream: no such setting"),

@@ -46,6 +46,7 @@ timeout = "soon"
 [providers.gateway.breaker]
 failure_ratio = 50
 open_for = "10m"
+open_longest = "5m"
 [providers.relay]
 kind = "smtp"
 hots = "smtp.example.com"
@@ -70,10 +71,10 @@ spare = []
         r#"retry.jitter = 1.5: expected a number from 0 to 1 (line 18)"#,
         r#"providers.gateway.timeout = "soon": expected a time with its unit, such as "500ms", "30s" or "1h 30m", from 10ms to 1h (line 31)"#,
         r#"providers.gateway.breaker.failure_ratio = 50: expected a number from 0.01 to 1 (line 33)"#,
-        r#"providers.pigeon.kind = "pigeon": expected "http", "smtp", "sendgrid", "mailgun", "postmark", "resend", "ses", "brevo" or "graph" (line 40)"#,
+        r#"providers.pigeon.kind = "pigeon": expected "http", "smtp", "sendgrid", "mailgun", "postmark", "resend", "ses", "brevo" or "graph" (line 41)"#,
         r#"providers.relay.host: missing, expected a text"#,
-        r#"providers.relay.tls = "maybe": expected "starttls", "implicit" or "none" (line 38)"#,
-        r#"providers.relay.hots: unknown setting, did you mean providers.relay.host? (line 37)"#,
+        r#"providers.relay.tls = "maybe": expected "starttls", "implicit" or "none" (line 39)"#,
+        r#"providers.relay.hots: unknown setting, did you mean providers.relay.host? (line 38)"#,
         r#"rety: unknown setting, did you mean retry? (line 26)"#,
         r#"POSTRIDER_RETRY_PAUSE: unknown setting, did you mean POSTRIDER_RETRY__PAUSE?"#,
         r#"server.listen = "0.0.0.0:50051": expected a loopback address, since there are no [clients] and so calls are not authenticated (line 3)"#,
@@ -88,9 +89,9 @@ spare = []
         r#"providers.gateway.breaker.open_for = "10m": expected providers.gateway.breaker.open_longest ("5m") at most (line 34)"#,
         r#"providers.gateway.url = "ftp://***@host/x": expected an http:// or https:// URL (line 30)"#,
         r#"dispatch.attempt_timeout = "10m": expected "15m 10s" at least, the sum of providers.relay.connect_timeout, providers.relay.command_timeout, providers.relay.data_timeout (line 16)"#,
-        r#"chains.default = "gatway": there is no provider of that name, did you mean "gateway"? (line 42)"#,
-        r#"chains.default = "relay": is listed twice, expected once (line 42)"#,
-        r#"chains.spare = []: expected at least one provider (line 43)"#,
+        r#"chains.default = "gatway": there is no provider of that name, did you mean "gateway"? (line 43)"#,
+        r#"chains.default = "relay": is listed twice, expected once (line 43)"#,
+        r#"chains.spare = []: expected at least one provider (line 44)"#,
     ];
     assert_eq!(errors.lines(), expected);
     let message = errors.to_string();

@@ -448,7 +448,7 @@ fn the_summary_can_be_read_back() {
         .load(&summary.replace("url = \"********\"", "url = \"postgres://localhost/postrider\""), &[])
         .unwrap_or_else(|errors| panic!("{errors}\n{summary}"));
     assert_eq!(again.summary(), summary);
-    assert!(summary.contains("max_rounds = 5\npause = \"1m\"\ngrowth = \"exponential\"\n"), "{summary}");
+    assert!(summary.contains("max_rounds = 5\n# pause is not set\ngrowth = \"exponential\"\n"), "{summary}");
 }
 
 #[test]

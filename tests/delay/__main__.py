@@ -39,7 +39,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--only", action="append", choices=names, metavar="NAME", help=f"one scenario, repeatable: {' '.join(names)}")
     add("--interval", type=float, default=20, metavar="SECONDS", help="between two emails (default: %(default)s)")
     add("--fault", type=float, default=240, metavar="SECONDS", help="length of a fault (default: %(default)s)")
-    add("--wait", type=float, default=400, metavar="SECONDS", help="longest wait after it (default: %(default)s)")
+    add("--wait", type=float, default=620, metavar="SECONDS", help="longest wait after it (default: %(default)s)")
     add("--logs", type=Path, metavar="FOLDER", help="keep the logs of Postrider and Postfix there")
     add("--json", action="store_true", help="print JSON instead of a Markdown table")
     arguments = parser.parse_args()

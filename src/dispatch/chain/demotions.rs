@@ -21,7 +21,7 @@ use crate::{
 pub(super) const EMAILS_PER_TRIAL: u32 = 10;
 
 /// When the trial of a suspended provider is due, emails that tolerate it have this long to claim it.
-const HEAD_START: Duration = Duration::from_secs(5);
+const HEAD_START: Duration = Duration::from_secs(30);
 
 /// The settings that decide what a chain does with demotions.
 #[derive(Clone, Copy, Debug)]

@@ -344,8 +344,8 @@ impl DeliveryState {
     }
 
     /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
-    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: a provider that
-    /// recognizes the retry is asked again before the others (see `provider_to_try_first`).
+    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: after its first
+    /// unknown outcome, a provider may be asked again before the others (see `provider_to_try_first`).
     pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         if let Some(provider) = &self.unknown_provider {
             return Some(provider);
@@ -447,11 +447,12 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
     attempt.or(round.attempts.last())?.provider.clone()
 }
 
-/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message, or that may
-/// have it and recognizes a retry.
+/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message or may have
+/// it.
 ///
-/// Such a provider is retried first once, and further only within the first moments of the doubt. It may never work for
-/// this message, although its circuit stays closed because other messages succeed or there is little traffic.
+/// A provider that may have the message is retried first only once. It may never work for this message, although its
+/// circuit stays closed because other messages succeed or there is little traffic. With quick retries, only a provider
+/// that recognizes the retry is asked first, and that for as long as the doubt lasts.
 fn provider_to_try_first(
     state: &DeliveryState,
     round: &Round,
@@ -462,8 +463,11 @@ fn provider_to_try_first(
     let attempt = last_attempt(round, open, |attempt, class| match class {
         OutcomeClass::Deferred => true,
         OutcomeClass::OutcomeUnknown => {
-            let is_in_doubt = policy.has_quick_retries && quick_retry::is_in_doubt(state, attempt, due_at);
-            attempt.recognizes_key_for.is_some() && (state.unknown_provider != attempt.provider || is_in_doubt)
+            let is_first_loss = state.unknown_provider != attempt.provider;
+            if !policy.has_quick_retries {
+                return is_first_loss;
+            }
+            attempt.recognizes_key_for.is_some() && (is_first_loss || quick_retry::is_in_doubt(state, attempt, due_at))
         }
         _ => false,
     })?;

@@ -30,10 +30,6 @@ use crate::{
 /// port could flood the log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The cooldown after an event about a used-up quota, unless `account_rest` is set. It is long, because such a provider
-/// accepts an email and then drops it: each probe may lose one.
-const QUOTA_COOLDOWN: Duration = Duration::from_mins(4);
-
 /// The values of the `result` label in metrics and logs.
 const RESULT_LABELS: [&str; 7] =
     ["accepted", "ignored", "unreadable", "unauthenticated", "malformed", "too_large", "unavailable"];
@@ -73,7 +69,7 @@ impl EventSources {
             {
                 providers.insert(name.clone(), endpoint.clone());
             } else if let Some(source) = registry::build_event_source(name, provider)? {
-                let quota_cooldown = provider.account_rest.unwrap_or(QUOTA_COOLDOWN);
+                let quota_cooldown = provider.account_cooldown();
                 let endpoint = ProviderEndpoint {
                     name: ProviderName::new(name),
                     source,

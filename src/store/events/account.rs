@@ -1,6 +1,6 @@
 //! Stores what events say about a provider's account: that its quota is used up, or that it is reactivated.
 //!
-//! Both go by the provider's time of the event, so an event that is old or posted twice changes nothing.
+//! Both go by the provider's time of the event, so an event that is old or posted twice starts no cooldown.
 
 use std::time::Duration;
 
@@ -10,8 +10,9 @@ use super::EventLog;
 use crate::{email::delivery::ProviderName, store::StoreError};
 
 impl EventLog {
-    /// Starts the cooldown of a provider that has dropped an email for its quota, and records the failure, unless an
-    /// operator has set it to `on` since. Returns whether the provider's shared state has changed. Runs one SQL statement.
+    /// Starts the cooldown of a provider that has dropped an email for its quota, and records the failure if it is of
+    /// today. Does neither if an operator has set the provider to `on` since. Returns whether the provider's shared state
+    /// has changed. Runs one SQL statement.
     pub(crate) async fn start_quota_cooldown(
         &self,
         provider: &ProviderName,
@@ -28,7 +29,7 @@ impl EventLog {
                     from provider_state
                     where provider = $1
                         and $2 > coalesce(put_back_at, '-infinity')
-                        and $3 > now()
+                        and $2 >= date_trunc('day', now(), 'UTC')
                     on conflict (provider) do update
                     set failed_at = excluded.failed_at,
                         failure_kind = excluded.failure_kind,

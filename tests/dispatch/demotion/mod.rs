@@ -96,8 +96,11 @@ impl Incident {
 async fn the_backup_takes_over_while_a_provider_refuses() {
     let (service, mut chains) = start(KINDS, 4).await;
     let replays = chains.iter_mut().map(async |chain| {
-        chain.expect(&service, BACKUP, 4, None).await;
-        chain.expect(&service, PRIMARY, 2, None).await;
+        // Urgent emails would stay away after the first refusal.
+        for place in [BACKUP, BACKUP, BACKUP, BACKUP, PRIMARY] {
+            let email = chain.email(None);
+            assert_eq!(chain.send(&service, email).await.place, place, "{}", chain.name);
+        }
     });
     join_all(replays).await;
     service.finish(chains).await;

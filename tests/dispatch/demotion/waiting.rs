@@ -300,7 +300,6 @@ async fn waiting_emails_provide_the_trial_and_are_sent_when_the_suspension_ends(
     let suspension = demotion(DemotionScope::default(), EventCause::Account);
     pair.set_demotions(std::slice::from_ref(&suspension)).await;
     let urgent = pair.send(2, "example.net", Priority::High).await;
-    // One process gets at least ten, as many as a trial needs.
     let normal = pair.send(18, "example.net", Priority::Normal).await;
     let all = [urgent.as_slice(), &normal].concat();
     pair.expect_waiting(&all, "the account is suspended").await;

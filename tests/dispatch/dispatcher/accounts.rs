@@ -277,6 +277,7 @@ async fn a_misconfigured_account_is_unavailable_to_all_processes_for_the_same_ti
     let (database, broken, backup) = (Database::new().await, gateway().await, gateway().await);
     broken.set_fault(Fault::Status { code: 401, retry_after: None }).unwrap();
     let setup = Setup::new().http("broken", &broken.url()).http("backup", &backup.url());
+    let setup = setup.set("providers.broken.account_rest", "5m");
     let (one, other) = tokio::join!(Process::start(&database, &setup), Process::start(&database, &setup));
     for process in [&one, &other] {
         process.wrote("\"processes\":2").await;

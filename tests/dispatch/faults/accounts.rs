@@ -68,9 +68,8 @@ async fn a_relay_that_defers_one_message_after_another_is_skipped() {
         let status = app.wait(&id, |status| !status.events.is_empty() && status.status() != Status::InProcess).await;
         histories.push(history(&status).join(", "));
     }
-    let deferred = "1 ATTEMPT first DEFERRED";
     let gone_on = "1 ATTEMPT first UNAVAILABLE, 1 ATTEMPT second ACCEPTED";
-    assert_eq!(histories, [deferred, deferred, gone_on, "1 ATTEMPT second ACCEPTED"]);
+    assert_eq!(histories, [gone_on, gone_on, gone_on, "1 ATTEMPT second ACCEPTED"]);
     app.finish().await;
 }
 

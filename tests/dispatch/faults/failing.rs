@@ -2,7 +2,7 @@
 
 use postrider::{
     app::sandbox::http::Fault,
-    proto::v1::{GetStatusResponse, ProviderCondition, Status},
+    proto::v1::{GetStatusResponse, ProviderCondition, SendEmailRequest, Status},
 };
 
 use super::{gateway, relay};
@@ -21,8 +21,12 @@ async fn becomes(service: &Caller, name: &str, condition: ProviderCondition) {
     until("the provider has that condition", is_so).await;
 }
 
+fn another_email() -> SendEmailRequest {
+    SendEmailRequest { idempotency_key: String::new(), ..email_to("ada@example.net") }
+}
+
 async fn send(service: &Caller) -> GetStatusResponse {
-    service.wait_for(&service.send(email_to("ada@example.net")).await, Status::SuccessSent).await
+    service.wait_for(&service.send(another_email()).await, Status::SuccessSent).await
 }
 
 fn has_avoided(status: &GetStatusResponse) -> bool {
@@ -52,7 +56,7 @@ async fn a_lost_reply_is_stored_as_a_costly_failure_that_began_with_the_first_of
     only.set_fault(Fault::DropAfterAccept).unwrap();
     let app = TestApp::start(&Setup::new().http("only", &only.url()).set("retry.pause", "1h")).await;
     for condition in ["failing_since = failed_at", "failing_since < failed_at"] {
-        app.send(email_to("ada@example.net")).await;
+        app.send(another_email()).await;
         let row = format!("provider_traffic where is_failure_costly and {condition}");
         until(condition, || async { app.database.count(&row).await == 1 }).await;
     }

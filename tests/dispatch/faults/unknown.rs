@@ -63,7 +63,7 @@ async fn a_refusal_after_the_final_dot_is_definite_and_a_lost_reply_is_not() {
     let app = TestApp::start(&Setup::new().smtp("relay", relay.address())).await;
     let reply = smtp::Reply::new(451, "4.2.0 not now");
     for (fault, class) in [
-        (smtp::Fault::Status { stage: smtp::Stage::Dot, reply }, "DEFERRED"),
+        (smtp::Fault::Status { stage: smtp::Stage::Dot, reply }, "UNAVAILABLE"),
         (smtp::Fault::DropAfterDot { stored: false }, "OUTCOME_UNKNOWN"),
     ] {
         relay.set_fault(fault).unwrap();
@@ -72,7 +72,7 @@ async fn a_refusal_after_the_final_dot_is_definite_and_a_lost_reply_is_not() {
         assert_eq!(history(&status)[0], format!("1 ATTEMPT relay {class}"));
         relay.set_fault(smtp::Fault::None).unwrap();
         match class {
-            "DEFERRED" => drop(app.wait_for(&id, Status::SuccessSent).await),
+            "UNAVAILABLE" => drop(app.wait_for(&id, Status::SuccessSent).await),
             _ => drop(app.wait_for(&id, Status::FailedOutcomeUnknown).await),
         }
     }

@@ -78,12 +78,9 @@ fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(),
             let risks_urgent = history.providers.len() > 1 && calls.iter().any(is_urgent);
             require(is_paced && !risks_urgent, || format!("it got more than trials: {calls:?}"))
         }
+        // Only an email can show that the quota is renewed, and without a backup there is no other way out.
         Fault::DropsForQuota => {
-            // Emails that wait together leave together, before the event of the first arrives.
-            let mut gaps = calls.windows(2).map(|pair| pair[1].start - pair[0].start);
-            let is_paced = gaps.all(|gap| gap < 10 * SECOND || gap >= 4 * MINUTE - SECOND);
-            let is_limited = if history.providers.len() > 1 { calls.len() == 1 } else { is_paced };
-            require(is_limited, || format!("it dropped {} emails", calls.len()))
+            require(history.providers.len() == 1 || calls.len() == 1, || format!("it dropped {} emails", calls.len()))
         }
         Fault::Blocked | Fault::NeverDelivers => Err(format!("{} emails were lost there", calls.len())),
         Fault::StrayError | Fault::Silent | Fault::LosesReplies { .. } | Fault::Slow => Ok(()),
@@ -96,8 +93,6 @@ fn impairments(account: &Account) -> Vec<Range<Duration>> {
         let aftermath = match fault {
             // Its Retry-After, with jitter.
             Fault::AsksToWait => 66 * SECOND,
-            // The cooldown after an event, with jitter.
-            Fault::DropsForQuota => 265 * SECOND,
             // The longest time between trials, and the wait for an email that can be one.
             Fault::Suspended => 90 * MINUTE,
             _ => Duration::ZERO,

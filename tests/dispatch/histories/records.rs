@@ -122,7 +122,7 @@ impl Records {
         // The event of a dropped email, as `start_quota_cooldown` stores it.
         let dropped_at = row.dropped_at.take();
         if let Some(at) = dropped_at {
-            row.health.cooldown = Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: at + 4 * MINUTE });
+            row.health.cooldown = Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: at + 15 * SECOND });
             row.record.evidence.failed_email = Some((FailureKind::Refusal, Failure::new(self.clock.now(), true)));
         }
         if row.demotions != before || dropped_at.is_some() {

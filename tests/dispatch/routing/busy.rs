@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider::{
     app::sandbox::{Inbox, http::Fault},
-    proto::v1::Status,
+    proto::v1::{ProviderMode, Status},
 };
 
 use super::{gateway, passed_over, taken_by};
@@ -31,12 +31,14 @@ async fn messages_wait_for_a_provider_at_its_limit_or_go_to_the_next_as_configur
         app.wait_for(&behind, settled).await;
         assert_eq!(second.inbox().count(), u64::from(when_busy == "next"));
 
-        // Cuts the slow response off, so that the message is sent again.
+        // Cuts the slow response off, so that the message is sent again. The waiting one would leave a failing provider.
+        app.set_provider_mode("second", ProviderMode::Off).await.unwrap();
         first.cut_connections();
         let behind = app.wait_for(&behind, Status::SuccessSent).await;
         assert_eq!(history(&behind), [format!("1 ATTEMPT {expected} ACCEPTED")]);
         let passed: &[&str] = if when_busy == "next" { &["first: concurrency limit"] } else { &[] };
-        assert_eq!(passed_over(&behind.events[0].skipped), passed);
+        let skips = passed_over(&behind.events[0].skipped);
+        assert_eq!(Vec::from_iter(skips.iter().filter(|skip| skip.starts_with("first"))), passed);
         assert_eq!(taken_by(&app.wait_for(&slow, Status::SuccessSent).await), "first");
         app.finish().await;
     }
@@ -73,9 +75,12 @@ async fn a_message_always_waits_for_the_provider_that_may_have_it() {
     let id = app.send(email_to("ada@example.net")).await;
     app.wait_for(&id, Status::RequiredResend).await;
     first.set_fault(Fault::Delay(PATIENCE)).unwrap();
+    // The first provider is failing, so an email goes there only if there is no other.
+    app.set_provider_mode("second", ProviderMode::Off).await.unwrap();
     let slow = app.send(email_to("slow@example.net")).await;
     let is_taken = |inbox: &Inbox| !inbox.by_recipient("slow@example.net").is_empty();
     first.inbox().wait_until(is_taken, PATIENCE).await.expect("it is taken");
+    app.set_provider_mode("second", ProviderMode::On).await.unwrap();
     first.set_fault(Fault::None).unwrap();
     app.database.end_retry_delays().await;
     app.wait_for(&id, Status::InProcess).await;

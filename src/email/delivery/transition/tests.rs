@@ -85,7 +85,7 @@ fn each_class_decides_what_happens_next() {
         (Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (QuotaUsedUp, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (Misconfigured, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
-        (OutcomeUnknown, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (OutcomeUnknown, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
     ];
     for (class, expected) in table {
         assert_eq!(summary(&state(), &round(&[("a", class)])), expected, "{class:?}");
@@ -282,8 +282,8 @@ fn with_hold_an_unknown_outcome_fails_unless_the_provider_recognizes_the_key() {
 }
 
 #[test]
-fn with_resend_a_provider_that_recognizes_the_retry_is_tried_first_once_and_then_last() {
-    let unknown = round_of(vec![Attempt { recognizes_key_for: Some(MINUTE), ..attempt("a", &[OutcomeUnknown]) }]);
+fn with_resend_a_provider_that_may_have_the_message_is_tried_first_once_and_then_last() {
+    let unknown = round(&[("a", OutcomeUnknown)]);
     let asked_again = |by: &str| DeliveryState {
         rounds: 1,
         untried: false,

@@ -126,7 +126,7 @@ async fn an_email_that_is_dropped_for_a_quota_bounces_and_starts_one_cooldown() 
         (Kind::Resend, failed),
         (Kind::Brevo, json!({"event": "error", "reason": "Not enough credits"})),
     ] {
-        let mut account = Account::start(kind).await;
+        let mut account = Account::start_with(kind, |setup| setup.set("providers.mail.account_rest", "4m")).await;
         let (earlier, sent) = (account.send(&["bob@example.net"]).await, account.send(&["anna@example.net"]).await);
         let now = OffsetDateTime::now_utc().unix_timestamp();
         let dropped_at = |sent: &Sent, at| [merge(account.event_at(sent, &sent.to[0], UNKNOWN_USER, at), &patch)];
@@ -138,6 +138,8 @@ async fn an_email_that_is_dropped_for_a_quota_bounces_and_starts_one_cooldown() 
             account.report(&dropped).await;
             assert_eq!(quota_cooldown_end(&account).await, now + 240, "{kind:?}");
         }
+        let costly_failures = "select count(*) from provider_traffic where is_failure_costly and provider = 'mail'";
+        assert_eq!(account.app.database.scalar::<i64>(costly_failures).await, 1, "{kind:?}: it is asked last");
         assert_eq!(account.latest(&sent.id).await, ["Bounced Other Account"]);
         assert!(!account.is_suppressed("anna@example.net").await);
         assert_eq!(suspended_at(&account).await, "");
