@@ -47,7 +47,7 @@ impl Chain {
             incapable: None,
             availability: Availability {
                 unavailable: self.excludes(provider).then(sandbox).or(health.unavailable),
-                rank: Rank::new(health.is_avoided, demoted.strength(provider.name())),
+                rank: Rank::new(health.is_avoided || provider.admission.is_stuck(), demoted.strength(provider.name())),
             },
             preference: Preference::Usual,
             turn: Turn::Open,

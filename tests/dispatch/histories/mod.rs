@@ -10,7 +10,7 @@ mod world;
 
 use std::{env, ops::Range, time::Duration};
 
-use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, MINUTE, SECOND};
+use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
 
 fn assert_promises(history: &History) -> world::Run {
     let run = world::run(history, 0);
@@ -66,6 +66,24 @@ fn an_email_from_an_unverified_address_holds_up_no_other() {
     let emails = [stray].into_iter().chain((1..=70).map(|n| Email::ordinary(MINUTE + 18 * SECOND * n))).collect();
     let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
     assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 70);
+}
+
+#[test]
+fn an_email_does_not_queue_behind_calls_that_hang_from_an_earlier_fault() {
+    let hangs = Fault::LosesReplies { hangs: true, sends: true };
+    let providers = vec![Account::healthy(Kind::Relay).with(hangs, SECOND..2 * MINUTE), Account::healthy(Kind::Api)];
+    let mut emails = vec![Email::ordinary(MINUTE); 40];
+    emails.push(Email::ordinary(8 * MINUTE));
+    let run = assert_promises(&History { providers, emails });
+    assert!(run.fates[40].end.unwrap().1 < 8 * MINUTE + SECOND);
+}
+
+#[test]
+fn a_provider_that_throttles_without_a_retry_after_carries_most_of_its_rate() {
+    for limiter in [Limiter::TokenBucket, Limiter::FixedWindow] {
+        let only = Account::healthy(Kind::Api).with(Fault::Throttles { per_second: 50, limiter }, Duration::ZERO..DAY);
+        assert_promises(&History { providers: vec![only], emails: vec![Email::ordinary(MINUTE); 600] });
+    }
 }
 
 #[test]

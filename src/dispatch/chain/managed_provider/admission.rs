@@ -147,6 +147,12 @@ impl Admission {
         self.concurrency.local_slots() > 0
     }
 
+    /// Whether slow calls hold all its slots. They can outlast the fault that caused them by minutes.
+    pub(in crate::dispatch::chain) fn is_stuck(&self) -> bool {
+        let slow_calls = self.health.slow_calls();
+        slow_calls > 0 && slow_calls >= self.concurrency.local_slots()
+    }
+
     /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
     pub(in crate::dispatch::chain) fn load(&self) -> usize {
         self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()

@@ -1,5 +1,6 @@
 //! Tracks the health of one provider: its circuit breaker, cooldowns, demotions, evidence and mode (on, draining or
-//! off), under one lock. It also knows whether its daily limit has room. Our own rate and concurrency limits are not part of it.
+//! off), under one lock. It also knows whether its daily limit has room. Our own rate and concurrency limits are not
+//! part of it.
 //!
 //! Each change is logged, *published* to the `ProviderRegistry` for readers in this process, and *shared* with other
 //! processes through the database.
@@ -27,7 +28,7 @@ use super::{
 };
 use crate::{
     config,
-    dispatch::chain::clock_pair::ClockPair,
+    dispatch::chain::{clock_pair::ClockPair, reservations::Counter},
     email::{
         delivery::{HealthCause, ProviderName, ProviderSignal},
         message::{ClientId, Clock, Message, MessageId, Priority},
@@ -118,6 +119,7 @@ struct TrackerInner {
     changes: watch::Sender<()>,
     state: Mutex<TrackerState>,
     throttle: Throttle,
+    slow_calls: Counter,
 }
 
 impl HealthTracker {
@@ -133,6 +135,7 @@ impl HealthTracker {
             changes: watch::Sender::new(()),
             state: Mutex::new(state),
             throttle,
+            slow_calls: Counter::default(),
         };
         Self { shared: Arc::new(inner) }
     }
@@ -204,6 +207,11 @@ impl HealthTracker {
 
     pub(in crate::dispatch::chain) fn is_avoided(&self, call: CallContext<'_>) -> bool {
         self.shared.is_avoided(&self.shared.state.lock(), call.is_urgent)
+    }
+
+    /// How many of the calls in progress have been reported as slow.
+    pub(in crate::dispatch::chain) fn slow_calls(&self) -> usize {
+        self.shared.slow_calls.get()
     }
 
     /// When it last accepted an email.

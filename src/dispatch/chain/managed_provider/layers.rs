@@ -145,7 +145,7 @@ where
                 biased;
                 outcome = &mut running => outcome?,
                 () = slow => {
-                    health.report_slow();
+                    let _counted = health.report_slow();
                     running.await?
                 }
             };

@@ -111,7 +111,7 @@ impl Throttle {
             // Slow start takes over after the cooldown.
             ProviderSignal::Cooldown { .. } if pace.stretched_at.is_some() => pace.end_search(),
             ProviderSignal::Healthy => {
-                let factor = if pace.stretched_at.is_some() { SEARCH_SUCCESS_FACTOR } else { INTERVAL_FACTOR };
+                let factor = pace.success_factor();
                 let is_after_series = pace.stretched_at.is_some_and(|at| at <= started_at);
                 let max = pace.resume_interval.take_if(|_| is_after_series).unwrap_or(MAX_DELAY);
                 let shorter = pace.interval.map(|interval| interval.mul_f64(factor).min(max));
@@ -165,6 +165,14 @@ impl Pace {
     fn restart(&mut self, at: Instant, interval: Duration) {
         self.next_call_at = self.next_call_at.max(at);
         self.interval = Some(interval);
+    }
+
+    /// In a search, a success adds at most one call a second to the rate, so that a high rate is not overshot by far.
+    fn success_factor(&self) -> f64 {
+        match self.stretched_at.and(self.interval) {
+            Some(interval) => SEARCH_SUCCESS_FACTOR.max(1.0 - interval.as_secs_f64()),
+            None => INTERVAL_FACTOR,
+        }
     }
 
     /// Slows down after a throttled call, unless that call began before the last such change.

@@ -6,10 +6,13 @@ use tokio::time::Instant;
 
 use super::{HealthTracker, TrackerInner};
 use crate::{
-    dispatch::chain::managed_provider::{
-        blame::Judgment,
-        circuit_breaker::{BreakerCall, CallResult},
-        cooldown::{CallReport, CooldownCall, Sender},
+    dispatch::chain::{
+        managed_provider::{
+            blame::Judgment,
+            circuit_breaker::{BreakerCall, CallResult},
+            cooldown::{CallReport, CooldownCall, Sender},
+        },
+        reservations::CapacityReservation,
     },
     email::{
         delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal},
@@ -38,10 +41,14 @@ impl HealthPermit {
 
     /// Reports a slow call, which counts as a failure even if it succeeds later. It is reported during the call, so
     /// that other messages need not wait until the call to a silent provider times out.
-    pub(in crate::dispatch::chain::managed_provider) fn report_slow(&mut self) {
+    ///
+    /// The call counts among the provider's slow calls until the result is dropped.
+    pub(in crate::dispatch::chain::managed_provider) fn report_slow(&mut self) -> CapacityReservation {
+        let counted = self.health.shared.slow_calls.add_one();
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
         let failure = Failure::new(self.health.shared.context.clock.now(), true);
         self.health.update_evidence(|evidence| evidence.record_failed_email(FailureKind::Outage, failure));
+        counted
     }
 
     /// Decides whether a failure is the provider's fault or the message's. Returns the outcome, adjusted to that.
