@@ -20,6 +20,9 @@ use crate::{
 /// providers then cost less than 30 seconds.
 const PATIENCE_BEFORE_CONTENT: Duration = Duration::from_secs(12);
 
+/// The same if the others have been failing too. A provider that is slow and works then gets the email.
+const PATIENCE_BESIDE_FAILING: Duration = Duration::from_secs(30);
+
 /// The same for the reply to the content of an urgent email.
 const PATIENCE_AFTER_CONTENT: Duration = Duration::from_secs(60);
 
@@ -345,7 +348,7 @@ fn has_demotions(candidates: &[Candidate]) -> bool {
 /// the last while another has only had a stray failure.
 fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Patience {
     let is_failing = candidates[index].availability.rank == Rank::Failing;
-    let is_alternative = |(other_index, other): (usize, &Candidate)| {
+    let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
         let may_be_asked = match other.turn {
             Turn::Open | Turn::Busy => true,
             Turn::Over => is_failing && !other.is_down && !situation.was_refused_by(other),
@@ -353,16 +356,18 @@ fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -
         };
         other_index != index && may_be_asked && answer(candidates, other_index, situation) == Answer::Yes
     };
-    if !candidates.iter().enumerate().any(is_alternative) {
-        return Patience::default();
-    }
+    let is_promising = |other: &Candidate| {
+        other.failing_for.is_zero()
+            && situation.attempts_at(other).all(|attempt| attempt.duration < PATIENCE_BEFORE_CONTENT)
+    };
+    let alternatives = candidates.iter().enumerate().filter(is_alternative);
+    let times = alternatives
+        .map(|(_, other)| if is_promising(other) { PATIENCE_BEFORE_CONTENT } else { PATIENCE_BESIDE_FAILING });
+    let Some(before_content) = times.min() else { return Patience::default() };
     // The next provider must have its turn before the email expires.
     let half_time = situation.expires_in.map_or(Duration::MAX, |time| time / 2);
     let after_content = half_time.clamp(PATIENCE_BEFORE_CONTENT, PATIENCE_AFTER_CONTENT);
-    Patience {
-        before_content: Some(PATIENCE_BEFORE_CONTENT),
-        after_content: situation.is_impatient.then_some(after_content),
-    }
+    Patience { before_content: Some(before_content), after_content: situation.is_impatient.then_some(after_content) }
 }
 
 /// What an email waits for when its round is over.

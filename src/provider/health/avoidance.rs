@@ -16,7 +16,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{Evidence, Failure, FailureKind};
-use crate::email::delivery::{Attempt, Check, OutcomeClass, StepResult};
+use crate::email::delivery::{Attempt, Check, HealthCause, OutcomeClass, StepResult};
 
 /// A failure that takes this long is costly.
 pub(crate) const COSTLY_AFTER: Duration = Duration::from_secs(1);
@@ -45,6 +45,11 @@ impl Evidence {
 
     pub(crate) fn has_costly_outage(&self, now: OffsetDateTime) -> bool {
         self.current_outage(now).is_some_and(|failure| failure.is_costly)
+    }
+
+    /// Whether its current failure is a call that was found slow before it had ended.
+    pub fn has_slow_call(&self) -> bool {
+        self.current_email_failure().is_some_and(|failure| failure.cause == HealthCause::SLOW.to_string())
     }
 
     /// The time from the first to the last of the failed emails that no accepted one has followed.

@@ -10,9 +10,12 @@ use super::{
     minute_of,
     traffic::LatestActivity,
 };
-use crate::email::{
-    delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
-    message::{Message, MessageId},
+use crate::{
+    email::{
+        delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
+        message::{Message, MessageId},
+    },
+    provider::health::Evidence,
 };
 
 /// The counts of each minute, keyed by minutes since 1970.
@@ -76,6 +79,14 @@ impl StatisticsStore {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(self.database.clock.now()), |minute| {
             minute.providers.entry(provider.clone()).or_default().traffic.record(message, attempt);
+        });
+    }
+
+    /// Records the last accepted and the last failed email that this process knows of. An attempt is counted only when it
+    /// has ended, so this is how others learn of a call that hangs.
+    pub(crate) fn record_evidence(&self, provider: &ProviderName, evidence: &Evidence) {
+        self.counters.update(minute_of(self.database.clock.now()), |minute| {
+            minute.providers.entry(provider.clone()).or_default().traffic.record_evidence(evidence);
         });
     }
 

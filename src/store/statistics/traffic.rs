@@ -10,7 +10,7 @@ use crate::{
         message::MessageId,
     },
     primitives::rfc3339,
-    provider::health::{Failure, FailureKind},
+    provider::health::{Evidence, Failure, FailureKind},
     store::checks::MAX_FAILED_ATTEMPTS,
 };
 
@@ -40,6 +40,11 @@ impl LatestActivity {
             self.failed_messages.insert(0, message);
             self.failed_messages.truncate(MAX_FAILED_ATTEMPTS);
         }
+    }
+
+    pub(super) fn record_evidence(&mut self, evidence: &Evidence) {
+        self.accepted_at = self.accepted_at.max(evidence.accepted_at);
+        self.failure = self.failure.take().or_else(|| evidence.failed_email.clone());
     }
 
     pub(super) fn record_event(&mut self, at: OffsetDateTime) {

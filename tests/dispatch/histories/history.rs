@@ -50,6 +50,8 @@ pub enum Fault {
     },
     /// It accepts each email after 25 seconds.
     Slow,
+    /// A relay greets after 20 seconds. This is not generated.
+    GreetsLate,
     /// A relay answers 451 without a reason.
     Defers,
     QuotaUsedUp,

@@ -10,6 +10,8 @@ mod world;
 
 use std::{env, ops::Range, time::Duration};
 
+use postrider::email::delivery::Status;
+
 use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
 
 fn assert_promises(history: &History) -> world::Run {
@@ -87,10 +89,25 @@ fn a_provider_that_throttles_without_a_retry_after_carries_most_of_its_rate() {
 }
 
 #[test]
+fn a_relay_that_greets_late_is_waited_for_if_the_backup_is_no_better() {
+    for fault in [Fault::Down { fails_checks: false }, Fault::GreetsLate] {
+        let relay = |fault| Account::healthy(Kind::Relay).with(fault, Duration::ZERO..DAY);
+        let emails: Vec<Email> = (1..=8).map(|n| Email::sign_in_code(50 * SECOND * n)).collect();
+        let history = History { providers: vec![relay(Fault::GreetsLate), relay(fault)], emails };
+        for (email, fate) in history.emails.iter().zip(world::run(&history, 0).fates) {
+            let (status, at) = fate.end.unwrap();
+            // The first email has to find out that the backup fails.
+            let allowed = if email.at < MINUTE { MINUTE } else { 35 * SECOND };
+            assert!(status == Status::SuccessSent && at - email.at <= allowed, "{fault:?}: {email:?} at {at:?}");
+        }
+    }
+}
+
+#[test]
 fn retries_do_not_make_an_email_fail_sooner_than_its_backoff_would() {
     let flawed = Email { flaw: Some(Flaw::CausesError), ..Email::ordinary(MINUTE) };
     let emails = [flawed].into_iter().chain((1..=720).map(|n| Email::ordinary(MINUTE + 5 * SECOND * n))).collect();
     let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
     let (status, at) = run.fates[0].end.unwrap();
-    assert!(status == postrider::email::delivery::Status::FailedRetriesExhausted && at >= 46 * MINUTE, "{at:?}");
+    assert!(status == Status::FailedRetriesExhausted && at >= 46 * MINUTE, "{at:?}");
 }

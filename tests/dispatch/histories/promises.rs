@@ -83,7 +83,7 @@ fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(),
             require(history.providers.len() == 1 || calls.len() == 1, || format!("it dropped {} emails", calls.len()))
         }
         Fault::Blocked | Fault::NeverDelivers => Err(format!("{} emails were lost there", calls.len())),
-        Fault::StrayError | Fault::Silent | Fault::LosesReplies { .. } | Fault::Slow => Ok(()),
+        Fault::StrayError | Fault::Silent | Fault::LosesReplies { .. } | Fault::Slow | Fault::GreetsLate => Ok(()),
     }
 }
 
@@ -301,7 +301,10 @@ impl Case<'_> {
         let went_elsewhere = self.calls.first().is_some_and(|call| call.provider > 0);
         // A provider that is being probed gets only a few emails of a burst.
         let is_in_burst = self.history.emails.iter().filter(|email| email.at.abs_diff(at) < SECOND).count() > 2;
-        require(!is_due || !went_elsewhere || is_demoted || is_in_burst || self.has_flawed_company(), || {
+        let is_hanging =
+            |call: &&Call| call.provider == 0 && call.fault.is_some() && (call.start..call.end).contains(&at);
+        let is_full = self.run.calls.iter().filter(is_hanging).count() >= CONCURRENCY;
+        require(!is_due || !went_elsewhere || is_demoted || is_full || is_in_burst || self.has_flawed_company(), || {
             format!("it arrived at {at:?} and went to {:?}", self.calls[0])
         })
     }

@@ -98,6 +98,10 @@ impl Adapter {
                 after(lost, request.patience.after_content.unwrap())
             }
             Fault::Slow => after(ACCEPTED, 25 * SECOND),
+            Fault::GreetsLate => match request.patience.before_content.filter(|time| *time < 20 * SECOND) {
+                Some(time) => after(UNAVAILABLE, time),
+                None => after(ACCEPTED, 20 * SECOND),
+            },
             Fault::Defers => (Class::Deferred, Scope::RecipientAtProvider, Signal::Deferring, LATENCY),
             Fault::QuotaUsedUp => (Class::QuotaUsedUp, Scope::Account, COOLDOWN, LATENCY),
             Fault::AsksToWait => {

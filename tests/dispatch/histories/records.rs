@@ -88,7 +88,13 @@ impl Records {
             self.share_state(index);
             let mut record = self.rows[index].lock().record.clone();
             record.evidence.has_checks = true;
+            let had_slow_call = record.evidence.has_slow_call();
             record.evidence = self.providers.merge_evidence(adapter, record.evidence);
+            if record.evidence.has_slow_call() != had_slow_call {
+                let (stored, known) = (&mut self.rows[index].lock().record.evidence, record.evidence.clone());
+                (stored.accepted_at, stored.failed_email) = (known.accepted_at, known.failed_email);
+                stored.failing_since = known.failing_since;
+            }
             self.changed.notify_one();
             if should_check(5 * MINUTE, None, settings, &record, self.clock.now()) {
                 self.check(index).await;

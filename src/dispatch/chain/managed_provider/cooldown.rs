@@ -59,6 +59,8 @@ pub(super) struct Cooldowns {
     account_cooldown: Duration,
     /// When a call last showed that the account works with the settings of this process.
     worked_at: Option<Instant>,
+    /// When a check last ended the misconfiguration of the account.
+    checked_at: Option<Instant>,
     active: Option<ActiveCooldown>,
     /// Limits calls after a cooldown or a successful account check.
     slow_start: Option<SlowStart>,
@@ -172,6 +174,7 @@ impl Cooldowns {
             started_at: now,
             account_cooldown,
             worked_at: None,
+            checked_at: None,
             active: None,
             slow_start: None,
             last_slow_start_id: 0,
@@ -216,7 +219,8 @@ impl Cooldowns {
     /// When the cooldowns end that are followed by probes for this sender, even if that is in the past.
     pub(super) fn probed_from(&self, sender: Sender<'_>) -> Option<Instant> {
         let is_first_call = self.slow_start.as_ref().is_some_and(SlowStart::is_at_first_call);
-        let cooldown = self.active.as_ref().filter(|_| is_first_call).map(|active| active.resume_at);
+        let cooldown =
+            self.active.as_ref().map(|active| active.resume_at).max(self.checked_at).filter(|_| is_first_call);
         self.account.iter().chain(self.refusal_of(sender)).map(|entry| entry.until).chain(cooldown).max()
     }
 
@@ -344,7 +348,7 @@ impl Cooldowns {
             return;
         }
         if succeeded {
-            self.account = None;
+            (self.account, self.checked_at) = (None, Some(now));
             self.begin_slow_start(true);
             self.record_change();
         } else {

@@ -183,7 +183,10 @@ impl Pace {
                 self.resume_interval.get_or_insert(2 * interval);
                 self.interval = Some(interval.mul_f64(SEARCH_THROTTLE_FACTOR).min(MAX_DELAY));
             }
-            None => self.restart(now + SEARCH_DELAY, FIRST_SEARCH_INTERVAL),
+            None => {
+                self.restart(now + SEARCH_DELAY, FIRST_SEARCH_INTERVAL);
+                self.resume_interval = Some(FIRST_SEARCH_INTERVAL);
+            }
         }
         self.stretched_at = Some(now);
     }

@@ -46,7 +46,8 @@ impl HealthPermit {
     pub(in crate::dispatch::chain::managed_provider) fn report_slow(&mut self) -> CapacityReservation {
         let counted = self.health.shared.slow_calls.add_one();
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
-        let failure = Failure::new(self.health.shared.context.clock.now(), true);
+        let now = self.health.shared.context.clock.now();
+        let failure = Failure { cause: HealthCause::SLOW.to_string(), ..Failure::new(now, true) };
         self.health.update_evidence(|evidence| evidence.record_failed_email(FailureKind::Outage, failure));
         counted
     }

@@ -27,7 +27,7 @@ use crate::{
 const SLOW_CALL: Duration = Duration::from_secs(15);
 
 /// When probing begins, a message that has failed at the provider lets others go first for this long. After a short
-/// cooldown it is half of that cooldown.
+/// cooldown it is a quarter of that cooldown.
 const MAX_YIELD: Duration = Duration::from_secs(2);
 
 /// For how many senders the blame is remembered.
@@ -151,7 +151,7 @@ impl TrackerState {
             .get(&(sender.domain.to_owned(), sender.hash))
             .and_then(|blame| blame.failed_lately(message));
         let failed_at = self.blame.failed_lately(message).or(by_sender)?;
-        Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 2))
+        Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 4))
     }
 
     pub(super) fn blame_for(&mut self, sender: Sender<'_>) -> &mut Blame {
