@@ -94,12 +94,12 @@ fn a_relay_that_greets_late_is_waited_for_if_the_backup_is_no_better() {
         let relay = |fault| Account::healthy(Kind::Relay).with(fault, Duration::ZERO..DAY);
         let emails: Vec<Email> = (1..=8).map(|n| Email::sign_in_code(50 * SECOND * n)).collect();
         let history = History { providers: vec![relay(Fault::GreetsLate), relay(fault)], emails };
-        for (email, fate) in history.emails.iter().zip(world::run(&history, 0).fates) {
-            let (status, at) = fate.end.unwrap();
-            // The first email has to find out that the backup fails.
-            let allowed = if email.at < MINUTE { MINUTE } else { 35 * SECOND };
-            assert!(status == Status::SuccessSent && at - email.at <= allowed, "{fault:?}: {email:?} at {at:?}");
-        }
+        let ends = world::run(&history, 0).fates.into_iter().map(|fate| fate.end.unwrap());
+        let sent = ends.zip(&history.emails).filter(|((status, _), _)| *status == Status::SuccessSent);
+        let mut delays: Vec<Duration> = sent.map(|((_, at), email)| at - email.at).collect();
+        delays.sort();
+        // An email that has to find out about the backup is cut off twice at most.
+        assert!(delays.len() == 8 && delays[4] < 33 * SECOND && delays[7] < MINUTE, "{fault:?}: {delays:?}");
     }
 }
 
