@@ -87,7 +87,9 @@ impl Incident {
             chain.expect(service, PRIMARY, 2, None).await;
         }
         let trials = chain.bring_back(service, PRIMARY, self.domain).await;
-        assert!(trials >= 2, "{}: late events or a single trial have brought it back", chain.name);
+        // The provider's own report of a suspension needs one email to begin, and one delivered trial to end.
+        let is_reported = self.reason == DemotionReason::Cause(EventCause::Account) && hits == 1;
+        assert!(trials >= if is_reported { 1 } else { 2 }, "{}: it came back after {trials} trials", chain.name);
         chain.expect(service, PRIMARY, 2, self.domain).await;
     }
 }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use axum::{Json, Router, http::Uri};
+use futures_util::future::join_all;
 use postrider::{
     app::sandbox::http::Fault,
     proto::v1::{Priority, ProviderMode, SendEmailRequest, Status},
@@ -307,18 +308,21 @@ async fn a_provider_is_probed_with_a_message_of_the_lowest_priority() {
     let at = |key: &str| format!("providers.gateway.breaker.{key}");
     let setup = setup.set(&at("min_calls"), 2).set(&at("probes"), 1);
     let app = TestApp::start(&setup.set(&at("open_for"), "300ms").set(&at("open_longest"), "300ms")).await;
-    let of = |name: &str, priority: Priority| {
+    let of = |name: &str, priority: Priority, count| {
         let set = move |request| SendEmailRequest { priority: priority.into(), ..request };
-        emails(name, 5).into_iter().map(set).collect::<Vec<_>>()
+        emails(name, count).into_iter().map(set).collect::<Vec<_>>()
     };
-    let mut ids = app.send_all(of("high", Priority::High)).await;
+    let mut ids = app.send_all(of("high", Priority::High, 5)).await;
     let open = "provider_state where open_until is not null";
     until("its circuit has opened", || async { app.database.count(open).await == 1 }).await;
-    let bulk = app.send_all(of("bulk", Priority::Bulk)).await;
-    let normal = app.send_all(of("normal", Priority::Normal)).await;
-    for id in &bulk {
-        app.wait(id, |status| !status.events.is_empty()).await;
-    }
+    // A message that has just failed lets others go first, so some of these must stay untried.
+    let bulk = app.send_all(of("bulk", Priority::Bulk, 40)).await;
+    let normal = app.send_all(of("normal", Priority::Normal, 5)).await;
+    until("five messages have been probes", || async {
+        let statuses = join_all(bulk.iter().map(|id| app.status(id))).await;
+        statuses.iter().filter(|status| !status.events.is_empty()).count() >= 5
+    })
+    .await;
     for id in &normal {
         assert!(app.status(id).await.events.is_empty(), "a message of lower priority was waiting");
     }

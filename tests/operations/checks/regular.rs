@@ -74,7 +74,11 @@ async fn processes_share_the_checks_and_take_over_those_of_one_that_died() {
 
     one.kill().await;
     relay.set_fault("refuse".parse().unwrap()).unwrap();
-    assert!(becomes(&without, "relay", Failing).await.problem.unwrap().summary.contains("at connection"));
+    // A check that is in progress fails at a later step.
+    until("a check fails at the connection", || async {
+        becomes(&without, "relay", Failing).await.problem.unwrap().summary.contains("at connection")
+    })
+    .await;
     relay.set_fault("none".parse().unwrap()).unwrap();
     becomes(&without, "relay", Working).await;
     tokio::join!(without.finish(), two.finish());
