@@ -49,7 +49,8 @@ section! {
         /// How many consecutive failures open the circuit regardless of the ratio, so that traffic quickly moves away
         /// from a provider that stops answering.
         consecutive_failures: u32 = 5 => within(1..=10_000),
-        /// A call that takes longer counts as failed. By default 15 seconds, or twice as long as the last successful call.
+        /// A call that takes longer counts as failed. By default 15 seconds, or twice as long as the last successful
+        /// call.
         slow_call: Option<Duration> => optional_within(millis(1)..=HOUR),
         /// How long the circuit stays open the first time. The time doubles after each failed probe (a call made while
         /// the circuit is half-open).

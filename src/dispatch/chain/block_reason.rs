@@ -1,5 +1,5 @@
-//! Names the reason why a message is blocked, and says when the messages with that reason may be claimed again. Both use
-//! the same [`Answer`]s as a round.
+//! Names the reason why a message is blocked, and says when the messages with that reason may be claimed again. Both
+//! use the same [`Answer`]s as a round.
 
 use std::time::Duration;
 

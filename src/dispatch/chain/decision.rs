@@ -21,7 +21,7 @@ use crate::{
 const PATIENCE_BEFORE_CONTENT: Duration = Duration::from_secs(12);
 
 /// The same if the others have been failing too. A provider that is slow and works then gets the email.
-const PATIENCE_BESIDE_FAILING: Duration = Duration::from_secs(30);
+const PATIENCE_BESIDE_FAILING: Duration = Duration::from_secs(25);
 
 /// The same for the reply to the content of an urgent email.
 const PATIENCE_AFTER_CONTENT: Duration = Duration::from_secs(60);
@@ -70,7 +70,8 @@ pub(super) enum Preference {
 pub(super) enum Turn {
     /// It is still to be asked, or to be asked again.
     Open,
-    /// It was at one of our own limits, or at one of its own that passes in a moment. The email queues for it if no other provider takes it.
+    /// It was at one of our own limits, or at one of its own that passes in a moment. The email queues for it if no
+    /// other provider takes it.
     Busy,
     /// A demotion has kept the email from it.
     Withheld,

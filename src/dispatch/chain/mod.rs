@@ -59,8 +59,8 @@ pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
-/// Providers that share a position are ordered by weight, separately for each message. Failing and demoted providers come
-/// after the others, and a message may wait rather than go to a demoted one.
+/// Providers that share a position are ordered by weight, separately for each message. Failing and demoted providers
+/// come after the others, and a message may wait rather than go to a demoted one.
 ///
 /// An unavailable provider is skipped. A provider is *busy* if it has reached one of our own limits. The message waits
 /// for a busy provider until the deadline of the offer. Being busy does not mean that the provider is unhealthy, and
@@ -175,7 +175,8 @@ pub struct Offer {
     /// if it is unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
     pub try_first: Option<ProviderName>,
     /// The provider to try after the others. The order then starts with the provider that follows it in the chain. A
-    /// provider is tried last if it deferred the message repeatedly, or if its reply was lost and it is not `try_first`.
+    /// provider is tried last if it deferred the message repeatedly, or if its reply was lost and it is not
+    /// `try_first`.
     pub try_last: Option<ProviderName>,
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.

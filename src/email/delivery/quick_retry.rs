@@ -1,5 +1,6 @@
 //! Quick retries: when a message need not wait for its backoff, because its provider is at fault or its time is short.
-//! They apply unless `retry.pause` is set or `retry.max_rounds` is lowered. The circuit breaker limits how often a provider that is down is called.
+//! They apply unless `retry.pause` is set or `retry.max_rounds` is lowered. The circuit breaker limits how often a
+//! provider that is down is called.
 
 use std::time::Duration;
 
@@ -11,14 +12,14 @@ use crate::config::PROBE_INTERVAL;
 const DELAY: Duration = Duration::from_secs(5);
 
 /// For this long after the start of an attempt whose reply was lost, no other provider gets the message. A retry under
-/// its key, or a delivery event, may end the doubt meanwhile. With one more timeout, this stays below 90 seconds.
-const DOUBT: Duration = Duration::from_secs(45);
+/// its key, or a delivery event, may confirm it meanwhile. With one more timeout, this stays below 90 seconds.
+const CONFIRMATION_WAIT: Duration = Duration::from_secs(45);
 
-/// Replaces [`DOUBT`] while the provider answers that it is still working on the first request.
-const DOUBT_WHILE_WORKING: Duration = Duration::from_secs(75);
+/// Replaces [`CONFIRMATION_WAIT`] while the provider answers that it is still working on the first request.
+const CONFIRMATION_WAIT_WHILE_WORKING: Duration = Duration::from_secs(75);
 
 /// Lost replies at further providers are retried quickly for this long. Each retry may be one more copy.
-const MAX_DOUBT: Duration = Duration::from_secs(180);
+const QUICK_RETRY_WINDOW: Duration = Duration::from_secs(180);
 
 /// How much time a message needs for an attempt that hangs, and for one more at another provider.
 const TIME_FOR_TWO_ATTEMPTS: Duration = Duration::from_secs(60);
@@ -50,14 +51,14 @@ fn after_lost_reply(
     lost: &Attempt,
     now: OffsetDateTime,
 ) -> Option<OffsetDateTime> {
-    let is_recent = state.unknown_since.is_none_or(|since| now < since + MAX_DOUBT);
+    let is_recent = state.unknown_since.is_none_or(|since| now < since + QUICK_RETRY_WINDOW);
     if lost.recognizes_key_for.is_some() {
         let is_outage = blames_provider(lost) && lost.outcome.signal != ProviderSignal::Healthy;
         return (is_recent || is_outage)
             .then(|| now + if round.has_other_provider { DELAY } else { delay_after(lost) });
     }
     let is_worth_a_copy = state.unknown_since.is_none() || (is_recent && round.has_other_provider);
-    is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + DOUBT))
+    is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + CONFIRMATION_WAIT))
 }
 
 fn blames_provider(attempt: &Attempt) -> bool {
@@ -76,9 +77,13 @@ fn delay_after(attempt: &Attempt) -> Duration {
 }
 
 /// Whether a provider that recognizes the retry is asked first once more, at `due_at`.
-pub(super) fn is_in_doubt(state: &DeliveryState, lost: &Attempt, due_at: OffsetDateTime) -> bool {
-    let doubt = if lost.outcome.signal == ProviderSignal::Healthy { DOUBT_WHILE_WORKING } else { DOUBT };
-    state.unknown_since.is_some_and(|since| due_at < since + doubt)
+pub(super) fn awaits_confirmation(state: &DeliveryState, lost: &Attempt, due_at: OffsetDateTime) -> bool {
+    let wait = if lost.outcome.signal == ProviderSignal::Healthy {
+        CONFIRMATION_WAIT_WHILE_WORKING
+    } else {
+        CONFIRMATION_WAIT
+    };
+    state.unknown_since.is_some_and(|since| due_at < since + wait)
 }
 
 /// If a message that is due at `due_at` might expire before another provider is asked, when that one is asked instead.

@@ -452,7 +452,7 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 ///
 /// A provider that may have the message is retried first only once. It may never work for this message, although its
 /// circuit stays closed because other messages succeed or there is little traffic. With quick retries, only a provider
-/// that recognizes the retry is asked first, and that for as long as the doubt lasts.
+/// that recognizes the retry is asked first, and that for as long as a confirmation is awaited.
 fn provider_to_try_first(
     state: &DeliveryState,
     round: &Round,
@@ -467,7 +467,8 @@ fn provider_to_try_first(
             if !policy.has_quick_retries {
                 return is_first_loss;
             }
-            attempt.recognizes_key_for.is_some() && (is_first_loss || quick_retry::is_in_doubt(state, attempt, due_at))
+            attempt.recognizes_key_for.is_some()
+                && (is_first_loss || quick_retry::awaits_confirmation(state, attempt, due_at))
         }
         _ => false,
     })?;

@@ -50,7 +50,8 @@ pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEve
     worst_first.into_iter().find(|kind| events.clone().any(|event| event.kind == *kind))
 }
 
-/// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left out.
+/// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left
+/// out.
 pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
     let mut delivery_events = delivery_events.into_iter().peekable();
     let mut history = Vec::new();

@@ -1,7 +1,8 @@
 //! Decides from the [`Evidence`] whether an email asks the other providers before a failing one.
 //!
-//! A failure is *costly* if it takes time, leaves the outcome unknown or loses the email. Asking a provider that refuses immediately
-//! costs an email nothing, so only urgent emails avoid it, and its circuit breaker limits the others.
+//! A failure is *costly* if it takes time, leaves the outcome unknown or loses the email. Asking a provider that
+//! refuses immediately costs an email nothing, so only urgent emails avoid it, and its circuit breaker limits the
+//! others.
 //!
 //! | the provider is failing because of | who avoids it | until |
 //! | --- | --- | --- |

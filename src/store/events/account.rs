@@ -11,8 +11,8 @@ use crate::{email::delivery::ProviderName, store::StoreError};
 
 impl EventLog {
     /// Starts the cooldown of a provider that has dropped an email for its quota, and records the failure if it is of
-    /// today. Does neither if an operator has set the provider to `on` since. Returns whether the provider's shared state
-    /// has changed. Runs one SQL statement.
+    /// today. Does neither if an operator has set the provider to `on` since. Returns whether the provider's shared
+    /// state has changed. Runs one SQL statement.
     pub(crate) async fn start_quota_cooldown(
         &self,
         provider: &ProviderName,

@@ -82,8 +82,8 @@ impl StatisticsStore {
         });
     }
 
-    /// Records the last accepted and the last failed email that this process knows of. An attempt is counted only when it
-    /// has ended, so this is how others learn of a call that hangs.
+    /// Records the last accepted and the last failed email that this process knows of. An attempt is counted only when
+    /// it has ended, so this is how others learn of a call that hangs.
     pub(crate) fn record_evidence(&self, provider: &ProviderName, evidence: &Evidence) {
         self.counters.update(minute_of(self.database.clock.now()), |minute| {
             minute.providers.entry(provider.clone()).or_default().traffic.record_evidence(evidence);

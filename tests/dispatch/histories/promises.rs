@@ -1,6 +1,6 @@
 //! The promises of `docs/delivery.md`, as checks of one run. Each returns a line for every breach.
 
-use std::{ops::Range, time::Duration};
+use std::{collections::BTreeSet, ops::Range, time::Duration};
 
 use postrider::email::{
     delivery::{OutcomeClass, Status},
@@ -57,7 +57,10 @@ fn check_incident(history: &History, fault: Fault, calls: &[Call]) -> Result<(),
     match fault {
         Fault::Down { .. } | Fault::QuotaUsedUp | Fault::WrongKey | Fault::Defers | Fault::AsksToWait => {
             // Finding the outage takes five failed calls, and those that are under way by then.
-            let later = calls.get(4).map_or(&[][..], |fifth| {
+            // Deferrals count only if they are of different emails.
+            let mut emails = BTreeSet::new();
+            let mut counted = calls.iter().filter(|call| emails.insert(call.email) || fault != Fault::Defers);
+            let later = counted.nth(4).map_or(&[][..], |fifth| {
                 &calls[calls.partition_point(|call| call.start < fifth.start + 20 * SECOND)..]
             });
             // Four deferred emails do not open the circuit, and each is retried.
@@ -159,7 +162,10 @@ impl Case<'_> {
     /// From when on nothing that has happened to this email itself keeps it from leaving.
     fn free_from(&self) -> Duration {
         let excused_until = |call: &Call| {
-            let is_last_left = !self.has_working_backup(call.provider, call.start);
+            // A provider that has just left the email unanswered is not left, even if it has recovered meanwhile.
+            let before = self.calls.iter().find(|other| other.end == call.start && other.fault == Some(Fault::Silent));
+            let is_last_left = !self.has_working_backup(call.provider, call.start)
+                || before.is_some_and(|before| !self.has_working_backup(call.provider, before.start));
             let is_relay = self.kind(call) == Kind::Relay;
             match call.class {
                 OutcomeClass::OutcomeUnknown if is_relay && (is_last_left || !self.email.is_urgent()) => {
@@ -237,6 +243,11 @@ impl Case<'_> {
         let backup_works =
             !backup.is_failing && works(&self.history.providers[1], at.saturating_sub(4 * MINUTE)..at + SECOND * 3);
         if !first.is_failing || !backup_works || self.has_flawed_company() || self.history.emails.len() > 300 {
+            return Ok(());
+        }
+        // The views learn with the next periodic job that a slow call has succeeded.
+        let is_slow_success = |call: &Call| call.provider == 0 && call.fault == Some(Fault::Slow) && call.delivers;
+        if self.run.calls.iter().any(|call| is_slow_success(call) && (call.end..call.end + 11 * SECOND).contains(&at)) {
             return Ok(());
         }
         // Where a check passes and emails fail, only an email can show a recovery.

@@ -1,5 +1,5 @@
-//! Decides whether a failure is the provider's fault or the message's. How the provider treats other messages shows which
-//! it is, whatever the words of its reply. So one bad message cannot keep a provider out of use.
+//! Decides whether a failure is the provider's fault or the message's. How the provider treats other messages shows
+//! which it is, whatever the words of its reply. So one bad message cannot keep a provider out of use.
 //!
 //! A message is *singled out* when it fails and the provider then accepts another. A refusal is *unclear* if, like
 //! "relay access denied", it does not even claim to be about our account.

@@ -1,5 +1,6 @@
 //! The circuit breaker of one provider. It has no lock and no clock: callers pass the time, and report how each call
-//! ended. It refuses calls as a part of admission (`admission.rs`), and learns their results from a layer (`layers.rs`).
+//! ended. It refuses calls as a part of admission (`admission.rs`), and learns their results from a layer
+//! (`layers.rs`).
 //!
 //! ```text
 //!         failure ratio of the window reached,

@@ -6,8 +6,8 @@
 //! and after a successful account check, *slow start* raises the number of concurrent calls step by step. An *account
 //! check* is a check (it sends no email) that shows whether a misconfigured account works again.
 //!
-//! Some providers verify single addresses. So the refusal of a sender holds only that address, although it is shared and
-//! shown by its domain. Each process finds out for itself which addresses are refused.
+//! Some providers verify single addresses. So the refusal of a sender holds only that address, although it is shared
+//! and shown by its domain. Each process finds out for itself which addresses are refused.
 //!
 //! This module has no lock, clock or random numbers: callers pass the time and the random value. Verdicts on recipients
 //! never cause a cooldown.

@@ -387,7 +387,8 @@ impl HealthTracker {
 }
 
 impl TrackerInner {
-    /// Whether an email asks the other providers first. After a costly failure, one email at a time probes the provider.
+    /// Whether an email asks the other providers first. After a costly failure, one email at a time probes the
+    /// provider.
     fn is_avoided(&self, state: &TrackerState, is_urgent: bool) -> bool {
         let (now, max_time) = (self.context.clock.now(), self.settings.breaker.open_longest);
         let probe_time = max_time.unwrap_or(Duration::MAX).min(state.slow_after(&self.settings));

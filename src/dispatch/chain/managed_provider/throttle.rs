@@ -1,8 +1,9 @@
 //! Paces the calls to a provider that throttles us, as our own rate limit does.
 //!
-//! A *brief* throttle has a Retry-After of a second or two, or none. It only says that a burst was too fast, so it starts
-//! no cooldown. Calls then start at intervals that shrink with each success. Without a Retry-After the provider's rate
-//! has to be searched for: the interval also grows with each throttle, and so stays near the provider's own.
+//! A *brief* throttle has a Retry-After of a second or two, or none. It only says that a burst was too fast, so it
+//! starts no cooldown. Calls then start at intervals that shrink with each success. Without a Retry-After the
+//! provider's rate has to be searched for: the interval also grows with each throttle, and so stays near the provider's
+//! own.
 
 use std::time::Duration;
 

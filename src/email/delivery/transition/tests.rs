@@ -434,7 +434,7 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
             .map(|(class, has_key)| failed(class, has_key, OutcomeScope::Provider));
     let own_fault = failed(Unavailable, false, OutcomeScope::MessageAtProvider);
     let retried = DeliveryState { rounds: 1, ..state() };
-    let in_doubt_for = |seconds| DeliveryState {
+    let unknown_for = |seconds| DeliveryState {
         unknown_since: Some(NOW - Duration::from_secs(seconds)),
         unknown_provider: Some(ProviderName::new("a")),
         ..retried.clone()
@@ -448,10 +448,10 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
         (retried.clone(), &down, (5, false, false)),
         (retried.clone(), &own_fault, (120, true, false)),
         (state(), &lost, (45, true, false)),
-        (in_doubt_for(200), &lost, (120, true, false)),
+        (unknown_for(200), &lost, (120, true, false)),
         (state(), &lost_with_key, (5, true, true)),
-        (in_doubt_for(30), &lost_with_key, (5, false, true)),
-        (in_doubt_for(40), &lost_with_key, (5, false, false)),
+        (unknown_for(30), &lost_with_key, (5, false, true)),
+        (unknown_for(40), &lost_with_key, (5, false, false)),
         (held, &lost_with_key, (60, true, true)),
         (expiring.clone(), &lost_with_key, (5, true, false)),
         (state(), &deferred, (60, true, true)),

@@ -35,7 +35,8 @@ use super::{
 use crate::email::delivery::EventCause;
 
 /// The maximum number of a provider's demotions for small domains, and of its other demotions. Each kind has its own
-/// room, so that small domains cannot keep a mailbox provider from being demoted. A demotion for all emails always fits.
+/// room, so that small domains cannot keep a mailbox provider from being demoted. A demotion for all emails always
+/// fits.
 const MAX_DEMOTIONS: usize = 100;
 
 /// A demotion ends if its fault was not seen for this long. A suspension does not, since nothing may show it again.

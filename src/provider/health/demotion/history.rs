@@ -82,8 +82,8 @@ impl DeliveryHistory {
         if posts_in_batches { settings.slow_after * 2 } else { settings.slow_after }
     }
 
-    /// The latest send time of [`DecisionInput::emails`]. If the provider can report deliveries, only emails whose event
-    /// is due are sampled.
+    /// The latest send time of [`DecisionInput::emails`]. If the provider can report deliveries, only emails whose
+    /// event is due are sampled.
     pub fn sample_until(&self, settings: &DemotionSettings, now: OffsetDateTime) -> OffsetDateTime {
         if settings.can_report_deliveries { now - self.report_due_after(settings) } else { now }
     }

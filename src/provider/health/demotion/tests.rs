@@ -49,7 +49,8 @@ impl Simulation {
     /// Runs a scenario, a list of steps separated by spaces. The step `3*ip@a` means that three emails to different
     /// addresses at the domain `a` bounce with the cause `IP`; `send` lists the other results besides `ip`. `ip@a/news`
     /// is sent from the domain `news`, and `ip@a=7` goes to address 7. In `3*ip@?`, each email goes to a different
-    /// domain, and in `3*ip@k#` to the domains `k0` to `k2`. `wait` lets `slow_after` pass. A decision follows each email, or each group that is joined by `+`.
+    /// domain, and in `3*ip@k#` to the domains `k0` to `k2`. `wait` lets `slow_after` pass. A decision follows each
+    /// email, or each group that is joined by `+`.
     fn play(&mut self, scenario: &str) {
         for word in scenario.split_whitespace() {
             if word == "wait" {

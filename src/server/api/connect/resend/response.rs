@@ -20,7 +20,8 @@ use crate::{
     },
 };
 
-/// The names of fields in Postrider's errors, and what a caller of Resend's API knows them as. They apply in this order.
+/// The names of fields in Postrider's errors, and what a caller of Resend's API knows them as. They apply in this
+/// order.
 const FIELD_NAMES: [(&str, &str); 6] = [
     (" email.metadata", " tags"),
     (" email.", " "),
