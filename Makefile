@@ -13,6 +13,7 @@
 # make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
+# make memory      the peak memory in a burst of invoices and with the largest email, within 256 MiB
 # make delay       how late emails are while a provider fails, beside direct calls and Postfix; 12 minutes, as root
 
 SHELL := bash
@@ -27,7 +28,7 @@ MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help postgres run demo test test-peers check lint-tests dist sqlx openapi \
-  endurance fuzz model histories simulation newest bench delay
+  endurance fuzz model histories simulation newest bench memory delay
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -62,7 +63,7 @@ check: postgres lint-tests
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
 	  tests/deploy/production.sh deploy/examples/curl/send.sh
 	pyflakes3 deploy/examples/python/{send_http,receive_webhook}.py tests/released/harness tests/peers/sdks tests/peers/resend_api \
-	  tests/delay
+	  tests/delay tests/memory
 	cargo fmt --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
@@ -108,6 +109,11 @@ newest: postgres
 
 bench: postgres
 	cargo run --release --locked -- bench
+
+memory: postgres
+	@.ci/packages python:grpc=python3-grpcio
+	cargo build --release --locked
+	/usr/bin/python3 -B tests/memory "$${CARGO_TARGET_DIR:-target}/release/postrider"
 
 # DELAY_ARGS takes other postrider programs to compare, and the options of `python3 tests/delay --help`.
 delay: postgres

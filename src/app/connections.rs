@@ -131,6 +131,11 @@ async fn test_database(settings: &Settings) -> (Vec<CheckStep>, Option<Store>) {
         Ok(missing) => (StepResult::Failed, StartError::NotMigrated(missing).to_string()),
         Err(error) => (StepResult::Failed, error.to_string()),
     };
-    let connection = CheckStep::new("connection", StepResult::Passed, "connected and logged in");
-    (vec![connection, CheckStep::new("tables", result, detail)], Some(store))
+    let mut steps = vec![CheckStep::new("connection", StepResult::Passed, store.database.describe_connection())];
+    match store.database.unmet_requirements().await {
+        Ok(unmet) => steps.extend(unmet),
+        Err(error) => steps.push(CheckStep::new("privileges", StepResult::Failed, error.to_string())),
+    }
+    steps.push(CheckStep::new("tables", result, detail));
+    (steps, Some(store))
 }

@@ -23,7 +23,12 @@ pub mod sandbox;
 mod services;
 mod statistics;
 
-use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, time::Duration};
+use std::{
+    collections::BTreeSet,
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::{net::TcpListener, task::JoinHandle};
@@ -43,13 +48,13 @@ use crate::{
     },
     provider::{health::registry::ProviderRegistry, registry::BuildError},
     server::{
-        api::{Api, ApiContext},
+        api::{Api, ApiContext, PublicPaths},
         console::{Console, Revocations},
         sql_intake::SetupError,
         submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
         web::{LifecycleHandle, WebServer},
     },
-    store::{Outbox, Store, StoreError},
+    store::{FaultKind, Outbox, Store, StoreError},
 };
 use reloadable::ReloadableParts;
 use services::Services;
@@ -136,8 +141,19 @@ pub struct App {
 pub(crate) async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     let store = services::connect(settings).await?;
     let missing = store.database.missing_migrations().await?;
-    store.database.migrate().await?;
-    store.outbox.create_partitions(settings.retention.days_ahead).await?;
+    let migrated = async {
+        store.database.migrate().await?;
+        store.outbox.create_partitions(settings.retention.days_ahead).await
+    };
+    match migrated.await {
+        // A restart must not fail then: the process can still answer queries, and tell the operator.
+        Err(error)
+            if missing == 0 && matches!(error.database_fault(), Some(FaultKind::ReadOnly | FaultKind::DiskFull)) =>
+        {
+            log::warn!(%error, "no migration is missing, but the database takes no writes");
+        }
+        result => drop(result?),
+    }
     store.close().await;
     Ok(missing)
 }
@@ -176,7 +192,10 @@ impl App {
         let services = Services::open(settings).await?;
         let stop_last = CancellationToken::new();
         let stop = stop_last.child_token();
-        let (events_address, events) = event_listener::open(settings, &services, stop.clone()).await?;
+        let endpoints = services.event_endpoints();
+        let (events_address, events) = event_listener::open(settings, endpoints.clone(), stop.clone()).await?;
+        let clients = services.parts.clients.clone();
+        let public_paths = settings.web.is_public.then(|| PublicPaths::new(settings, &lifecycle, endpoints, clients));
 
         let (express, sending) = services.sending(&stop);
         let membership = services.membership();
@@ -200,13 +219,15 @@ impl App {
         lifecycle.set_problems(operator.clone());
 
         let context = settings.process.roles.has(Role::Api).then_some(context);
-        let console_context = context.as_ref().filter(|_| web.is_some() && settings.has_console());
+        let console_context =
+            context.as_ref().filter(|_| (web.is_some() || public_paths.is_some()) && settings.has_console());
         let revocations = match console_context {
             Some(context) => start_console(&services, context, &lifecycle).await,
             None => async {}.boxed(),
         };
         let submission = serve_submission(ports, context.as_ref(), &services, stop.clone())?;
         let api = context.map_or_else(Api::health_only, Api::new).with_problem_sources(services.problems.clone());
+        let api = api.with_public_paths(public_paths);
 
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
@@ -347,12 +368,18 @@ impl EarlyParts {
 
 async fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError> {
     let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
-    let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
+    let configured = settings.server.listen;
+    let mut addresses = vec![configured];
+    // "All addresses" must also work on a host without IPv6.
+    if settings.web.is_public && configured.ip() == Ipv6Addr::UNSPECIFIED {
+        addresses.push((Ipv4Addr::UNSPECIFIED, configured.port()).into());
+    }
+    let listener = TcpListener::bind(addresses.as_slice()).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
     Ok((listener, address))
 }
 
-/// Serves the console on the web port. Returns the part that ends a console session when its API key is removed.
+/// Serves the console. Returns the part that ends a console session when its API key is removed.
 async fn start_console(
     services: &Services<'_>,
     context: &ApiContext,

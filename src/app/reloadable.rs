@@ -114,7 +114,7 @@ impl ReloadableParts {
     fn build(&self, settings: &Settings, changes: &Changes) -> Result<BuiltParts, StartError> {
         let roles = &settings.process.roles;
         let providers = providers::build(settings, changes, &self.providers)?;
-        let event_sources = if roles.has(Role::Api) && settings.events.listen.is_some() {
+        let event_sources = if roles.has(Role::Api) && settings.receives_events() {
             self.event_sources.get().reloaded(settings, changes)?
         } else {
             EventSources::default()

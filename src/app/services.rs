@@ -33,7 +33,7 @@ use crate::{
     operations::{checks::Checker, notice::NoticeSender, operator::Operator, status::StatusLookup},
     primitives::backoff,
     provider::health::registry::ProviderRegistry,
-    server::{api::ApiContext, sql_intake::Readers},
+    server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers},
     store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore},
 };
 
@@ -141,7 +141,8 @@ impl<'a> Services<'a> {
             return (None, with_background(stop.clone().cancelled_owned(), watching).boxed());
         }
         let settings = &self.settings.dispatch;
-        let (express, receiver) = ExpressReceiver::new(settings, &self.parts.chains, &self.notifier, stop.clone());
+        let (express, receiver) =
+            ExpressReceiver::new(settings, self.settings.budgets(), &self.parts.chains, &self.notifier, stop.clone());
         let dispatcher = Dispatcher {
             outbox: self.store.outbox.clone(),
             suppressions: self.store.suppressions.clone(),
@@ -151,7 +152,7 @@ impl<'a> Services<'a> {
             policies: self.parts.policies.clone(),
             settings: settings.clone(),
             retry: RetryPolicy::from(&self.settings.retry),
-            suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
+            suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.receives_events()),
             notifier: self.notifier.clone(),
             problems: self.problems.clone(),
             fault: self.claim_error.clone(),
@@ -281,6 +282,14 @@ impl<'a> Services<'a> {
         self.problems.add(Arc::new(UnexplainedCallFailures { calls, readiness: readiness.clone(), content_store }));
     }
 
+    /// Builds the endpoints to which providers post, if this process receives their events.
+    pub(super) fn event_endpoints(&self) -> Option<Arc<EventEndpoints>> {
+        (self.has(Role::Api) && self.settings.receives_events()).then(|| {
+            let sources = self.parts.event_sources.clone();
+            Arc::new(EventEndpoints::new(self.settings, sources, self.store.events.clone(), self.notifier.clone()))
+        })
+    }
+
     /// Reads the sources of the SQL intake until `stop`, if this process has the API.
     pub(super) fn sql_intake(
         &self,
@@ -302,7 +311,7 @@ impl<'a> Services<'a> {
         let settings = self.settings;
         let store = self.store.clone();
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
-        let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+        let memory = MemoryBudget::new(settings.budgets());
         let operator = Operator::new(
             &self.parts.settings,
             store.clone(),

@@ -17,7 +17,7 @@ use crate::{
 /// Check the settings, report every mistake, and print those in effect.
 ///
 /// The output can be used as a settings file once its secrets are filled in. Standard error names the kinds of events
-/// that each webhook leaves out.
+/// that each webhook leaves out, and with server.public_url, the URL to which each provider posts its events.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -52,7 +52,9 @@ impl CheckConfig {
         warnings.extend(provider_warnings);
         warnings.extend(settings.warnings());
         output::print_result(&settings.summary())?;
-        for note in warnings.into_iter().chain(settings.webhook_notes()) {
+        let notes =
+            settings.webhook_notes().into_iter().chain(settings.memory_note()).chain(settings.public_url_notes());
+        for note in warnings.into_iter().chain(notes) {
             output::print_note(&note)?;
         }
         if self.connect { self.test_connections(&settings).await } else { Ok(ExitStatus::Done) }

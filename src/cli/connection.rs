@@ -1,4 +1,4 @@
-//! Connects commands to the service over gRPC: options, profiles, credentials and TLS. A *profile* is a named set of
+//! Connects commands to the service: options, profiles, credentials and TLS. A *profile* is a named set of
 //! connection options in the user's `profiles.toml`.
 
 use std::{
@@ -22,10 +22,13 @@ use secrecy::{ExposeSecret, SecretString};
 use tonic::{
     metadata::{Ascii, MetadataValue},
     service::{Interceptor, interceptor::InterceptedService},
-    transport::{Channel, ClientTlsConfig, Endpoint, Identity},
+    transport::{ClientTlsConfig, Endpoint, Identity},
 };
 
-use super::CommandError;
+use super::{
+    CommandError,
+    transport::{self, CONNECT_TIMEOUT, Http1, Transport},
+};
 use crate::{
     config::{self, Pem, Profile, read_certificates, read_private_key, show_file},
     proto::v1::{email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient},
@@ -124,7 +127,7 @@ impl TypedValueParser for CallerParser {
 }
 
 /// A channel that adds the [`CallMetadata`] to each call.
-pub(super) type ServiceChannel = InterceptedService<Channel, CallMetadata>;
+pub(super) type ServiceChannel = InterceptedService<Transport, CallMetadata>;
 
 pub(super) type EmailClient = EmailServiceClient<ServiceChannel>;
 
@@ -176,12 +179,18 @@ impl ConnectionOptions {
             .ok()
             .filter(|endpoint| matches!(endpoint.uri().scheme_str(), Some("http" | "https")))
             .ok_or_else(|| CommandError::Usage(self.invalid_address_text(address)))?
-            .connect_timeout(Duration::from_secs(5))
+            .connect_timeout(CONNECT_TIMEOUT)
             .tcp_nodelay(true);
         let endpoint = configure_tls(endpoint, &profile)?;
         let caller = CallMetadata::new(&profile)?;
-        let channel = endpoint.connect().await.map_err(|error| connection_error(address, &error))?;
-        Ok(InterceptedService::new(channel, caller))
+        let http1 = Http1 {
+            address: endpoint.uri().clone(),
+            tls: http1_tls(&profile)?,
+            server_name: profile.server_name,
+            timeout: self.timeout(),
+        };
+        let transport = Box::pin(transport::choose(endpoint.connect().await, http1)).await;
+        Ok(InterceptedService::new(transport.map_err(|error| connection_error(address, &error))?, caller))
     }
 
     /// The error message for an invalid address.
@@ -318,15 +327,7 @@ fn configure_tls(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, Comm
         return Ok(endpoint);
     }
 
-    let roots = match profile.ca_file {
-        Some(_) => RootCertStore::empty(),
-        None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
-    };
-    let ca_file = profile.ca_file.as_deref();
-    let verifier = config::ServerVerifier::with_file(roots, ca_file.map(Pem::from).as_ref()).map_err(|error| {
-        CommandError::Usage(format!("--ca-file {}: {error}", ca_file.map(show_file).unwrap_or_default()))
-    })?;
-
+    let verifier = verifier(profile)?;
     let tls = ClientTlsConfig::new();
     let tls = match (&profile.certificate_file, &profile.key_file) {
         (Some(certificate), Some(key)) => {
@@ -347,6 +348,28 @@ fn configure_tls(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, Comm
     endpoint
         .tls_config_with_verifier(tls, Arc::new(verifier))
         .map_err(|error| CommandError::Usage(format!("TLS: {}", root_cause(&error))))
+}
+
+/// The same TLS for HTTP/1.1. [`configure_tls`] has checked the files.
+fn http1_tls(profile: &Profile) -> Result<rustls::ClientConfig, CommandError> {
+    let tls = verifier(profile)?.into_client();
+    let Some((certificate, key)) = profile.certificate_file.as_deref().zip(profile.key_file.as_deref()) else {
+        return Ok(tls.with_no_client_auth());
+    };
+    let chain = read_certificates(&certificate.into()).map_err(CommandError::usage)?;
+    let key = read_private_key(&key.into()).map_err(CommandError::usage)?;
+    tls.with_client_auth_cert(chain, key).map_err(|error| CommandError::Usage(format!("TLS: {error}")))
+}
+
+fn verifier(profile: &Profile) -> Result<config::ServerVerifier, CommandError> {
+    let roots = match profile.ca_file {
+        Some(_) => RootCertStore::empty(),
+        None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
+    };
+    let ca_file = profile.ca_file.as_deref();
+    config::ServerVerifier::with_file(roots, ca_file.map(Pem::from).as_ref()).map_err(|error| {
+        CommandError::Usage(format!("--ca-file {}: {error}", ca_file.map(show_file).unwrap_or_default()))
+    })
 }
 
 /// Reads a PEM file, after `check` has found its content valid.

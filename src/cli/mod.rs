@@ -31,6 +31,7 @@ mod show;
 mod sql_intake;
 mod status;
 mod suppressions;
+mod transport;
 mod webhooks;
 
 use std::{ffi::OsString, path::PathBuf, process::ExitCode};

@@ -285,6 +285,10 @@ impl CommandError {
                 _ => {}
             }
         }
+        // This is how the client of gRPC-Web reports a response that breaks off, as when a proxy ends a quiet stream.
+        if status.message().starts_with("tonic-web: ") {
+            return Self::Unavailable(BROKEN_PIPE.to_owned());
+        }
         match status.code() {
             Code::InvalidArgument
             | Code::AlreadyExists

@@ -47,6 +47,9 @@ impl Serve {
         for warning in settings.warnings() {
             log::warn!("{warning}");
         }
+        if let Some(note) = settings.memory_note() {
+            log::info!("{note}");
+        }
         let mut signals = StopSignals::new()?;
         let app = tokio::select! {
             app = self.start(&settings) => app?,
@@ -176,10 +179,11 @@ fn read_source(file: &ConfigFile, roles: Option<&Roles>) -> Result<SettingsSourc
     SettingsSource::read(file.config.as_deref(), variables).map_err(CommandError::usage)
 }
 
-/// Asks the process that listens at the address in the setting `web.listen` whether it is ready, and prints its answer.
+/// Asks the process that serves the probes of these settings whether it is ready, and prints its answer.
 pub(super) async fn run_ready(file: &ConfigFile) -> Result<ExitStatus, CommandError> {
     let settings = config::load_table("web", file.config.as_deref(), env::vars_os()).map_err(CommandError::usage)?;
-    let Some(address) = settings.web.listen.filter(|address| address.port() != 0) else {
+    let address = settings.web.listen.or(settings.web.is_public.then_some(settings.server.listen));
+    let Some(address) = address.filter(|address| address.port() != 0) else {
         return Err(CommandError::usage("web.listen has no port, so the service cannot be asked"));
     };
     let answer = web::ask_readiness(address).await;

@@ -114,6 +114,14 @@ impl Value for Chain {
     }
 }
 
+/// A single provider needs no chain in the settings.
+pub(super) fn add_default(settings: &mut Settings, problems: &SettingsProblems) {
+    let needs_one = settings.process.roles.has(Role::Dispatch) && settings.chains.is_empty();
+    if needs_one && settings.providers.len() == 1 && problems.is_valid("chains") {
+        settings.chains.insert(DEFAULT_CHAIN.to_owned(), settings.providers.keys().collect());
+    }
+}
+
 /// Checks the chains and the routes.
 pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_default(settings, problems);

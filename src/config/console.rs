@@ -8,7 +8,7 @@ use super::{
 };
 
 section! {
-    /// The console, on the port of `web.listen`.
+    /// The console, on the port of `web.listen` and at `server.public_url`.
     #[derive(Clone, Debug)]
     pub struct ConsoleSettings {
         /// Whether the console is served; see [`Settings::has_console`] for the default.

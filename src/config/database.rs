@@ -27,8 +27,8 @@ section! {
         /// clean up or list messages get ten minutes.
         statement_timeout: Duration = 5 * SECOND => within(millis(100)..=10 * MINUTE),
         /// `session` for a direct connection or a pooler in session mode; `transaction` for a pooler in transaction
-        /// mode, such as PgBouncer.
-        pooling: Pooling = Pooling::Session => any,
+        /// mode, such as PgBouncer. By default, any pooler is taken to be in transaction mode.
+        pooling: Option<Pooling> => optional,
         /// Whether content is compressed. Compression begins only when every running process can read compressed
         /// content.
         compression: bool = true => any,

@@ -22,7 +22,14 @@ const IGNORED: [(&[&str], &str); 6] = [
     (&["database", "content_store", "intake"], "dev uses only its own database"),
     (&["providers", "chains", "routes"], "dev sends every email to its test providers"),
     (
-        &["server.listen", "submission.listen", "submission.listen_tls", "web.listen", "events.listen"],
+        &[
+            "server.listen",
+            "server.public_url",
+            "submission.listen",
+            "submission.listen_tls",
+            "web.listen",
+            "events.listen",
+        ],
         "dev takes its addresses from --listen, --submission and --web",
     ),
     (&["server.tls", "server.plain_text", "submission.plain_text", "clients.*.certificate_names"], "dev uses no TLS"),

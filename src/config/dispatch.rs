@@ -18,8 +18,9 @@ section! {
         express: bool = true => any,
         /// The maximum number of messages that one claim takes.
         claim_size: usize = 100 => within(1..=1000),
-        /// The maximum number of bytes held in memory for sending: the emails' content plus its MIME encoding.
-        content_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=1 << 36),
+        /// The maximum number of bytes held in memory for sending: the emails' content plus its MIME encoding. See
+        /// [`Settings::budgets`].
+        content_bytes: Option<usize> => optional_within(1024 * 1024..=1 << 36),
         /// The shortest delay between two polls, and the delay after a failed statement.
         poll_shortest: Duration = millis(50) => within(millis(1)..=MINUTE),
         /// The longest delay between two polls of an idle process. Behind a pooler in transaction mode, such as

@@ -39,7 +39,7 @@ section! {
         /// Whether a spam complaint suppresses the address only for the sending client, or for all clients.
         complaints: ComplaintScope = ComplaintScope::Client => any,
         /// Whether an address is suppressed when a provider rejects it as an unknown recipient. The default is true
-        /// only if `events.listen` is set.
+        /// only if events are received.
         refusals: Option<bool> => optional,
     }
 }

@@ -9,7 +9,7 @@
 //! setting's path in capitals, with two underscores between levels (`POSTRIDER_PROVIDERS__BACKUP__PASSWORD`) and commas
 //! between the items of a list. An empty variable counts as not set. A variable for a list, or for a whole top-level
 //! table, can hold an inline TOML value. That is the way to set routes, and keys with characters that a variable's name
-//! cannot contain.
+//! cannot contain. Hosting platforms set `DATABASE_URL` and `PORT`, which apply if no setting says otherwise.
 //!
 //! A secret can be given as a file (`password_file`) instead; the structs then hold its content. Certificates and keys
 //! have the same two forms, and the structs hold a [`Pem`].
@@ -30,10 +30,12 @@ mod dispatch;
 mod environment_tests;
 mod events;
 mod log_filter;
+mod memory;
 mod policy;
 mod process;
 mod profile;
 mod providers;
+mod public_url;
 mod reader;
 mod reload;
 mod server;
@@ -69,6 +71,7 @@ pub(crate) use dev::{DevSettings, dev_key, load_for_dev};
 pub use dispatch::{Dispatch, Growth, Retry};
 pub use events::{ComplaintScope, Events, Suppression};
 pub(crate) use log_filter::read_log_filter;
+pub use memory::Budgets;
 pub use policy::{ClientPolicy, Policy};
 pub use process::{LogFormat, Roles, Telemetry, Web};
 pub(crate) use process::{Process, Role};
@@ -155,6 +158,7 @@ impl Settings {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = database::warnings(self);
         warnings.extend(server::warnings(self));
+        warnings.extend(memory::warning(self));
         warnings.extend(providers::warnings(self));
         warnings.extend(chains::warnings(self));
         warnings.extend(policy::warnings(self));
@@ -180,8 +184,11 @@ impl Settings {
     /// Applies the environment to the tables of the file, reads them into settings, and checks the result.
     fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut SettingsProblems) -> Self {
         environment.overlay(&mut tree, problems);
+        environment.add_database_url(&mut tree, problems);
         reader::paths::locate_files(&mut tree, file, problems);
         let mut settings = SettingsReader::read(String::new(), tree, Self::default(), problems);
+        public_url::apply(&mut settings, environment, problems);
+        chains::add_default(&mut settings, problems);
         for priority in settings.routes.iter_mut().flat_map(|route| &mut route.priorities) {
             priority.make_ascii_uppercase();
         }
@@ -193,6 +200,7 @@ impl Settings {
     /// Validates the rules that a value's type cannot express, including rules that involve several settings.
     fn check(&self, problems: &mut SettingsProblems) {
         server::check(self, problems);
+        public_url::check(self, problems);
         submission::check(self, problems);
         clients::check(self, problems);
         console::check(self, problems);

@@ -12,11 +12,16 @@ use super::{
 pub struct Process {
     /// The roles that this process runs.
     pub roles: Roles,
+    /// The memory that it may use; by default, the limit of its container.
+    pub memory_bytes: Option<usize>,
 }
 
 impl Section for Process {
     fn visit(self, v: &mut impl Visitor) -> Self {
-        Self { roles: Roles(v.any("roles", self.roles.0)) }
+        Self {
+            roles: Roles(v.any("roles", self.roles.0)),
+            memory_bytes: v.optional_within("memory_bytes", self.memory_bytes, 64 << 20..=1 << 40),
+        }
     }
 }
 
@@ -121,6 +126,15 @@ section! {
     pub struct Web {
         /// The address of `/metrics`, `/livez`, `/readyz` and `/console`; port 0 takes any free port.
         listen: Option<SocketAddr> => optional,
+        /// Whether the API's port serves these paths too, because of `server.public_url`.
+        is_public: bool = false => internal,
+    }
+}
+
+impl Web {
+    /// Whether any port has `/metrics`.
+    pub(crate) fn serves_metrics(&self) -> bool {
+        self.listen.is_some() || self.is_public
     }
 }
 

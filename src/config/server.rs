@@ -16,6 +16,9 @@ section! {
     /// Where and how the API server listens.
     #[derive(Clone, Debug)]
     pub struct Server {
+        /// The URL at which a proxy with TLS serves this port. The port then also has the console, providers' events and
+        /// the probes.
+        public_url: Option<String> => optional,
         /// The address it listens on; port 0 takes any free port.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 50051)) => any,
         /// Where unencrypted calls are allowed if there is no certificate.
@@ -33,10 +36,10 @@ section! {
         /// The largest request in bytes.
         max_request_bytes: usize = 40 * 1024 * 1024 => within(64 * 1024..=GIB),
         /// The memory budget in bytes for all requests in progress and for large responses. A request counts with its
-        /// decompressed size, plus the memory for its decoded repeated fields.
-        max_inflight_bytes: usize = 256 * 1024 * 1024 => within(128 * 1024..=64 * GIB),
-        /// The maximum bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
-        waiting_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=64 * GIB),
+        /// decompressed size, plus the memory for its decoded repeated fields. See [`Settings::budgets`].
+        max_inflight_bytes: Option<usize> => optional_within(128 * 1024..=64 * GIB),
+        /// The maximum bytes of content waiting to be stored; further calls wait. See [`Settings::budgets`].
+        waiting_bytes: Option<usize> => optional_within(1024 * 1024..=64 * GIB),
         /// The timeout of a call. If the caller's deadline is shorter, that applies.
         call_timeout: Duration = 30 * SECOND => within(millis(100)..=10 * MINUTE),
         /// The maximum number of concurrent WatchStatus calls in one process; further ones get RESOURCE_EXHAUSTED.
@@ -64,7 +67,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
     check_ports(settings, problems);
     check_listen(settings, problems);
     check_tls(&settings.server.tls, problems);
-    let Server { max_request_bytes: request, max_inflight_bytes: inflight, .. } = settings.server;
+    let (request, inflight) = (settings.server.max_request_bytes, settings.budgets().max_inflight_bytes);
     let message = settings.policy.max_message_bytes;
     let error_text = format!("expected policy.max_message_bytes ({message}) at least");
     problems.require(
@@ -100,7 +103,7 @@ fn covers(wildcard: IpAddr, ip: IpAddr) -> bool {
 /// `api` is exempt, since it serves only health checks.
 fn check_listen(settings: &Settings, problems: &mut SettingsProblems) {
     let server = &settings.server;
-    if server.listen.ip().is_loopback() || !settings.process.roles.has(Role::Api) {
+    if server.public_url.is_some() || server.listen.ip().is_loopback() || !settings.process.roles.has(Role::Api) {
         return;
     }
     let error_text = "expected a loopback address, since there are no [clients] and so calls are not authenticated";

@@ -91,7 +91,7 @@ fn check_url(name: &str, source: &IntakeSource, settings: &Settings) -> Result<(
     if let Some(url) = &source.url {
         let checked = DatabaseUrl::check(url.expose_secret());
         checked.map_err(|reason| format!("{reason}; expected postgres://user:password@host:port/database"))?;
-    } else if source.reader == IntakeReader::Log && database.pooling == Pooling::Transaction {
+    } else if source.reader == IntakeReader::Log && database.pooling == Some(Pooling::Transaction) {
         return Err("missing, expected a direct connection for the log reader: database.url is a pooler's".to_owned());
     }
     let url = source.url_or(database).map(SecretString::expose_secret);

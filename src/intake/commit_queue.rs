@@ -15,7 +15,7 @@ use crate::{
     dispatch::dispatcher::ExpressPath,
     email::message::MessageId,
     primitives::byte_budget::{ByteBudget, ReservedBytes},
-    store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
+    store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content, max_wait_for_memory},
 };
 
 /// The maximum number of concurrent flushes: while one commits, the next is sent to the database. More flushes help on
@@ -137,7 +137,7 @@ impl CommitQueue {
         recipients: Option<RecipientReservation>,
     ) -> Result<Receipt, Error> {
         let plain = encode_content(&new.message);
-        let reserved = self.shared.reserve(plain.bytes.len())?;
+        let reserved = self.shared.reserve(plain.bytes.len()).await?;
         let content = match self.shared.outbox.pack(new.message.id, plain).await {
             Ok(content) => content,
             Err(error) => {
@@ -173,10 +173,15 @@ impl CommitQueue {
 }
 
 impl Shared {
-    /// Reserves `bytes` in the queue's memory budget. Content that is larger than the whole budget is accepted if
-    /// nothing else waits.
-    fn reserve(&self, bytes: usize) -> Result<ReservedBytes, Error> {
-        self.budget.try_reserve_allowing_oversized(bytes).ok_or(Error::Overloaded { retry_after: RETRY_AFTER })
+    /// Reserves `bytes` in the queue's memory budget, and waits a while if it is full. Content that is larger than the
+    /// whole budget is accepted if nothing else waits.
+    async fn reserve(&self, bytes: usize) -> Result<ReservedBytes, Error> {
+        let reserve = || self.budget.try_reserve_allowing_oversized(bytes);
+        let reserved = match reserve() {
+            Some(reserved) => Some(reserved),
+            None => Box::pin(self.budget.wait_for(max_wait_for_memory(), reserve)).await,
+        };
+        reserved.ok_or(Error::Overloaded { retry_after: RETRY_AFTER })
     }
 
     /// Adds a message to the queue, and starts a flush if another one may run.

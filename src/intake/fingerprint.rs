@@ -64,6 +64,7 @@ fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
         validate_only: _,
         ignore_suppression,
         sensitive,
+        trace: _,
         unreadable: _,
     } = request;
 

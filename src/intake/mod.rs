@@ -156,7 +156,7 @@ impl Intake {
         Self {
             rules,
             sql_clients: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
-            queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
+            queue: CommitQueue::new(outbox.clone(), settings.budgets().waiting_bytes, express, notifier.clone()),
             notifier,
             refusals: RefusalLog::default().with_outbox(outbox.clone()),
             calls: CallResults::default(),
@@ -451,7 +451,7 @@ impl RequestParser {
             client: client.clone(),
             accepted_at: self.now,
             correlation_id,
-            trace: trace.clone(),
+            trace: request.trace.unwrap_or_else(|| trace.clone()),
             priority: request.priority,
             unknown_outcome: request.unknown_outcome,
             ignores_suppression: request.ignore_suppression,

@@ -17,7 +17,7 @@ pub enum DatabaseState {
     OutOfConnections,
     /// It answers, but statements time out because a table is locked.
     Locked,
-    /// It is read-only, for instance because it is a standby.
+    /// It is read-only, because it is a standby or its host has set it so at a full disk.
     ReadOnly,
     /// Its disk is full.
     DiskFull,

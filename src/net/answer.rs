@@ -114,7 +114,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_memory_of_an_answer_is_reserved_until_it_is_read_or_dropped() {
-        let budget = MemoryBudget::new(2 * BYTES);
+        let budget = MemoryBudget::of_size(2 * BYTES, 2 * BYTES);
         let has_room = async || timeout(Duration::from_secs(1), budget.reserve_content(BYTES)).await.is_ok();
         let body = answer(&budget).await;
         assert_eq!(body.size_hint().exact(), Some(BYTES as u64));
@@ -127,7 +127,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_answer_that_is_not_read_frees_its_memory_and_ends_with_an_error() {
-        let (budget, start) = (MemoryBudget::new(2 * BYTES), Instant::now());
+        let (budget, start) = (MemoryBudget::of_size(2 * BYTES, 2 * BYTES), Instant::now());
         let unread = answer(&budget).await;
         budget.reserve_content(BYTES).await.expect("there is room");
         assert_eq!(start.elapsed(), STALL_TIMEOUT);

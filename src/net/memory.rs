@@ -1,10 +1,19 @@
 //! The memory budget that all requests and responses of a process share, across all ports.
 
-use std::sync::Arc;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::primitives::byte_budget::{ByteBudget, ReservedBytes};
+use crate::{
+    config::Budgets,
+    primitives::byte_budget::{ByteBudget, ReservedBytes},
+};
 
 /// Requests up to this size count as small. They may also use a part of the budget that is set aside for them, so that
 /// a few large requests cannot block them.
@@ -12,6 +21,14 @@ const SMALL_REQUEST_BYTES: usize = 64 * 1024;
 
 /// This fraction of the budget (one eighth) is set aside for small requests.
 const SMALL_RESERVE_DIVISOR: usize = 8;
+
+/// A request is admitted only if this fraction of the budget stays free. The admitted requests need it, because they
+/// grow a little when they are decoded.
+const HEADROOM_DIVISOR: usize = 16;
+
+/// A request that waits has some of its body in buffers: at most what one stream of HTTP/2 may send ahead. So this many
+/// of the largest can wait.
+const WAITING_STREAMS: usize = 256;
 
 /// How many bytes one permit of the `content` semaphore stands for. One call can acquire at most `u32::MAX` permits.
 const PERMIT_BYTES: usize = 1024;
@@ -23,6 +40,13 @@ pub struct MemoryBudget(Arc<Limits>);
 #[derive(Debug)]
 struct Limits {
     total: ByteBudget,
+    /// The most that one request may need.
+    max_per_request: usize,
+    /// The most that one request counts. If the budget is lowered to fit the memory of the process, a request may be
+    /// larger than all of it. It then takes so much that no other large one fits.
+    max_counted: usize,
+    /// The buffers of the requests that wait for memory.
+    waiting: ByteBudget,
     /// Limits the memory for reading stored emails to half of the budget, so that operators who read emails leave
     /// memory for clients that send.
     content: Arc<Semaphore>,
@@ -33,6 +57,8 @@ struct Limits {
 pub(crate) struct ReservedMemory {
     budget: MemoryBudget,
     reserved: ReservedBytes,
+    /// What the request needs. Less is reserved if that is over `max_counted`.
+    bytes: AtomicUsize,
 }
 
 /// The budget has too little free memory for a reservation.
@@ -40,15 +66,26 @@ pub(crate) struct ReservedMemory {
 pub(crate) struct MemoryFull;
 
 impl MemoryBudget {
-    /// Creates a budget of `limit` bytes.
-    pub fn new(limit: usize) -> Self {
-        let content = Arc::new(Semaphore::new(permits_for_bytes(limit / 2) as usize));
-        Self(Arc::new(Limits { total: ByteBudget::new(limit), content }))
+    pub fn new(Budgets { max_inflight_bytes: max, inflight_bytes: limit, .. }: Budgets) -> Self {
+        let max_per_request = max - max / SMALL_RESERVE_DIVISOR;
+        Self(Arc::new(Limits {
+            total: ByteBudget::new(limit),
+            max_per_request,
+            max_counted: if limit < max { limit / 4 * 3 } else { max_per_request },
+            waiting: ByteBudget::new(stream_window_bytes(limit) * WAITING_STREAMS),
+            content: Arc::new(Semaphore::new(permits_for_bytes(limit / 2) as usize)),
+        }))
+    }
+
+    #[cfg(test)]
+    pub(super) fn of_size(max_inflight_bytes: usize, inflight_bytes: usize) -> Self {
+        Self::new(Budgets { max_inflight_bytes, inflight_bytes, ..crate::config::Settings::default().budgets() })
     }
 
     /// Creates an empty reservation, which the caller can grow.
     pub(crate) fn reserve(&self) -> ReservedMemory {
-        ReservedMemory { budget: self.clone(), reserved: self.0.total.empty_reservation() }
+        let reserved = self.0.total.empty_reservation();
+        ReservedMemory { budget: self.clone(), reserved, bytes: AtomicUsize::new(0) }
     }
 
     /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
@@ -73,9 +110,9 @@ impl MemoryBudget {
         Ok(AnswerMemory::new(memory, permit))
     }
 
-    /// The most that one request may reserve: the budget without the part for small requests.
+    /// The most that one request may need: `server.max_inflight_bytes` without the part for small requests.
     pub(crate) fn max_per_request(&self) -> usize {
-        self.limit() - self.limit() / SMALL_RESERVE_DIVISOR
+        self.0.max_per_request
     }
 
     fn limit(&self) -> usize {
@@ -89,20 +126,64 @@ impl ReservedMemory {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.reserved.bytes()
+        self.bytes.load(Relaxed)
     }
 
     /// Adds `bytes` to the reservation.
     pub(crate) fn grow_by(&self, bytes: usize) -> Result<(), MemoryFull> {
-        let is_small = self.bytes() + bytes <= SMALL_REQUEST_BYTES;
-        let limit = if is_small { self.budget.limit() } else { self.budget.max_per_request() };
-        if self.reserved.try_grow_within(bytes, limit) { Ok(()) } else { Err(MemoryFull) }
+        self.grow_to(self.bytes() + bytes)
     }
 
     /// Grows the reservation to a total of `bytes`. It never shrinks.
     pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
-        self.grow_by(bytes.saturating_sub(self.bytes()))
+        self.grow_with_headroom(bytes, 0)
     }
+
+    /// Reserves the size that a request has announced, if there is room and it need not wait behind others.
+    pub(crate) fn try_admit(&self, bytes: usize) -> bool {
+        let may_pass = bytes <= self.bytes().max(SMALL_REQUEST_BYTES) || !self.budget.0.total.has_waiting_tasks();
+        may_pass && self.admit_if_free(bytes)
+    }
+
+    /// Reserves the size that a request has announced, and waits for room up to `max_wait`. Call it before the body is
+    /// read: requests that held a part of their memory could wait for each other.
+    pub(crate) async fn admit(&self, bytes: usize, max_wait: Duration) -> Result<(), MemoryFull> {
+        if self.try_admit(bytes) {
+            return Ok(());
+        }
+        let Limits { total, waiting, .. } = &*self.budget.0;
+        let buffered = bytes.min(stream_window_bytes(total.limit()));
+        let _place = waiting.try_reserve_allowing_oversized(buffered).ok_or(MemoryFull)?;
+        total.wait_for(max_wait, || self.admit_if_free(bytes).then_some(())).await.ok_or(MemoryFull)
+    }
+
+    fn admit_if_free(&self, bytes: usize) -> bool {
+        self.grow_with_headroom(bytes, self.budget.limit() / HEADROOM_DIVISOR).is_ok()
+    }
+
+    fn grow_with_headroom(&self, bytes: usize, headroom: usize) -> Result<(), MemoryFull> {
+        let Limits { total, max_per_request, max_counted, .. } = &*self.budget.0;
+        let for_small = if bytes <= SMALL_REQUEST_BYTES { 0 } else { total.limit() / SMALL_RESERVE_DIVISOR };
+        let growth = bytes.min(*max_counted).saturating_sub(self.reserved.bytes());
+        let fits = growth == 0 || self.reserved.try_grow_within(growth, total.limit() - for_small - headroom);
+        if !fits || bytes > *max_per_request {
+            return Err(MemoryFull);
+        }
+        self.bytes.fetch_max(bytes, Relaxed);
+        Ok(())
+    }
+}
+
+/// The flow-control windows of HTTP/2 for a budget: that of a stream, and that of a connection. The connection's is
+/// larger than all that waiting requests may hold of it, or they would stall the requests that they wait for.
+pub(crate) fn http2_windows(inflight_bytes: usize) -> (u32, u32) {
+    let stream = u32::try_from(stream_window_bytes(inflight_bytes)).expect("it is at most 1 MiB");
+    (stream, stream * (WAITING_STREAMS as u32 + 16))
+}
+
+/// The bounds are the initial window of RFC 9113, and the default of hyper.
+fn stream_window_bytes(inflight_bytes: usize) -> usize {
+    (inflight_bytes / WAITING_STREAMS).clamp(64 * 1024, 1024 * 1024)
 }
 
 fn permits_for_bytes(bytes: usize) -> u32 {
@@ -127,9 +208,26 @@ mod tests {
 
     use super::*;
 
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_that_is_larger_than_a_lowered_budget_waits_and_goes_alone() {
+        let budget = MemoryBudget::of_size(800 * SMALL_REQUEST_BYTES, 32 * SMALL_REQUEST_BYTES);
+        let [first, huge, later, small] = std::array::from_fn(|_| budget.reserve());
+        assert!(first.try_admit(10 * SMALL_REQUEST_BYTES));
+        let mut admitted = Box::pin(huge.admit(700 * SMALL_REQUEST_BYTES, MINUTE));
+        assert!(admitted.as_mut().now_or_never().is_none());
+        assert!(!later.try_admit(3 * SMALL_REQUEST_BYTES), "it is behind the huge one");
+        drop(first);
+        admitted.await.expect("it goes alone");
+        assert!(small.try_admit(SMALL_REQUEST_BYTES));
+        later.admit(3 * SMALL_REQUEST_BYTES, MINUTE).await.expect_err("there is no room in time");
+        huge.grow_by(1).expect_err("it is at the limit of one request");
+    }
+
     #[tokio::test]
     async fn content_waits_for_other_content_and_leaves_half_of_the_budget() {
-        let budget = MemoryBudget::new(80 * SMALL_REQUEST_BYTES);
+        let budget = MemoryBudget::of_size(80 * SMALL_REQUEST_BYTES, 80 * SMALL_REQUEST_BYTES);
         let oversized = budget.reserve_content(usize::MAX).await.expect("it goes alone");
         assert!(budget.reserve_content(1).now_or_never().is_none());
         let request = budget.reserve();
@@ -144,7 +242,7 @@ mod tests {
 
     #[test]
     fn large_requests_leave_room_for_small_ones() {
-        let budget = MemoryBudget::new(8 * SMALL_REQUEST_BYTES);
+        let budget = MemoryBudget::of_size(8 * SMALL_REQUEST_BYTES, 8 * SMALL_REQUEST_BYTES);
         let (large, other, small) = (budget.reserve(), budget.reserve(), budget.reserve());
         large.grow_by(6 * SMALL_REQUEST_BYTES).expect("there is room");
         other.grow_by(SMALL_REQUEST_BYTES).expect("there is room");

@@ -15,8 +15,6 @@ mod unauthenticated;
 pub(crate) use self::http::{HttpHandler, HttpLimits, serve_http};
 pub(crate) use listener::{AcceptedConnection, OpenConnections, Protocol};
 pub use memory::MemoryBudget;
-pub(crate) use memory::{AnswerMemory, MemoryFull, ReservedMemory};
+pub(crate) use memory::{AnswerMemory, MemoryFull, ReservedMemory, http2_windows};
 pub(crate) use tls::Tls;
-#[cfg(test)]
-pub(crate) use unauthenticated::UnauthenticatedConnections;
-pub(crate) use unauthenticated::{UnauthenticatedConnection, UnfinishedHeaders};
+pub(crate) use unauthenticated::{UnauthenticatedConnection, UnauthenticatedConnections, UnfinishedHeaders};

@@ -85,7 +85,7 @@ impl UnauthenticatedConnections {
     }
 
     /// Closes the oldest connection. Returns whether there was one.
-    fn evict_oldest(&self) -> bool {
+    pub(crate) fn evict_oldest(&self) -> bool {
         let mut list = self.0.lock();
         let Some(&oldest) = list.evictions.keys().next() else { return false };
         list.evict(oldest);

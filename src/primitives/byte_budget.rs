@@ -1,30 +1,46 @@
 //! Limits the total number of bytes that concurrent tasks hold in memory. A reservation that does not fit fails
-//! immediately instead of waiting.
+//! immediately, unless it is made in [`ByteBudget::wait_for`].
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering::Relaxed},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use tokio::{
+    sync::{Mutex, Notify},
+    time::timeout,
 };
 
 /// A limit in bytes, and the sum of the reservations against it.
 #[derive(Debug)]
 pub(crate) struct ByteBudget {
     limit: usize,
-    reserved: Arc<AtomicUsize>,
+    total: Arc<Total>,
+    /// Tasks that wait for room do so in line, so that small reservations do not keep a large one waiting.
+    line: Mutex<()>,
+}
+
+/// The sum of all reservations of a budget.
+#[derive(Debug, Default)]
+struct Total {
+    bytes: AtomicUsize,
+    released: Notify,
 }
 
 /// Bytes that are reserved from a budget. They are released on drop.
 #[derive(Debug)]
 pub(crate) struct ReservedBytes {
-    /// The sum of all reservations of the budget.
-    total: Arc<AtomicUsize>,
+    total: Arc<Total>,
     limit: usize,
     bytes: AtomicUsize,
 }
 
 impl ByteBudget {
     pub(crate) fn new(limit: usize) -> Self {
-        Self { limit, reserved: Arc::default() }
+        Self { limit, total: Arc::default(), line: Mutex::default() }
     }
 
     pub(crate) fn limit(&self) -> usize {
@@ -33,7 +49,7 @@ impl ByteBudget {
 
     #[cfg(test)]
     pub(crate) fn reserved(&self) -> usize {
-        self.reserved.load(Relaxed)
+        self.total.bytes.load(Relaxed)
     }
 
     /// Starts a reservation of no bytes, which can grow.
@@ -45,12 +61,31 @@ impl ByteBudget {
     /// budget proceed, but only alone.
     pub(crate) fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| total == 0 || *sum <= self.limit);
-        self.reserved.fetch_update(Relaxed, Relaxed, add).ok()?;
+        self.total.bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
         Some(self.guard(bytes))
     }
 
+    pub(crate) fn has_waiting_tasks(&self) -> bool {
+        self.line.try_lock().is_err()
+    }
+
+    /// Waits in line, and then calls `reserve` after each release until it succeeds. Gives up after `max_wait`.
+    pub(crate) async fn wait_for<T>(&self, max_wait: Duration, reserve: impl Fn() -> Option<T>) -> Option<T> {
+        let in_line = async {
+            let _turn = self.line.lock().await;
+            loop {
+                let released = self.total.released.notified();
+                if let Some(reserved) = reserve() {
+                    return reserved;
+                }
+                released.await;
+            }
+        };
+        timeout(max_wait, in_line).await.ok()
+    }
+
     fn guard(&self, bytes: usize) -> ReservedBytes {
-        ReservedBytes { total: self.reserved.clone(), limit: self.limit, bytes: AtomicUsize::new(bytes) }
+        ReservedBytes { total: self.total.clone(), limit: self.limit, bytes: AtomicUsize::new(bytes) }
     }
 }
 
@@ -69,7 +104,7 @@ impl ReservedBytes {
     #[must_use]
     pub(crate) fn try_grow_within(&self, bytes: usize, limit: usize) -> bool {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| *sum <= limit);
-        let fits = self.total.fetch_update(Relaxed, Relaxed, add).is_ok();
+        let fits = self.total.bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
         if fits {
             self.bytes.fetch_add(bytes, Relaxed);
         }
@@ -79,7 +114,8 @@ impl ReservedBytes {
 
 impl Drop for ReservedBytes {
     fn drop(&mut self) {
-        self.total.fetch_sub(*self.bytes.get_mut(), Relaxed);
+        self.total.bytes.fetch_sub(*self.bytes.get_mut(), Relaxed);
+        self.total.released.notify_waiters();
     }
 }
 

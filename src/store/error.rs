@@ -321,6 +321,10 @@ impl ConnectError {
         }
     }
 
+    pub(super) fn is_read_only(&self) -> bool {
+        self.code == READ_ONLY
+    }
+
     /// Whether another try may succeed soon: the server is unreachable, starting, read-only or out of connections.
     pub(super) fn may_succeed_soon(&self) -> bool {
         self.code.starts_with("08") || [READ_ONLY, OUT_OF_CONNECTIONS, "57P03"].contains(&&*self.code)

@@ -44,7 +44,7 @@ pub use cluster::notifier::{DueWork, Notifier};
 pub use cluster::provider_state::ProviderTimes;
 pub use cluster::{Cluster, Member, Membership};
 pub use database::Database;
-pub(crate) use database::Servers;
+pub(crate) use database::{IS_DIRECT, Servers};
 pub(crate) use error::DatabaseFault;
 pub use error::{FaultKind, StoreError};
 pub(crate) use events::EventLog;
@@ -104,7 +104,7 @@ pub struct Store {
 
 impl Store {
     /// Connects to the database at `url` and measures its clock. Fails if the database does not answer within
-    /// `acquire_timeout`, or if its encoding is unsuitable. Does not touch the tables: see [`Database::migrate`].
+    /// `acquire_timeout`, or if its version or encoding is unsuitable. Does not touch the tables: see [`Database::migrate`].
     pub async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
         Database::connect(settings, url).await.map(Self::new)
     }
@@ -112,7 +112,7 @@ impl Store {
     #[cfg(test)]
     pub(crate) fn unconnected(url: &str) -> Self {
         let servers = Servers::parse(&url.into(), None).expect("tests pass a valid URL");
-        Self::new(Database::new(&config::Database::default(), &Arc::new(servers)))
+        Self::new(Database::new(&config::Database::default(), &Arc::new(servers), config::Pooling::Session))
     }
 
     fn new(database: Database) -> Self {

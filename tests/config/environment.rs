@@ -152,3 +152,46 @@ fn a_route_for_a_client_that_is_not_configured_gets_a_warning() {
         ]
     );
 }
+
+const PLATFORM: [(&str, &str); 6] = [
+    ("DATABASE_URL", "postgres://shop@localhost/shop"),
+    ("PORT", "8123"),
+    ("POSTRIDER_PROVIDERS__MAIN__KIND", "resend"),
+    ("POSTRIDER_PROVIDERS__MAIN__KEY", "k3y"),
+    ("POSTRIDER_CLIENTS__SHOP__KEYS", HASH),
+    ("POSTRIDER_SERVER__PUBLIC_URL", "https://Mail.example.com/"),
+];
+
+#[test]
+fn the_variables_of_a_platform_apply_only_where_no_setting_does() {
+    let settings = load("", &PLATFORM).unwrap();
+    assert_eq!(settings.database.url.unwrap().expose_secret(), PLATFORM[0].1);
+    assert_eq!(settings.server.listen.to_string(), "[::]:8123");
+    assert_eq!(settings.alerts.console_url.as_deref(), Some("https://mail.example.com/console/"));
+    assert_eq!(settings.chains["default"], Chain::from_iter(["main"]));
+    assert_eq!(load("", &PLATFORM[..5]).unwrap().server.listen.to_string(), "127.0.0.1:50051");
+
+    let own = load("server.listen = \"127.0.0.1:7\"\ndatabase.url = \"postgres://localhost/own\"", &PLATFORM).unwrap();
+    assert_eq!((own.server.listen.port(), own.database.url.unwrap().expose_secret()), (7, "postgres://localhost/own"));
+    assert!(load(WHOLE, &[("DATABASE_URL", "mysql://localhost/shop"), ("PORT", "none")]).is_ok());
+}
+
+#[test]
+fn a_mistake_on_a_platform_names_its_variable() {
+    let url = "POSTRIDER_SERVER__PUBLIC_URL";
+    for (name, value, expected) in [
+        ("DATABASE_URL", "mysql://a:hidden@b/c", "(DATABASE_URL)"),
+        ("PORT", "http", "PORT = \"http\": expected a number"),
+        ("POSTRIDER_CLIENTS__SHOP__KEYS", "", "clients: missing, since server.public_url is given"),
+        ("POSTRIDER_PROVIDERS__BACKUP__KIND", "brevo", "chains.default: missing"),
+        (url, "mail.example.com", "expected https://HOST"),
+        (url, "http://mail.example.com", "expected https://HOST"),
+        (url, "https://example.com/mail", "without a path"),
+        (url, "https://a:hidden@example.com", "expected https://HOST"),
+    ] {
+        let environment: Vec<_> =
+            PLATFORM.into_iter().filter(|(other, _)| *other != name).chain([(name, value)]).collect();
+        let errors = load("", &environment).unwrap_err().to_string();
+        assert!(errors.contains(expected) && !errors.contains("hidden"), "{errors}");
+    }
+}

@@ -2,6 +2,8 @@
 //!
 //! Docker, systemd and clusters are not run here. Alerts and dashboards are checked in `telemetry`.
 
+mod hosting;
+mod mocks;
 mod packages;
 mod production;
 

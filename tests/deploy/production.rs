@@ -8,59 +8,27 @@ use std::{
     net::{Ipv4Addr, TcpListener},
     path::Path,
     process::Stdio,
-    sync::Arc,
 };
 
-use axum::{
-    Json, Router,
-    extract::State,
-    http::{HeaderMap, StatusCode},
-    routing::{get, post},
-};
-use parking_lot::Mutex;
 use postrider::app::sandbox::{
     postgres::Postgres,
     smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls},
 };
-use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
+use super::mocks::{Subjects, TOKEN, assert_lines, start_postmark};
 use crate::support::{
     caller::until,
     certificates::TestCa,
-    documents::blocks,
+    documents::{blocks, read},
+    installed::installed,
     own_server::{own_server, program_of},
-    program::{CommandOutput, run_with_input},
+    program::{CommandOutput, run},
 };
 
 const PAGE: &str = "docs/production.md";
-const TOKEN: &str = "the-server-token";
 const PASSWORD: &str = r#"a pass\word with $igns and "quotes""#;
-
-/// The subjects of the emails that Postmark has accepted.
-type Subjects = Arc<Mutex<Vec<String>>>;
-
-/// Starts a stand-in for Postmark that takes only `TOKEN`, and returns its URL.
-async fn start_postmark(subjects: Subjects) -> String {
-    fn authenticate(headers: &HeaderMap) -> Result<(), (StatusCode, Json<Value>)> {
-        let refusal = json!({"ErrorCode": 10, "Message": "The Server Token you provided is not valid."});
-        let is_valid = headers.get("x-postmark-server-token").is_some_and(|token| token == TOKEN);
-        is_valid.then_some(()).ok_or((StatusCode::UNAUTHORIZED, Json(refusal)))
-    }
-    let send = async |State(subjects): State<Subjects>, headers: HeaderMap, Json(email): Json<Value>| {
-        authenticate(&headers).map(|()| {
-            subjects.lock().push(email["Subject"].as_str().unwrap().to_owned());
-            Json(json!({"ErrorCode": 0, "Message": "OK", "MessageID": email["Metadata"]["postrider_id"]}))
-        })
-    };
-    let check = async |headers: HeaderMap| authenticate(&headers).map(|()| Json(json!({"ID": 1})));
-    let router = Router::new().route("/email", post(send)).route("/server", get(check)).with_state(subjects);
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, router).into_future());
-    url
-}
 
 /// Starts a relay that takes only `PASSWORD`, after STARTTLS.
 async fn start_relay(ca: &TestCa) -> SmtpServer {
@@ -74,6 +42,7 @@ async fn start_relay(ca: &TestCa) -> SmtpServer {
 struct Machine {
     home: TempDir,
     postgres: Postgres,
+    ip: Ipv4Addr,
     /// What stands in the page, and what the test uses instead.
     replacements: Vec<(String, String)>,
 }
@@ -86,13 +55,14 @@ impl Machine {
         fs::create_dir(&settings).unwrap();
         // On a loopback address of its own, no other test takes the ports before the service does.
         let ip = Ipv4Addr::new(127, 34, rand::random(), rand::random_range(1..255));
-        let mut replacements = vec![("/etc/postrider".to_owned(), settings.display().to_string())];
-        replacements.extend(["0.0.0.0", "127.0.0.1"].map(|address| (address.to_owned(), ip.to_string())));
-        let listeners = [":50051", ":9464", ":8080"].map(|port| (port, TcpListener::bind((ip, 0)).unwrap()));
-        replacements.extend(
-            listeners.iter().map(|(port, free)| (port.to_string(), format!(":{}", free.local_addr().unwrap().port()))),
-        );
-        Self { home, postgres, replacements }
+        let listeners = [(); 2].map(|()| TcpListener::bind((ip, 0)).unwrap());
+        let [own, public] = listeners.each_ref().map(|free| free.local_addr().unwrap().to_string());
+        let replacements = vec![
+            ("/etc/postrider".to_owned(), settings.display().to_string()),
+            ("127.0.0.1:50051".to_owned(), own),
+            ("mail.example.com".to_owned(), public),
+        ];
+        Self { home, postgres, ip, replacements }
     }
 
     /// Replaces all words in one pass, so that no replacement is replaced again.
@@ -104,7 +74,7 @@ impl Machine {
     }
 
     /// Runs blocks of the page in one shell, which stops at the first command that fails.
-    async fn follow(&self, blocks: &[String], typed: &str) -> CommandOutput {
+    async fn follow(&self, blocks: &[String]) -> CommandOutput {
         let script = self.localized(&format!("{}\n{}", include_str!("production.sh"), blocks.join("\n")));
         let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), program_of(&self.postgres, "psql")];
         let folders = programs.map(|program| program.with_file_name(""));
@@ -114,8 +84,11 @@ impl Machine {
         shell.args(["-euo", "pipefail", "-c", &script]).current_dir(self.home.path()).env_clear();
         shell.env("PATH", path).env("HOME", self.home.path()).env("ADMINISTRATOR", administrator.username());
         shell.env("PGHOST", "127.0.0.1").env("PGPORT", self.postgres.port().to_string());
-        shell.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-        let output = run_with_input(shell, typed.as_bytes()).await;
+        let ca = self.home.path().join("ca.crt");
+        shell.env("CURL_CA_BUNDLE", &ca).env("POSTRIDER_CA_FILE", &ca);
+        shell.env("GRPCURL", installed("target/peers/conda/bin/grpcurl"));
+        shell.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        let output = run(shell).await;
         assert_eq!(output.code, 0, "{}\n{}", output.out, output.err);
         output
     }
@@ -126,13 +99,26 @@ impl Machine {
         fs::write(self.home.path().join(word), "").unwrap();
     }
 
-    /// Saves the page's settings with the hashes that were printed, and with the addresses of the providers.
-    fn write_settings(&self, printed: &str, postmark: &str, relay: &SmtpServer, ca: &TestCa) {
-        let hashes: Vec<&str> = printed.split("sha256:").skip(1).map(|rest| &rest[..64]).collect();
-        let ca_file = self.home.path().join("relay.crt");
+    /// Saves the page's Caddyfile, with a certificate of the test.
+    fn write_caddyfile(&self, ca: &TestCa) {
+        let pair = ca.issue(&self.ip.to_string());
+        fs::write(self.home.path().join("caddy.pem"), pair.certificate + &pair.key).unwrap();
+        let own = format!("{{\nbind {}\ntls caddy.pem caddy.pem\n", self.ip);
+        let site = self.localized(&blocks(PAGE, "caddyfile")[0]).replacen('{', &own, 1);
+        let options = "{\nadmin off\nauto_https off\nocsp_stapling off\nservers {\nprotocols h1 h2\n}\n}\n";
+        fs::write(self.home.path().join("Caddyfile"), format!("{options}https://{site}")).unwrap();
+    }
+
+    /// Saves the page's settings with the values that were printed, and with the addresses of the providers.
+    fn write_settings(&self, printed: &CommandOutput, postmark: &str, relay: &SmtpServer, ca: &TestCa) {
+        let hashes: Vec<&str> = printed.err.split("sha256:").skip(1).map(|rest| &rest[..64]).collect();
+        let ca_file = self.home.path().join("ca.crt");
         fs::write(&ca_file, ca.pem()).unwrap();
         let mut settings = self.localized(&blocks(PAGE, "toml")[0]);
         for (from, to) in [
+            ("SERVER-TOKEN".into(), TOKEN.to_owned()),
+            ("RELAY-PASSWORD".into(), PASSWORD.to_owned()),
+            ("PASSWORD-FOR-EVENTS".into(), printed.out.trim().to_owned()),
             ("0".repeat(64), hashes[0].to_owned()),
             ("1".repeat(64), hashes[1].to_owned()),
             ("/postrider?host=/run/postgresql".into(), format!("127.0.0.1:{}/postrider", self.postgres.port())),
@@ -151,26 +137,36 @@ impl Machine {
     }
 }
 
+#[test]
+fn the_page_has_at_most_15_commands_before_the_drill() {
+    let page = read(PAGE).replace("\\\n", "");
+    let (before, _) = page.split_once(". Failover drill").unwrap();
+    let scripts = before.split("```").filter_map(|block| block.strip_prefix("sh\n"));
+    let commands = scripts.flat_map(|script| script.split("<<END").next().unwrap().lines());
+    assert!((10..=15).contains(&commands.count()));
+}
+
 #[tokio::test]
-#[ignore = "needs curl"]
+#[ignore = "needs caddy"]
 async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     let (at_postmark, ca) = (Subjects::default(), TestCa::new());
     let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&ca).await);
     let machine = Machine::new().await;
     let mut commands = blocks(PAGE, "sh");
-    let events = commands.iter().position(|block| block.starts_with("postrider events")).unwrap();
-    commands.insert(events, "open_console\nreport_delivery".to_owned());
+    let events = commands.iter().position(|block| block.starts_with("postrider problems --test")).unwrap();
+    commands.insert(events, "open_console\nreport_delivery\ncall_by_grpc".to_owned());
     let problems = commands.iter_mut().find(|block| block.trim() == "postrider problems").unwrap();
     *problems = "wait_for_alert Warning\npostrider problems || echo \"exit code $?\"".to_owned();
     commands.push("wait_for_alert Resolved".to_owned());
-    let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" migrate")).unwrap());
+    let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" check-config")).unwrap());
 
-    let prepared = machine.follow(before, &format!("{TOKEN}\n{PASSWORD}\n")).await;
-    machine.write_settings(&prepared.err, &postmark, &relay, &ca);
+    let prepared = machine.follow(before).await;
+    machine.write_settings(&prepared, &postmark, &relay, &ca);
+    machine.write_caddyfile(&ca);
     let at_relay = || relay.inbox().all().iter().map(|mail| mail.subject.clone()).collect::<Vec<_>>();
     let at_either = || [at_relay(), at_postmark.lock().clone()].concat();
     let (CommandOutput { out, .. }, (), ()) = tokio::join!(
-        machine.follow(after, ""),
+        machine.follow(after),
         machine.report_alert("Warning", at_relay),
         machine.report_alert("Resolved", at_either),
     );
@@ -180,31 +176,30 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     for (subjects, sent) in [(at_relay(), "Failover drill"), (at_postmark.lock().clone(), "First email")] {
         let emails: Vec<&String> = subjects.iter().filter(|it| !is_test(it) && !is_notice(it)).collect();
         assert_eq!(emails, [sent]);
-        // One test email is that of `check-config`, and one is the regular one.
+        // One test email is that of `providers test`, and one is the regular one.
         assert!(subjects.iter().filter(is_test).count() >= 2, "{subjects:?}");
     }
     assert!(at_either().iter().any(|subject| subject.ends_with("] Test notice")), "{:?}", at_either());
     let settings = fs::read_to_string(machine.home.path().join("etc/postrider.toml")).unwrap();
     assert!(settings.contains("default = [{ primary = 19, backup = 1 }]"), "{settings}");
-    // What the page promises, in its order: the words of one line each.
-    let mut lines = out.lines();
-    for words in [
-        &["ready"][..],
-        &["SUCCESS_SENT"],
-        &["ATTEMPT", "primary", "ACCEPTED"],
-        &["\"ignored\":1"],
-        &["<title>Sign in"],
-        &["DELIVERED", "you@example.org"],
-        &["email", " sent "],
-        &["ATTEMPT", "primary", "MISCONFIGURED"],
-        &["ATTEMPT", "backup", "ACCEPTED"],
-        &["WARNING", "primary"],
-        &["exit code 1"],
-        &["backup", "smtp", " working "],
-        &["primary", "postmark", " working "],
-        &["DAILY LIMIT"],
-        &["backup", " 1000"],
-    ] {
-        assert!(lines.any(|line| words.iter().all(|word| line.contains(word))), "{words:?} is missing from:\n{out}");
-    }
+    assert_lines(
+        &out,
+        &[
+            &["ready"],
+            &["SUCCESS_SENT"],
+            &["ATTEMPT", "primary", "ACCEPTED"],
+            &["<title>Sign in"],
+            &["DELIVERED", "you@example.org"],
+            &["\"status\"", "STATUS_SUCCESS_SENT"],
+            &["email", " sent "],
+            &["ATTEMPT", "primary", "MISCONFIGURED"],
+            &["ATTEMPT", "backup", "ACCEPTED"],
+            &["WARNING", "primary"],
+            &["exit code 1"],
+            &["backup", "smtp", " working "],
+            &["primary", "postmark", " working "],
+            &["DAILY LIMIT"],
+            &["backup", " 1000"],
+        ],
+    );
 }

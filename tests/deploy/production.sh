@@ -4,11 +4,9 @@
 
 apt-get() { :; }
 
-# runuser -u USER -- COMMAND...: the command connects to PostgreSQL as that user.
+# runuser --login postgres --command COMMAND
 runuser() {
-  local user=$2
-  [ "$user" != postgres ] || user=$ADMINISTRATOR
-  PGUSER=$user "${@:4}"
+  PGUSER=$ADMINISTRATOR bash -c "$4"
 }
 
 systemctl() {
@@ -17,7 +15,11 @@ systemctl() {
     "enable --now postrider")
       POSTRIDER_CONFIG=/etc/postrider/postrider.toml postrider serve --migrate >"$log" 2>&1 &
       service=$!
-      trap 'kill "$service"; wait "$service"; cat "$HOME/service.log" >&2' EXIT
+      trap 'kill "$service" ${proxy:-}; wait; cat "$HOME"/*.log >&2' EXIT
+      ;;
+    "reload caddy")
+      caddy run >"$HOME/caddy.log" 2>&1 &
+      proxy=$!
       ;;
     "reload postrider")
       # On a busy machine a reload can take longer than the page waits.
@@ -34,21 +36,27 @@ systemctl() {
 }
 
 open_console() {
-  curl --fail --silent http://127.0.0.1:9464/console/sign-in | grep --only-matching '<title>.*</title>'
+  curl --fail --silent --location https://mail.example.com | grep --only-matching '<title>.*</title>'
 }
 
 # Reports the only message as delivered, and waits until the event is in the stream.
 report_delivery() {
-  local id
+  local password
   id=$(psql --username=postrider --tuples-only --no-align --command='select id from postrider.message')
-  curl --fail --silent --user "postmark:$(cat /etc/postrider/events-password)" http://127.0.0.1:8080/events/primary \
+  password=$(sed -n 's/^events.secret = "\([^"]*\).*/\1/p' /etc/postrider/postrider.toml)
+  curl --fail --silent "https://postrider:$password@mail.example.com/events/primary" \
     --data "{\"RecordType\": \"Delivery\", \"MessageID\": \"$id\", \"Metadata\": {\"postrider_id\": \"$id\"},
              \"Recipient\": \"you@example.org\", \"DeliveredAt\": \"$(date --utc +%FT%TZ)\"}" >/dev/null
   for _ in {1..300}; do
-    [ -z "$(postrider events --api-key-file ~/shop.key)" ] || return 0
+    ! postrider events --api-key-file ~/shop.key | grep . || return 0
     sleep 0.1
   done
   return 1
+}
+
+call_by_grpc() {
+  "$GRPCURL" -cacert "$CURL_CA_BUNDLE" -H "authorization: Bearer $(cat ~/shop.key)" -d "{\"message_id\": \"$id\"}" \
+    mail.example.com postrider.v1.EmailService/GetStatus
 }
 
 # Waits until the test has seen the alert arrive, and has created the file of that name.

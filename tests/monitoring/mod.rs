@@ -326,7 +326,7 @@ async fn unsupported_variables_in_the_environment_are_warnings() {
 #[tokio::test]
 async fn an_invalid_endpoint_turns_off_only_its_own_export() {
     if is_service() {
-        let web = Web { listen: Some(([127, 0, 0, 1], 9464).into()) };
+        let web = Web { listen: Some(([127, 0, 0, 1], 9464).into()), is_public: false };
         let guard = telemetry::init(&settings(), &web).unwrap();
         attempt(&accept(&HeaderMap::new()), OutcomeClass::Accepted);
         let scraped = telemetry::metrics_text().unwrap_or_default();

@@ -53,6 +53,18 @@ async fn each_process_has_an_instance_id_of_its_own() {
     }
     export(&endpoint, &[("OTEL_RESOURCE_ATTRIBUTES", "service.instance.id=pod-7")]).await;
     assert!(received.resources("service.instance.id").contains(&Some("pod-7".to_owned())));
+    export(&endpoint, &[("OTEL_RESOURCE_ATTRIBUTES", "a=b, service.instance.id=pod%207%2C%C3%A9")]).await;
+    assert!(received.resources("service.instance.id").contains(&Some("pod 7,é".to_owned())));
+}
+
+#[tokio::test]
+async fn an_endpoint_for_http_without_the_protocol_names_the_variable() {
+    let peer = HttpPeer::start(&accepting()).await;
+    // The first is recognized by its path, the second when the export fails.
+    for endpoint in [format!("{}/otlp", peer.base()), peer.base()] {
+        let output = export(&endpoint, &[("OTEL_EXPORTER_OTLP_TIMEOUT", "500")]).await;
+        assert!(output.err.contains("OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"), "{}", output.err);
+    }
 }
 
 #[tokio::test]

@@ -229,7 +229,7 @@ fn job(settings: &Settings, database: &Database) -> AlertJob {
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
     let rules = Reloadable::new(IntakeRules::new(settings, Chains::new()));
     let intake = Intake::new(settings, store.outbox.clone(), rules, None, notifier.clone());
-    let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+    let memory = MemoryBudget::new(settings.budgets());
     let operator = Operator::new(&current, store, statuses, intake, Default::default(), notifier, memory);
     AlertJob::new(current, operator, NoticeSender::without_database(settings))
 }

@@ -6,6 +6,7 @@ mod bad_input;
 mod connect;
 pub mod console;
 mod openapi;
+mod public_port;
 mod readiness;
 mod sql_intake;
 mod submission;

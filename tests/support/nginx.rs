@@ -25,8 +25,13 @@ pub struct Nginx {
 impl Nginx {
     /// Starts it with those locations, and with TLS if it gets a certificate.
     pub async fn start(locations: &str, tls: Option<&Pair>) -> Self {
+        Self::start_with(locations, tls, "").await
+    }
+
+    /// The same with further parameters of `listen`, such as `http2`.
+    pub async fn start_with(locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
         loop {
-            let mut nginx = Self::spawn(locations, tls);
+            let mut nginx = Self::spawn(locations, tls, parameters);
             if timeout(PATIENCE, nginx.listens()).await.expect("nginx starts in time") {
                 return nginx;
             }
@@ -36,7 +41,7 @@ impl Nginx {
         }
     }
 
-    fn spawn(locations: &str, tls: Option<&Pair>) -> Self {
+    fn spawn(locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let address = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap();
         let root = folder.path().display();
@@ -51,7 +56,7 @@ impl Nginx {
             "daemon off; master_process off; pid {root}/pid; error_log {root}/error.log;\n\
              events {{ }}\n\
              http {{ access_log off; {temporary} client_max_body_size 64m;\n\
-             server {{ listen {address}{ssl}; {locations}\n}} }}\n"
+             server {{ listen {address} {parameters}{ssl}; {locations}\n}} }}\n"
         );
         fs::write(folder.path().join("nginx.conf"), settings).unwrap();
         let mut command = Command::new(installed(PROGRAM));

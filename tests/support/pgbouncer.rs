@@ -43,11 +43,16 @@ pub struct Pgbouncer {
 impl Pgbouncer {
     /// Starts one in front of the server at that URL.
     pub async fn start(pooling: Pooling, server: &SecretString) -> Self {
+        Self::for_clients(1000, pooling, server).await
+    }
+
+    /// The same, for at most that many connections of clients.
+    pub async fn for_clients(clients: u32, pooling: Pooling, server: &SecretString) -> Self {
         for _ in 0..PORTS {
             let free = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr());
             let port = free.expect("a free port").port();
             let folder = tempfile::Builder::new().prefix("postrider-pgbouncer-").tempdir_in("/tmp").expect("a folder");
-            write_settings(folder.path(), port, pooling, server);
+            write_settings(folder.path(), port, clients, pooling, server);
             let process = spawn(folder.path());
             let mut pgbouncer = Self { pooling, port, folder, process };
             if pgbouncer.listens().await {
@@ -57,9 +62,12 @@ impl Pgbouncer {
         panic!("pgbouncer does not start");
     }
 
-    /// The same database, reached through it.
+    /// The same database, reached through it. Transaction mode needs no setting.
     pub async fn in_front_of(&self, database: &Database) -> Database {
-        let settings = config::Database { pooling: self.pooling, ..database.settings.clone() };
+        let settings = config::Database {
+            pooling: (self.pooling == Pooling::Session).then_some(Pooling::Session),
+            ..database.settings.clone()
+        };
         let url = self.url(PgConnectOptions::from_str(database.url.expose_secret()).expect("a URL").get_database());
         let store = Store::connect(&settings, &url).await.expect("the database can be reached through pgbouncer");
         Database { outbox: store.outbox.clone(), store, sql: database.sql.clone(), settings, url }
@@ -120,7 +128,7 @@ impl Drop for Pgbouncer {
     }
 }
 
-fn write_settings(folder: &Path, port: u16, pooling: Pooling, server: &SecretString) {
+fn write_settings(folder: &Path, port: u16, clients: u32, pooling: Pooling, server: &SecretString) {
     let (mode, connections) = match pooling {
         Pooling::Session => ("session", OWN),
         Pooling::Transaction => ("transaction", SHARED),
@@ -128,7 +136,7 @@ fn write_settings(folder: &Path, port: u16, pooling: Pooling, server: &SecretStr
     let server = behind(server.expose_secret());
     let settings = format!(
         "[databases]\n* = {server}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
-         auth_type = trust\nauth_file = users\nadmin_users = postgres\npool_mode = {mode}\ndefault_pool_size = {connections}\nmax_client_conn = 1000\n\
+         auth_type = trust\nauth_file = users\nadmin_users = postgres\npool_mode = {mode}\ndefault_pool_size = {connections}\nmax_client_conn = {clients}\n\
          server_login_retry = 0.1\n"
     );
     let file = folder.join("pgbouncer.ini");

@@ -35,7 +35,9 @@ pub fn postrider(arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Comm
     let mut command = Command::new(env!("CARGO_BIN_EXE_postrider"));
     // Those of AWS could lead to services outside the tests.
     let prefixes = ["POSTRIDER_", "OTEL_", "AWS_"];
-    let heard = |name: &str| prefixes.iter().any(|prefix| name.starts_with(prefix)) || name == "RUST_LOG";
+    let heard = |name: &str| {
+        prefixes.iter().any(|prefix| name.starts_with(prefix)) || ["RUST_LOG", "DATABASE_URL", "PORT"].contains(&name)
+    };
     for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(heard)) {
         command.env_remove(name);
     }

@@ -59,7 +59,7 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
     let clients = Reloadable::new(ClientDirectory::default().reloaded(&settings.clients));
     let intake = Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone());
-    let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+    let memory = MemoryBudget::new(settings.budgets());
     let api = Api::new(ApiContext {
         intake: intake.clone(),
         operator: Operator::new(

@@ -71,7 +71,7 @@ impl Dev {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let webhook_secret = SecretString::from(random_secret());
         let DevSettings { mut settings, ignored } = self.load_settings(&webhook_secret)?;
-        let telemetry = telemetry::init(&settings.telemetry, &config::Web { listen: Some(self.web) })
+        let telemetry = telemetry::init(&settings.telemetry, &config::Web { listen: Some(self.web), is_public: false })
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         for warning in settings.warnings() {
             log::warn!("{warning}");

@@ -219,8 +219,8 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings: Vec<String> =
         unused.map(|name| format!("providers.{name}: is in no chain, so it is never used")).collect();
     for (name, provider) in &settings.providers {
-        if provider.events.is_some() && settings.events.listen.is_none() && settings.process.roles.has(Role::Api) {
-            warnings.push(format!("providers.{name}.events: no events are received, since events.listen is not set"));
+        if provider.events.is_some() && !settings.receives_events() && settings.process.roles.has(Role::Api) {
+            warnings.push(format!("providers.{name}.events: no events are received, since neither events.listen nor server.public_url is set"));
         }
         let (url, secret) = match &provider.kind {
             ProviderKind::Http(HttpProvider { url, token: Some(_), .. }) => (url, "token"),

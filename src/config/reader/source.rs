@@ -38,33 +38,42 @@ const PREFIX: &str = "POSTRIDER_";
 /// The separator between two levels in a variable's name.
 const SEPARATOR: &str = "__";
 
-/// The `POSTRIDER_…` environment variables that are valid Unicode and not empty, by name.
+/// The variables that hosting platforms set.
+const DATABASE_URL: &str = "DATABASE_URL";
+const PORT: &str = "PORT";
+
+/// The environment variables for Postrider that are valid Unicode and not empty, by name.
 #[derive(Clone)]
 pub(crate) struct Environment(BTreeMap<String, String>);
 
 impl Environment {
-    /// Keeps the variables with the prefix, without the white space around their values. An empty variable counts as
+    /// Keeps the variables that Postrider reads, without the white space around their values. An empty variable counts as
     /// not set.
     pub(crate) fn new<K, V>(variables: impl IntoIterator<Item = (K, V)>, problems: &mut SettingsProblems) -> Self
     where
         K: Into<OsString>,
         V: Into<OsString>,
     {
-        let mut prefixed = BTreeMap::new();
+        let mut kept = BTreeMap::new();
         for (name, value) in variables {
-            let Some(name) = name.into().into_string().ok().filter(|name| name.starts_with(PREFIX)) else { continue };
+            let Ok(name) = name.into().into_string() else { continue };
+            let is_own = name.starts_with(PREFIX);
+            if !is_own && name != DATABASE_URL && name != PORT {
+                continue;
+            }
             match value.into().into_string() {
                 Ok(value) if value.is_empty() => {}
                 Ok(value) => {
                     // A password may begin or end with a space.
                     let is_password = name.to_uppercase().ends_with("__PASSWORD");
                     let value = if is_password { value.trim_end_matches(['\r', '\n']) } else { value.trim() };
-                    prefixed.insert(name, value.to_owned());
+                    kept.insert(name, value.to_owned());
                 }
-                Err(_) => problems.add_line("", format!("{name}: expected UTF-8")),
+                Err(_) if is_own => problems.add_line("", format!("{name}: expected UTF-8")),
+                Err(_) => {}
             }
         }
-        Self(prefixed)
+        Self(kept)
     }
 
     /// Finds the settings file. The order is `explicit`, then the file that `POSTRIDER_CONFIG` names, then
@@ -92,11 +101,29 @@ impl Environment {
         for (name, value) in &self.0 {
             // Any other variable without `__` is not a setting. It is no error either: for a service named
             // `postrider`, Kubernetes sets variables such as `POSTRIDER_PORT`.
-            let path: Vec<String> = name[PREFIX.len()..].split(SEPARATOR).map(str::to_lowercase).collect();
+            let levels = name.strip_prefix(PREFIX).unwrap_or_default().split(SEPARATOR);
+            let path: Vec<String> = levels.map(str::to_lowercase).collect();
             if path.len() > 1 {
                 insert(tree, &path, "", name, value, problems);
             }
         }
+    }
+
+    /// Takes `DATABASE_URL` if the tree has no URL. `dev`, `demo` and `bench` do not call this: on a developer's machine,
+    /// the variable names the database of an application.
+    pub(crate) fn add_database_url(&self, tree: &mut Table, problems: &mut SettingsProblems) {
+        let is_given = tree.get("database").is_some_and(|node| match &node.value {
+            RawValue::Table(table) => table.contains_key("url") || table.contains_key("url_file"),
+            _ => true,
+        });
+        if let Some(url) = self.0.get(DATABASE_URL).filter(|_| !is_given) {
+            insert(tree, &["database", "url"].map(str::to_owned), "", DATABASE_URL, url, problems);
+        }
+    }
+
+    /// The number in `PORT`, if that is set. The error is a value that is no port.
+    pub(crate) fn port(&self) -> Result<Option<u16>, &str> {
+        self.0.get(PORT).map(|value| value.parse().map_err(|_| value.as_str())).transpose()
     }
 
     /// Applies the variable that holds a whole top-level table, such as `POSTRIDER_CLIENTS`.

@@ -152,12 +152,13 @@ impl ExpressReceiver {
     /// Creates both ends of the express path, which is open until `stop` is cancelled.
     pub fn new(
         settings: &config::Dispatch,
+        budgets: config::Budgets,
         chains: &Reloadable<Chains>,
         notifier: &Notifier,
         stop: CancellationToken,
     ) -> (ExpressPath, Self) {
         let slots = SendSlots::new(settings.concurrency);
-        let content_memory = ContentMemory::new(settings.content_bytes as u64, chains.get().keys().cloned().collect());
+        let content_memory = ContentMemory::new(budgets.content_bytes as u64, chains.get().keys().cloned().collect());
         // Starts empty: the express path is closed for unknown lanes, in which messages may be waiting.
         let lane_index = SharedLaneIndex::new(LaneIndex::default());
         let (channel, receiver) = unbounded_channel();

@@ -39,6 +39,8 @@ pub struct EmailRequest {
     pub ignore_suppression: bool,
     /// Whether the body must not be shown to anyone, not even to operators.
     pub sensitive: bool,
+    /// The caller's trace, if the request itself names it.
+    pub trace: Option<crate::email::message::TraceContext>,
     /// The violations for values that could not be parsed, such as a time after the year 9999. Their fields are left
     /// unset.
     pub unreadable: Violations,

@@ -14,7 +14,8 @@ use std::{
 use opentelemetry::{KeyValue, global};
 use opentelemetry_otlp::{MetricExporter, SpanExporter};
 use opentelemetry_prometheus::PrometheusExporter;
-use opentelemetry_sdk::{Resource, metrics::SdkMeterProvider, resource::EnvResourceDetector, trace::SdkTracerProvider};
+use opentelemetry_sdk::{Resource, metrics::SdkMeterProvider, trace::SdkTracerProvider};
+use percent_encoding::percent_decode_str;
 use tokio::runtime::{self, EnterGuard, Runtime};
 use uuid::Uuid;
 
@@ -175,11 +176,19 @@ fn resource() -> Resource {
         KeyValue::new("service.version", env!("CARGO_PKG_VERSION")),
         KeyValue::new("service.instance.id", INSTANCE_ID.to_string()),
     ]);
-    let builder = defaults.with_detector(Box::new(EnvResourceDetector::new()));
+    let builder = defaults.with_attributes(attributes(&std::env::var("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default()));
     match name {
         Some(name) => builder.with_service_name(name).build(),
         None => builder.build(),
     }
+}
+
+/// Reads `key=value` pairs between commas. The specification says that they are percent-encoded, and the SDK does not
+/// decode them.
+fn attributes(list: &str) -> Vec<KeyValue> {
+    let decode = |text: &str| percent_decode_str(text.trim()).decode_utf8_lossy().into_owned();
+    let pairs = list.split(',').filter_map(|pair| pair.split_once('='));
+    pairs.map(|(key, value)| KeyValue::new(decode(key), decode(value))).collect()
 }
 
 /// Keeps the export running, so hold it as long as the service runs. Dropping it exports the last spans, for at most

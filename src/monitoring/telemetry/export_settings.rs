@@ -1,7 +1,12 @@
 //! Reads OpenTelemetry's environment variables: which signals (traces, metrics) are exported, and by which protocol.
 
+use url::Url;
+
 use super::collector::{OtlpProtocol, Signal};
 use crate::config;
+
+/// What to do if a collector does not speak gRPC.
+pub(super) const PROTOCOL_HINT: &str = "gRPC is spoken unless OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf is set";
 
 /// The export settings from OpenTelemetry's environment variables.
 #[derive(Debug, PartialEq, Eq)]
@@ -30,10 +35,10 @@ impl ExportSettings {
         let propagators = split_list(variable("OTEL_PROPAGATORS"), "tracecontext");
         warn_unsupported("OTEL_PROPAGATORS", &propagators, &["tracecontext", "baggage", "none"], &mut warnings);
         let propagate = propagators.iter().any(|value| value == "tracecontext");
-        let scraped = web.listen.is_some() && !is_disabled(&variable);
+        let scraped = web.serves_metrics() && !is_disabled(&variable);
         let wants_prometheus =
             split_list(variable("OTEL_METRICS_EXPORTER"), "").iter().any(|value| value == "prometheus");
-        if wants_prometheus && web.listen.is_none() {
+        if wants_prometheus && !web.serves_metrics() {
             warnings.push("OTEL_METRICS_EXPORTER: prometheus needs web.listen, which is not set".to_owned());
         }
         Self { spans, metrics, scraped, propagate, warnings }
@@ -70,7 +75,13 @@ fn protocol(
     }
     // The default is gRPC. OpenTelemetry's specification recommends HTTP as the default, but allows gRPC where a change
     // would break existing setups.
-    let Some((name, value)) = signal.option("PROTOCOL", variable) else { return Some(OtlpProtocol::Grpc) };
+    let Some((name, value)) = signal.option("PROTOCOL", variable) else {
+        if let Some((name, _)) = signal.option("ENDPOINT", variable).filter(|(_, url)| looks_like_http(url)) {
+            let warning = format!("{name}: seems to be an endpoint for HTTP; {PROTOCOL_HINT}");
+            warnings.extend(Some(warning).filter(|warning| !warnings.contains(warning)));
+        }
+        return Some(OtlpProtocol::Grpc);
+    };
     match value.as_str() {
         "grpc" => Some(OtlpProtocol::Grpc),
         "http/protobuf" => Some(OtlpProtocol::HttpProtobuf),
@@ -80,6 +91,11 @@ fn protocol(
             None
         }
     }
+}
+
+/// OTLP over HTTP has port 4318, and only its URLs have a path.
+fn looks_like_http(endpoint: &str) -> bool {
+    Url::parse(endpoint).is_ok_and(|url| url.has_host() && (url.port() == Some(4318) || url.path().len() > 1))
 }
 
 fn split_list(list: Option<String>, default: &str) -> Vec<String> {
@@ -148,7 +164,7 @@ mod tests {
 
     #[test]
     fn metrics_are_kept_for_scraping_if_there_is_a_port() {
-        let web = config::Web { listen: Some(([127, 0, 0, 1], 9464).into()) };
+        let web = config::Web { listen: Some(([127, 0, 0, 1], 9464).into()), ..config::Web::default() };
         for (variables, exported, scraped) in [
             (&[][..], false, true),
             (&[ENDPOINT], true, true),

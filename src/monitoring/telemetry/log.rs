@@ -26,7 +26,7 @@ use tracing_subscriber::{
     registry::LookupSpan,
 };
 
-use super::printable::printable;
+use super::{export_settings::PROTOCOL_HINT, printable::printable};
 use crate::config::LogFormat;
 
 pub(crate) use super::log_targets::{Target, debug, error, info, info_span, target, warn};
@@ -96,6 +96,9 @@ where
         event.record(&mut event_fields);
         let EventFields { message, log_target, mut fields } = event_fields;
         add_span_fields(&mut fields, ctx);
+        if is_from_exporter(event.metadata()) && std::env::var_os("OTEL_EXPORTER_OTLP_PROTOCOL").is_none() {
+            fields.push(("hint", PROTOCOL_HINT.into()));
+        }
         let level = event.metadata().level();
         let target = log_target.as_deref().unwrap_or(event.metadata().target());
         match self.0 {

@@ -38,6 +38,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("store::content_store", "postrider::content_store"),
     ("store::content_store::check", "postrider::content_store::health"),
     ("store::database::connect", "postrider::outbox::database::connect"),
+    ("store::database::requirements", "postrider::outbox::database::connect"),
     ("store::database::servers", "postrider::outbox::database::servers"),
     ("store::outbox::dispatch::claim", "postrider::outbox::dispatch::claim"),
     ("store::outbox::dispatch::overdue", "postrider::outbox::dispatch::overdue"),

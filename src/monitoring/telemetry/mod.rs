@@ -6,8 +6,8 @@
 //! Spans and metrics are both exported over OTLP when `OTEL_EXPORTER_OTLP_ENDPOINT` is set. To export only one of them,
 //! set `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or `OTEL_EXPORTER_OTLP_METRICS_ENDPOINT`, or set `OTEL_TRACES_EXPORTER` or
 //! `OTEL_METRICS_EXPORTER` to `otlp`. Protocol, certificates, headers, timeout, compression, sampler, resource,
-//! interval and batch sizes also come from OpenTelemetry's own variables. If `web.listen` is set, the metrics are
-//! served at `/metrics` too, whether or not they are exported.
+//! interval and batch sizes also come from OpenTelemetry's own variables. With `web.listen` or `server.public_url`, the
+//! metrics are served at `/metrics` too, whether or not they are exported.
 //!
 //! Setting an exporter to `none` turns that export off. `OTEL_PROPAGATORS=none` turns off reading and writing trace
 //! headers. `OTEL_SDK_DISABLED=true` turns off traces and metrics, but not the trace headers.
@@ -77,7 +77,7 @@ pub use traces::{
     attempt_span, context_for_new_message, end_attempt, end_round, record_skips, round_span, server_span, trace_id,
     traceparent,
 };
-pub(crate) use traces::{record_provider_reply, submission_span};
+pub(crate) use traces::{record_provider_reply, submission_span, valid_context};
 
 /// Logs each panic as one line with its location, and with a backtrace if `RUST_BACKTRACE` asks for it. The text of the
 /// panic is left out: it may quote the content of a message.

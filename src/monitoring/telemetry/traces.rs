@@ -57,6 +57,11 @@ pub fn context_for_new_message(headers: &HeaderMap) -> TraceContext {
     context
 }
 
+/// Returns the context to store for a caller that gave this one without a call; `None` if it is invalid.
+pub(crate) fn valid_context(context: &TraceContext) -> Option<TraceContext> {
+    parse(context).filter(|_| is_propagated()).as_ref().map(to_stored_context)
+}
+
 /// Returns the trace ID to record as a span field, so that log lines show it. Returns `None` if spans are exported,
 /// since the log formatter then reads the ID from the span's OpenTelemetry context.
 fn trace_id_for_log(context: &TraceContext) -> Option<&str> {

@@ -256,7 +256,7 @@ pub(super) fn resend_route_not_supported(route: &str) -> Status {
 pub(super) fn method_not_allowed() -> Status {
     CALL_NOT_IMPLEMENTED.status(
         "a call is a POST to a path like /postrider.v1.EmailService/SendEmail; \
-         the console, metrics and probes are on the port of web.listen",
+         the console, metrics and probes are on the port of web.listen, or here with server.public_url",
     )
 }
 

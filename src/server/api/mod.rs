@@ -24,4 +24,5 @@ pub(crate) use codec::CheckedCodec;
 pub use context::{ApiContext, CLIENT_ID};
 pub use errors::ErrorReason;
 pub use health::GrpcHealth;
+pub(crate) use layers::public_paths::PublicPaths;
 pub use server::{Api, ServeError};

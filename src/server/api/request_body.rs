@@ -19,7 +19,7 @@ use tokio::{sync::Semaphore, task::spawn_blocking};
 use tonic::{Status, body::Body};
 
 use super::errors;
-use crate::net::ReservedMemory;
+use crate::{net::ReservedMemory, store::max_wait_for_memory};
 
 /// The size of the prefix of a gRPC message: a compression flag and the length.
 pub(super) const PREFIX_BYTES: usize = 5;
@@ -57,6 +57,13 @@ pub(super) struct Compressed {
 impl Limits {
     pub(super) fn check_size(&self, bytes: usize) -> Result<(), Status> {
         if bytes > self.max_bytes { Err(errors::request_too_large(self.max_bytes)) } else { Ok(()) }
+    }
+
+    /// Checks the size that a request has announced, and waits until it can be reserved.
+    pub(super) async fn admit(&self, bytes: usize) -> Result<(), Status> {
+        self.check_size(bytes)?;
+        let Some(memory) = &self.memory else { return Ok(()) };
+        memory.admit(bytes, max_wait_for_memory()).await.map_err(|_| errors::memory_full())
     }
 
     /// Checks the size, and grows the reservation to a total of `bytes`.

@@ -18,8 +18,15 @@ use super::{
     errors,
     health::GrpcHealth,
     layers::{
-        access::MAX_ANONYMOUS_REQUEST_BYTES, auth::Auth, deadline::Deadline, memory_limit::MemoryLimit,
-        refusals::RecordRefusals, span::Traced, wire_check::RequestSchemas,
+        access::MAX_ANONYMOUS_REQUEST_BYTES,
+        auth::Auth,
+        deadline::Deadline,
+        grpc_web::GrpcWeb,
+        memory_limit::MemoryLimit,
+        public_paths::{PublicPaths, WithPublicPaths},
+        refusals::RecordRefusals,
+        span::Traced,
+        wire_check::RequestSchemas,
     },
     operator_service::OperatorApi,
     stream_events::EventStreams,
@@ -52,6 +59,7 @@ pub struct Api {
     email: Option<EmailApi>,
     health: GrpcHealth,
     problems: ProblemSources,
+    public_paths: Option<Arc<PublicPaths>>,
 }
 
 impl Api {
@@ -63,17 +71,23 @@ impl Api {
             email: Some(EmailApi { context, watchers, event_streams }),
             health: GrpcHealth::new(true),
             problems: ProblemSources::default(),
+            public_paths: None,
         }
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
     pub(crate) fn health_only() -> Self {
-        Self { email: None, health: GrpcHealth::new(false), problems: ProblemSources::default() }
+        Self { email: None, health: GrpcHealth::new(false), problems: ProblemSources::default(), public_paths: None }
     }
 
     /// Registers the server's TLS certificate with `problems`, so that its expiry is reported.
     pub(crate) fn with_problem_sources(self, problems: ProblemSources) -> Self {
         Self { problems, ..self }
+    }
+
+    /// Also serves the console, providers' events and the probes.
+    pub(crate) fn with_public_paths(self, paths: Option<PublicPaths>) -> Self {
+        Self { public_paths: paths.map(Arc::new), ..self }
     }
 
     /// Returns the handle that sets the statuses of `grpc.health.v1`.
@@ -93,17 +107,21 @@ impl Api {
         clients: Reloadable<ClientDirectory>,
         shutdown: impl Future<Output = ()>,
     ) -> Result<(), ServeError> {
-        let Self { email, health, problems } = self;
+        let Self { email, health, problems, public_paths } = self;
         let server = &settings.server;
         let stopping = CancellationToken::new();
-        let listener = Listener::new(listener, server, &problems, stopping.clone())?;
+        let listener = Listener::new(listener, settings, &problems, stopping.clone())?;
         let memory = email.as_ref().map(|email| email.context.memory.clone());
         let translator = Arc::new(Translator::new(clients.clone(), server.max_request_bytes, memory));
         let refusals = email.as_ref().map(|email| email.context.intake.refusals().clone()).unwrap_or_default();
         let calls = email.as_ref().map(|email| email.context.intake.calls().clone()).unwrap_or_default();
         let service = ServiceBuilder::new()
-            // Outermost, so that it wraps the response body in its final form.
+            // Outermost, because these paths have their own authentication and limits.
+            .layer_fn(|inner| WithPublicPaths { inner, paths: public_paths.clone() })
+            // Outside the translations, so that it wraps the response body in its final form.
             .map_response(hold_memory)
+            // Outside the following layers, which know only gRPC and Connect.
+            .layer_fn(GrpcWeb)
             // Outside the following layers, so that it sees their refusals.
             .layer_fn(|inner| RecordRefusals {
                 inner,

@@ -38,6 +38,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use crate::{
     config::{Reloadable, Settings},
     monitoring::readiness::{DatabaseState, ProcessState},
+    net::UnauthenticatedConnection,
     operations::operator::Operator,
     store::{Outbox, Store},
 };
@@ -106,6 +107,12 @@ impl Console {
         process: ProcessState,
         layout: &mut Layout,
     ) -> Result<PageReply, PageError> {
+        // On the API's port, this keeps strangers from evicting the request.
+        if let Some(sender) = request.extensions().get::<Arc<UnauthenticatedConnection>>()
+            && self.sessions.verify(request.headers()).is_some()
+        {
+            sender.mark_authenticated();
+        }
         let input = ParsedRequest::read(request).await?;
         if input.page == "sign-out" && input.method == Method::POST {
             return sign_in::sign_out(&self, &input).await;

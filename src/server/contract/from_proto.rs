@@ -29,6 +29,7 @@ pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
         validate_only: request.validate_only,
         ignore_suppression: request.ignore_suppression,
         sensitive: request.sensitive,
+        trace: None,
         unreadable,
     }
 }

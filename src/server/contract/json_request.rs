@@ -24,7 +24,11 @@ use super::{
     json_text::{count_values, shortened, syntax_error},
 };
 use crate::{
-    email::policy::{EmailRequest, Violations},
+    email::{
+        message::TraceContext,
+        policy::{EmailRequest, Violations},
+    },
+    monitoring::telemetry,
     proto::v1,
 };
 
@@ -73,26 +77,34 @@ impl From<JsonError> for Violations {
     }
 }
 
-/// Reads a request from a remote caller. Attachments with a file `path` are refused.
+/// Reads a request of the SQL function. Attachments with a file `path` are refused.
 pub(crate) fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
-    Ok(from_proto::email_request(read(json, None)?))
+    let mut request = parse(json)?;
+    let trace = TraceContext {
+        traceparent: request.traceparent.take().unwrap_or_default(),
+        tracestate: request.tracestate.take().unwrap_or_default(),
+    };
+    Ok(EmailRequest { trace: telemetry::valid_context(&trace), ..from_proto::email_request(request.into_proto(None)?) })
 }
 
 /// Reads a request. If `folder` is given, an attachment may name a file by `path` instead of holding its content.
 pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
+    parse(json)?.into_proto(folder)
+}
+
+fn parse(json: &[u8]) -> Result<JsonRequest, JsonError> {
     if json.len() > MAX_VALUES && count_values(json) > MAX_VALUES {
         return Err(JsonError::invalid_value("request", "it", &format!("has more than {MAX_VALUES} values")));
     }
-    let request = match shortened(json) {
+    match shortened(json) {
         Some(short) if serde_json::from_slice::<JsonRequest>(&short).is_err() => {
             // `short` is a copy of the request with its long strings replaced by short ones. It is read first, so that
             // an error quotes no long string. If it failed above only because of nulls, the whole request is read next.
             read_with_nulls(&short).map_err(|error| syntax_error(json).map_or(error, JsonError::Syntax))?;
-            read_with_nulls(json)?
+            read_with_nulls(json)
         }
-        _ => serde_json::from_slice(json).or_else(|_| read_with_nulls(json))?,
-    };
-    request.into_proto(folder)
+        _ => serde_json::from_slice(json).or_else(|_| read_with_nulls(json)),
+    }
 }
 
 /// The slow path: it accepts nulls, and names the field in an error. Null means unset, as in protobuf's JSON mapping.
@@ -141,6 +153,9 @@ struct JsonRequest {
     sensitive: bool,
     #[serde(alias = "correlationId")]
     correlation_id: String,
+    /// Only for the SQL function, which has no headers.
+    traceparent: Option<String>,
+    tracestate: Option<String>,
 }
 
 /// A protobuf enum value, given by number or by name.
@@ -220,6 +235,9 @@ struct Header {
 
 impl JsonRequest {
     fn into_proto(self, folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
+        if self.traceparent.is_some() || self.tracestate.is_some() {
+            return Err(JsonError::invalid_value("traceparent", "it", "is a header, and a field only by SQL"));
+        }
         let mut request = v1::SendEmailRequest {
             idempotency_key: self.idempotency_key,
             email: self.email.map(|email| email.into_proto(folder)).transpose()?,

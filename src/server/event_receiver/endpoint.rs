@@ -3,11 +3,11 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use axum::body::Body;
 use http::{
     HeaderValue, Method, Request, Response, StatusCode,
     header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
 };
-use hyper::body::Incoming;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -106,17 +106,13 @@ impl EventEndpoints {
             recorder: EventRecorder::new(event_log.clone(), &settings.suppression),
             event_log,
             notifier,
-            bodies: BodyBudget::new(),
+            bodies: BodyBudget::new(settings.budgets().event_bytes),
             timeout: settings.server.call_timeout,
             max_connections: settings.events.max_connections,
         }
     }
 
-    pub(super) async fn answer(
-        &self,
-        request: Request<Incoming>,
-        peer: &UnauthenticatedConnection,
-    ) -> Response<String> {
+    pub(crate) async fn answer(&self, request: Request<Body>, peer: &UnauthenticatedConnection) -> Response<String> {
         let name = request.uri().path().trim_end_matches('/').strip_prefix("/events/");
         let sources = self.sources.get();
         let Some(provider) = name.and_then(|name| sources.0.get(name)) else {
@@ -139,7 +135,7 @@ impl EventEndpoints {
     async fn receive(
         &self,
         provider: &ProviderEndpoint,
-        request: Request<Incoming>,
+        request: Request<Body>,
         peer: &UnauthenticatedConnection,
     ) -> Result<Response<String>, EventRefusal> {
         let (parts, body) = request.into_parts();

@@ -6,7 +6,7 @@
 mod body;
 mod endpoint;
 
-use std::io;
+use std::{io, sync::Arc};
 
 use axum::{body::Body, response::Response};
 use http::Request;
@@ -24,7 +24,7 @@ pub(crate) use endpoint::{EventEndpoints, EventSources};
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
-pub(crate) async fn serve_events(listener: TcpListener, endpoints: EventEndpoints, stop: CancellationToken) {
+pub(crate) async fn serve_events(listener: TcpListener, endpoints: Arc<EventEndpoints>, stop: CancellationToken) {
     let limits = HttpLimits {
         connections: endpoints.max_connections,
         buffer_bytes: BUFFER_BYTES,
@@ -33,11 +33,11 @@ pub(crate) async fn serve_events(listener: TcpListener, endpoints: EventEndpoint
     serve_http(listener, EventPort(endpoints), limits, stop).await;
 }
 
-struct EventPort(EventEndpoints);
+struct EventPort(Arc<EventEndpoints>);
 
 impl HttpHandler for EventPort {
     async fn answer(&self, request: Request<Incoming>, peer: &UnauthenticatedConnection) -> Response {
-        self.0.answer(request, peer).await.map(Body::from)
+        self.0.answer(request.map(Body::new), peer).await.map(Body::from)
     }
 
     fn log_accept_error(&self, error: &io::Error) {

@@ -243,7 +243,8 @@ declare
     fields jsonb := postrider_intake.read_object(request, null, '{
         "idempotency_key": "string", "email": "object", "send_at": "string", "expire_at": "string",
         "priority": "string or number", "unknown_outcome_policy": "string or number", "validate_only": "boolean",
-        "correlation_id": "string", "ignore_suppression": "boolean", "sensitive": "boolean"}');
+        "correlation_id": "string", "ignore_suppression": "boolean", "sensitive": "boolean",
+        "traceparent": "string", "tracestate": "string"}');
     bytes bigint;
 begin
     if jsonb_typeof(request -> 'email') is distinct from 'object' then

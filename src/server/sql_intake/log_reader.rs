@@ -10,6 +10,7 @@ use std::pin::pin;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use secrecy::{ExposeSecret as _, SecretSlice};
+use sqlx::Row as _;
 use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, sleep, sleep_until};
 use uuid::Uuid;
@@ -27,7 +28,7 @@ use crate::{
     email::message::MessageId,
     monitoring::telemetry::{self, log},
     primitives::sha256,
-    store::IntakePosition,
+    store::{IS_DIRECT, IntakePosition},
 };
 
 /// A batch ends when it reaches one of these limits. A transaction with one request produces three events: begin,
@@ -46,7 +47,7 @@ pub(super) async fn run(context: &ReaderContext) {
     while !context.stop.is_cancelled() {
         let result = reader.read_if_free().await;
         context.report(Reporter::Log, result.err().as_slice());
-        context.sleep(context.source.retry_delay()).await;
+        context.sleep(context.source.delay_after_failure()).await;
     }
 }
 
@@ -74,6 +75,12 @@ impl LogReader<'_> {
         let slot = intact?;
         if slot.active_pid.is_some() {
             return Ok(());
+        }
+
+        // The reader's lock belongs to a session, which a pooler would pass on to its other clients.
+        let rows = self.connection.transact(&format!("select {IS_DIRECT}")).await?;
+        if !rows.first().ok_or(sqlx::Error::RowNotFound)?.try_get::<bool, _>(0)? {
+            return Err(Reason::Unreadable.with("the log reader needs a direct connection, not one through a pooler"));
         }
 
         // Store the position before reading, so that a later loss of the slot is detected.

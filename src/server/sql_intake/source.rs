@@ -55,6 +55,11 @@ impl Source {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 
+    /// The delay after a failure. It grows while the source takes no writes.
+    pub(crate) fn delay_after_failure(&self) -> Duration {
+        self.retry_delay().max(self.servers.read_only_delay())
+    }
+
     /// Returns the SQL that begins a transaction which the server ends if this process hangs. The SQL sets every
     /// parameter that the readers rely on, so the defaults of the database and the role do not matter.
     pub(crate) fn begin_sql(&self) -> String {

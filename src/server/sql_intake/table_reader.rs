@@ -55,7 +55,7 @@ pub(super) async fn run(context: &ReaderContext) {
         delay = match read {
             Ok(Poll::Empty { server_time }) => delay_after_empty_poll(delay, max_delay, server_time),
             Ok(Poll::Accepted) => Duration::ZERO,
-            Err(_) => source.retry_delay(),
+            Err(_) => source.delay_after_failure(),
         };
         context.report(Reporter::Table, read.err().as_slice());
         context.sleep(delay).await;

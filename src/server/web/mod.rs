@@ -3,7 +3,8 @@
 //! It opens before the other parts start and closes after they have stopped. Only the console needs authentication; the
 //! other paths show no addresses and no secrets.
 //!
-//! Providers post delivery events to a separate port: see [`crate::server::event_receiver`].
+//! Providers post delivery events to a separate port: see [`crate::server::event_receiver`]. With `server.public_url`,
+//! the API's port has the paths of both, and tells a [`Stranger`] less.
 //!
 //! | path | answer |
 //! | --- | --- |
@@ -21,10 +22,10 @@ use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use axum::{
     Router,
-    extract::{RawQuery, Request, State},
+    extract::{Request, State},
     http::{
         StatusCode,
-        header::{CONTENT_TYPE, REFRESH},
+        header::{CONTENT_TYPE, REFRESH, WWW_AUTHENTICATE},
     },
     response::{IntoResponse, Redirect, Response},
     routing::{any, get},
@@ -69,21 +70,33 @@ impl WebServer {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
         log::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
-        let router = Router::new()
-            .route("/metrics", get(metrics))
-            .route("/livez", get(|| async { "alive\n" }))
-            .route("/readyz", get(readiness))
-            .route("/problems", get(list_problems))
-            // Relative, because a proxy may add a prefix.
-            .route("/", get(Redirect::temporary("console/")))
-            .route("/console", get(Redirect::temporary("console/")))
-            .route("/console/", any(console))
-            .route("/console/{page}", any(console))
-            .with_state(lifecycle.clone());
         let stop = CancellationToken::new();
-        tokio::spawn(serve_http(listener, WebPort(router), LIMITS, stop.clone()));
+        tokio::spawn(serve_http(listener, WebPort(router(lifecycle)), LIMITS, stop.clone()));
         Ok(Self { address, _stop: stop.drop_guard() })
     }
+}
+
+/// Marks a request from the internet that has no key with the scope `monitor`. It is a request extension.
+#[derive(Clone, Copy)]
+pub(crate) struct Stranger;
+
+pub(crate) fn router(lifecycle: &LifecycleHandle) -> Router {
+    Router::new()
+        .route("/metrics", get(metrics))
+        .route("/livez", get(|| async { "alive\n" }))
+        .route("/readyz", get(readiness))
+        .route("/problems", get(list_problems))
+        // Relative, because a proxy may add a prefix.
+        .route("/", get(Redirect::temporary("console/")))
+        .route("/console", get(Redirect::temporary("console/")))
+        .route("/console/", any(console))
+        .route("/console/{page}", any(console))
+        .with_state(lifecycle.clone())
+}
+
+/// Whether the path belongs to [`router`].
+pub(crate) fn has_path(path: &str) -> bool {
+    matches!(path, "/" | "/metrics" | "/livez" | "/readyz" | "/problems" | "/console") || path.starts_with("/console/")
 }
 
 struct WebPort(Router);
@@ -103,19 +116,33 @@ impl HttpHandler for WebPort {
 
 /// Answers `/readyz`. The first line says whether the process is ready, and each further line gives a reason or
 /// a warning.
-async fn readiness(State(handle): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
+async fn readiness(State(handle): State<LifecycleHandle>, request: Request) -> (StatusCode, String) {
     let lifecycle = handle.0.lock().lifecycle;
-    let is_ready = match query.as_deref() {
+    let is_ready = match request.uri().query() {
         Some("exclude=writes") => lifecycle.can_read_statuses(),
         _ => lifecycle.is_ready(),
     };
     let (status, first_line) =
         if is_ready { (StatusCode::OK, "ready") } else { (StatusCode::SERVICE_UNAVAILABLE, "not ready") };
-    let reasons: String = lifecycle.reasons().iter().map(|reason| format!("- {reason}\n")).collect();
+    let reasons = if is_from_stranger(&request) { Vec::new() } else { lifecycle.reasons() };
+    let reasons: String = reasons.iter().map(|reason| format!("- {reason}\n")).collect();
     (status, format!("{first_line}\n{reasons}"))
 }
 
-async fn list_problems(State(handle): State<LifecycleHandle>) -> Response {
+fn is_from_stranger(request: &Request) -> bool {
+    request.extensions().get::<Stranger>().is_some()
+}
+
+fn key_needed() -> Response {
+    let text =
+        "This needs the header `authorization: Bearer KEY`, with the key of a client that has the scope monitor.\n";
+    (StatusCode::UNAUTHORIZED, [(WWW_AUTHENTICATE, "Bearer")], text).into_response()
+}
+
+async fn list_problems(State(handle): State<LifecycleHandle>, request: Request) -> Response {
+    if is_from_stranger(&request) {
+        return key_needed();
+    }
     let WebState { lifecycle, problems, .. } = handle.0.lock().clone();
     match (lifecycle, problems) {
         (Lifecycle::Running(_), Some(problems)) => problems.answer().await,
@@ -128,7 +155,10 @@ fn not_running(lifecycle: Lifecycle) -> Response {
     (StatusCode::SERVICE_UNAVAILABLE, [(REFRESH, "5")], text).into_response()
 }
 
-async fn metrics() -> Response {
+async fn metrics(request: Request) -> Response {
+    if is_from_stranger(&request) {
+        return key_needed();
+    }
     match telemetry::metrics_text() {
         Some(text) => ([(CONTENT_TYPE, telemetry::TEXT_FORMAT)], text).into_response(),
         None => (StatusCode::NOT_FOUND, "metrics are turned off\n").into_response(),

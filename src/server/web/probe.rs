@@ -30,7 +30,10 @@ pub(crate) struct ReadinessAnswer {
 /// Asks the process that listens on the address `listens_on` whether it is ready.
 pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
-        let mut stream = TcpStream::connect(on_this_machine(listens_on)).await?;
+        // Without IPv6, a process listens on all addresses of IPv4 instead.
+        let ipv4 = listens_on.ip().is_unspecified().then(|| SocketAddr::from((Ipv4Addr::LOCALHOST, listens_on.port())));
+        let addresses: Vec<SocketAddr> = [on_this_machine(listens_on)].into_iter().chain(ipv4).collect();
+        let mut stream = TcpStream::connect(addresses.as_slice()).await?;
         // With HTTP/1.0 the server closes the connection after the response, so reading to the end is enough.
         stream.write_all(b"GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n").await?;
         let mut answer = String::new();

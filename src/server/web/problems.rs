@@ -1,6 +1,6 @@
 //! `/problems`: the list of problems for an uptime monitor.
 //!
-//! It needs no authentication. So it omits the details, which may quote an address, and it caches the response, so that
+//! On `web.listen`, it needs no authentication. So it omits the details, which may quote an address, and it caches the response, so that
 //! more requests do not cause more database queries.
 
 use std::{sync::Arc, time::Duration};

@@ -4,14 +4,17 @@ use std::{sync::Arc, time::Duration};
 
 use secrecy::SecretString;
 use sqlx::{
-    Connection, Executor as _, PgConnection, Row as _,
+    AssertSqlSafe, Connection, Executor as _, PgConnection, Row as _,
     migrate::{Migrate, MigrateError, Migrator},
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tracing::{Dispatch, instrument::WithSubscriber as _};
 
-use super::{Database, LONG_TIMEOUT, Plans, Runner, Servers, close_connection, quoted, transaction, within};
+use super::{
+    Database, LONG_TIMEOUT, Plans, Runner, Servers, close_connection, quoted, requirements::ServerFacts, transaction,
+    within,
+};
 use crate::{
     config::{self, Pooling},
     email::message::Clock,
@@ -40,24 +43,39 @@ impl Database {
     /// Connects to the database at `url`, checks it and measures its clock.
     pub(in crate::store) async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
         let servers = Arc::new(Servers::parse(url, settings.url_file.as_deref())?);
-        let database = Self::new(settings, &servers);
-        let checked = tokio::time::timeout(settings.acquire_timeout, database.check_connection()).await;
-        checked.unwrap_or_else(|_| Err(sqlx::Error::from(servers.no_answer(settings.acquire_timeout)).into()))?;
+        let connected = tokio::time::timeout(settings.acquire_timeout, Self::open(settings, &servers)).await;
+        connected.unwrap_or_else(|_| Err(sqlx::Error::from(servers.no_answer(settings.acquire_timeout)).into()))
+    }
+
+    /// Fails immediately with the cause, whereas a pool would retry. The first connection gets its settings only when
+    /// it is known that no other client will inherit them.
+    async fn open(settings: &config::Database, servers: &Arc<Servers>) -> Result<Self, StoreError> {
+        let mut first = servers.connect("").await.map_err(sqlx::Error::from)?;
+        let server = ServerFacts::read(&mut first.connection, &settings.schema).await?;
+        server.check()?;
+        let detected = if server.is_direct { Pooling::Session } else { Pooling::Transaction };
+        let database = Self::new(settings, servers, settings.pooling.unwrap_or(detected));
+        let setup_sql = database.general_pool.session_setup_sql.clone();
+        sqlx::raw_sql(AssertSqlSafe(setup_sql)).execute(&mut first.connection).await?;
+        database.general_pool.pool.add(first);
+        database.measure_clock().await?;
         Ok(database)
     }
 
     /// Creates the pools without connecting.
-    pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>) -> Self {
+    pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>, pooling: Pooling) -> Self {
         // Half of the connections are reserved for frequent statements, so that heavy read traffic cannot delay them.
         let general_size = (settings.max_connections / 2).max(1);
         let hot_path_size = settings.max_connections.div_ceil(2);
-        let general_pool = Runner::new(settings, servers, general_size, Plans::PerCall);
-        let hot_path_pool = match settings.pooling {
-            Pooling::Session => Runner::new(settings, servers, hot_path_size, Plans::Cached),
+        let hot_path_plans = match pooling {
+            Pooling::Session => Plans::Cached,
             // Behind a pooler in transaction mode, prepared statements are unnamed. Postgres plans those on every call,
             // so no plan could be cached.
-            Pooling::Transaction => Runner::new(settings, servers, hot_path_size, Plans::PerCall),
+            Pooling::Transaction => Plans::PerCall,
         };
+        let mut general_pool = Runner::new(settings, servers, pooling, general_size, Plans::PerCall);
+        let mut hot_path_pool = Runner::new(settings, servers, pooling, hot_path_size, hot_path_plans);
+        general_pool.pool.pair_with(&mut hot_path_pool.pool);
         // Sending needs the general pool too, for retries and failovers, so scans must not fill it.
         let slow_query_pool = general_pool.with_statement_timeout(LONG_TIMEOUT).with_share(general_size.div_ceil(2));
         Self {
@@ -67,36 +85,6 @@ impl Database {
             clock: Clock::default(),
             schema: settings.schema.as_str().into(),
         }
-    }
-
-    /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
-    /// shows that it is up.
-    async fn check_connection(&self) -> Result<(), StoreError> {
-        self.general_pool.pool.open_first().await?;
-        self.check_encoding().await?;
-        self.measure_clock().await
-    }
-
-    /// Fails if the database's encoding cannot store all of Unicode. Only warns if the database already has an outbox,
-    /// because its messages must still be sent.
-    async fn check_encoding(&self) -> Result<(), StoreError> {
-        let found = sqlx::query!(
-            r#"select
-                current_setting('server_encoding') as "encoding!",
-                to_regclass('message') is not null as "has_tables!""#
-        );
-        let found = found.fetch_one(&self.general_pool).await?;
-        // `SQL_ASCII` stores the bytes of UTF-8 as they are.
-        if matches!(found.encoding.as_str(), "UTF8" | "SQL_ASCII") {
-            return Ok(());
-        }
-        let encoding = found.encoding;
-        if found.has_tables {
-            log::warn!(encoding, "the database cannot store every text; move the outbox to one in UTF8");
-            return Ok(());
-        }
-        let text = format!("its encoding is {encoding}, which cannot store every text; create it with encoding 'UTF8'");
-        Err(StoreError::NotSetUp(DatabaseFault::new(FaultKind::NotSetUp, text)))
     }
 
     /// Applies the missing migrations. Several processes may call this concurrently: one migrates, the others wait. A

@@ -2,9 +2,11 @@
 //! timeout.
 
 mod connect;
+mod connector;
 mod endpoint;
 mod listener;
 mod pool;
+mod requirements;
 mod servers;
 mod tls;
 pub(super) mod transaction;
@@ -27,16 +29,16 @@ use sqlx::{
 };
 use tokio::time::timeout;
 
-pub(crate) use self::servers::Servers;
 pub(super) use self::{
+    connector::close_connection,
     listener::ListenConnection,
-    pool::close_connection,
     transaction::{Plans, Tx, quoted},
 };
 use self::{
     pool::{ConnectionPool, QueryResults, no_answer},
-    transaction::{BEGIN, session_settings_sql, transaction_settings_sql},
+    transaction::{BEGIN, Statement, session_settings_sql, transaction_settings_sql},
 };
+pub(crate) use self::{requirements::IS_DIRECT, servers::Servers};
 use super::{
     StoreError,
     error::{is_collision, kind_of, needs_another_connection},
@@ -93,8 +95,14 @@ pub(super) struct Runner {
 
 impl Runner {
     /// Creates the pool without connecting.
-    pub(super) fn new(settings: &config::Database, servers: &Arc<Servers>, connections: u32, plans: Plans) -> Self {
-        let (session_setup_sql, transaction_setup_sql) = match settings.pooling {
+    fn new(
+        settings: &config::Database,
+        servers: &Arc<Servers>,
+        pooling: Pooling,
+        connections: u32,
+        plans: Plans,
+    ) -> Self {
+        let (session_setup_sql, transaction_setup_sql) = match pooling {
             Pooling::Session => (session_settings_sql(settings, plans), String::new()),
             Pooling::Transaction => (String::new(), transaction_settings_sql(settings, plans)),
         };
@@ -107,7 +115,7 @@ impl Runner {
                 settings.acquire_timeout,
             ),
             servers: servers.clone(),
-            pooling: settings.pooling,
+            pooling,
             session_setup_sql,
             transaction_setup_sql: transaction_setup_sql.into(),
             statement_timeout: settings.statement_timeout,
@@ -215,7 +223,7 @@ impl Runner {
         E: 'q + Execute<'q, Postgres>,
     {
         if self.pooling == Pooling::Session {
-            return self.pool.borrow(self.statement_timeout).await?.run(query).await;
+            return self.pool.borrow(self.statement_timeout).await?.run(Statement::new(query)?).await;
         }
         let mut tx = self.begin("").await?;
         let results = tx.run(query).await?;

@@ -9,11 +9,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use deadpool::managed::{self, Manager, Metrics, Object, PoolError, QueueMode, RecycleError, RecycleResult};
+use deadpool::managed::{self, Object, PoolError, QueueMode};
 use futures_util::{TryStreamExt as _, future::join_all};
-use parking_lot::Mutex;
 use sqlx::{
-    AssertSqlSafe, Connection as _, Either, Execute, Executor as _, PgConnection, Postgres,
+    AssertSqlSafe, Connection as _, Either, Executor as _, PgConnection, SqlSafeStr as _,
     postgres::{PgQueryResult, PgRow},
 };
 use tokio::{
@@ -24,140 +23,26 @@ use tokio::{
 
 use super::{
     LONG_TIMEOUT,
+    connector::{self, Connector, NoIdleConnection, close_connection},
     servers::{ServerConnection, Servers, SuspectConnections},
+    transaction::Statement,
 };
-use crate::store::error::ConnectError;
 use crate::{
     monitoring::telemetry::PoolUsage,
-    primitives::backoff::Backoff,
-    store::error::{is_lost_connection, needs_another_connection},
+    store::error::{READ_ONLY, has_code, is_lost_connection, needs_another_connection},
 };
 
 /// The results of a statement: its rows, and the number of rows affected.
 pub(super) type QueryResults = Vec<Either<PgQueryResult, PgRow>>;
 
-/// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
-/// another connection. The ping costs the server nothing.
-const PING_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// How long a connection may be idle before it is closed. Even an idle process runs statements more often than this, so
-/// it keeps one connection.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// The maximum age of a connection, because the server's memory for a session only grows.
-const MAX_CONNECTION_AGE: Duration = Duration::from_secs(30 * 60);
-
 /// The longest wait for one of a limited share of the connections. The statements before it in the queue may be slow.
 const SHARE_TIMEOUT: Duration = Duration::from_secs(60);
-
-const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
-const MIN_CONNECT_DELAY: Duration = Duration::from_millis(10);
-const MAX_CONNECT_DELAY: Duration = Duration::from_millis(500);
-
-/// Opens connections, and checks them before they are used again.
-struct Connector {
-    servers: Arc<Servers>,
-    ping_timeout: Duration,
-    setup_sql: Arc<str>,
-    /// Why the last try failed, for callers that give up waiting.
-    last_error: Mutex<Option<ConnectError>>,
-    /// The connection from [`ConnectionPool::open_first`], until the pool takes it.
-    first: Mutex<Option<ServerConnection>>,
-}
-
-struct OpenConnection {
-    /// `None` once it is closed.
-    connection: Option<PgConnection>,
-    server: usize,
-    opened_at: Instant,
-    idle_since: Instant,
-}
-
-impl Manager for Connector {
-    type Type = OpenConnection;
-    type Error = sqlx::Error;
-
-    /// Retries transient failures until a connection is open. The callers apply their own timeouts.
-    async fn create(&self) -> sqlx::Result<OpenConnection> {
-        let mut backoff = Backoff::new(MIN_CONNECT_DELAY, MAX_CONNECT_DELAY);
-        loop {
-            let first = self.first.lock().take();
-            let connected = match first {
-                Some(first) => Ok(first),
-                None => self.servers.connect(&self.setup_sql).await,
-            };
-            match connected {
-                Ok(ServerConnection { connection, server }) => {
-                    *self.last_error.lock() = None;
-                    let now = Instant::now();
-                    return Ok(OpenConnection {
-                        connection: Some(connection),
-                        server,
-                        opened_at: now,
-                        idle_since: now,
-                    });
-                }
-                Err(error) if error.may_succeed_soon() => *self.last_error.lock() = Some(error),
-                Err(error) => return Err(error.into()),
-            }
-            sleep(backoff.next_delay()).await;
-        }
-    }
-
-    async fn recycle(&self, open: &mut OpenConnection, _: &Metrics) -> RecycleResult<sqlx::Error> {
-        if open.opened_at.elapsed() > MAX_CONNECTION_AGE {
-            return Err(RecycleError::message("the connection is too old"));
-        }
-        if self.servers.is_out_of_date(open.server, open.opened_at) {
-            return Err(RecycleError::message("the server takes no writes"));
-        }
-        if self.servers.suspects.was_idle_at_ping_timeout(open.idle_since) {
-            open.discard();
-            return Err(RecycleError::message("another connection stopped answering while this one was idle"));
-        }
-        // A connection is suspect, and gets a ping, if it was not used very recently or if another connection failed
-        // while it was idle.
-        if !self.servers.suspects.is_suspect(open.idle_since) {
-            return Ok(());
-        }
-        let Some(connection) = &mut open.connection else {
-            return Err(RecycleError::message("the connection is closed"));
-        };
-        let answer = timeout(self.ping_timeout, connection.ping()).await;
-        match answer {
-            Ok(Ok(())) => return Ok(()),
-            Ok(Err(_)) => {}
-            Err(_) => self.servers.suspects.record_ping_timeout(),
-        }
-        open.discard();
-        Err(RecycleError::message("the connection does not answer"))
-    }
-}
-
-impl OpenConnection {
-    /// Drops the connection without telling the server, which would not answer.
-    fn discard(&mut self) {
-        self.connection = None;
-    }
-}
-
-impl Drop for OpenConnection {
-    fn drop(&mut self) {
-        // Without a runtime the process is ending, which closes the connection.
-        if let (Some(connection), Ok(runtime)) = (self.connection.take(), Handle::try_current()) {
-            runtime.spawn(close_connection(connection));
-        }
-    }
-}
-
-/// Closes a connection and tells the server, if it answers. The connection is closed even if that fails.
-pub(in crate::store) async fn close_connection(connection: PgConnection) {
-    drop(timeout(CLOSE_TIMEOUT, connection.close()).await);
-}
 
 #[derive(Clone)]
 pub(super) struct ConnectionPool {
     connections: managed::Pool<Connector>,
+    /// The other pool of the process. Its idle connections are used while this pool cannot open one.
+    spare: Option<managed::Pool<Connector>>,
     acquire_timeout: Duration,
     /// Limits how many of the connections this value and its clones may borrow concurrently.
     share: Option<Arc<Semaphore>>,
@@ -171,31 +56,30 @@ impl ConnectionPool {
         max_connections: u32,
         acquire_timeout: Duration,
     ) -> Self {
-        let ping_timeout = (acquire_timeout / 4).min(PING_TIMEOUT);
-        let connector =
-            Connector { servers, ping_timeout, setup_sql, last_error: Mutex::default(), first: Mutex::default() };
         // The connection used last is used next, so that surplus connections stay idle and get closed.
-        let connections = managed::Pool::builder(connector)
+        let connections = managed::Pool::builder(Connector::new(servers, setup_sql, acquire_timeout))
             .max_size(max_connections as usize)
             .queue_mode(QueueMode::Lifo)
             .build()
             .expect("no timeout is set that would need a runtime");
-        tokio::spawn(close_idle(connections.weak()));
-        Self { connections, acquire_timeout, share: None }
+        connector::start(&connections);
+        Self { connections, spare: None, acquire_timeout, share: None }
     }
 
-    /// Opens the connection that the pool lends first. Fails immediately with the cause, whereas
-    /// [`ConnectionPool::borrow`] would retry. The caller must apply a timeout.
-    pub(super) async fn open_first(&self) -> sqlx::Result<()> {
-        let connector = self.connections.manager();
-        let first = connector.servers.connect(&connector.setup_sql).await?;
-        *connector.first.lock() = Some(first);
-        Ok(())
+    /// Lets each of the two pools use the other's idle connections while it cannot open one.
+    pub(super) fn pair_with(&mut self, other: &mut Self) {
+        self.spare = Some(other.connections.clone());
+        other.spare = Some(self.connections.clone());
+    }
+
+    /// Adds a connection that has the settings of this pool.
+    pub(super) fn add(&self, connection: ServerConnection) {
+        self.connections.manager().offer(connection);
     }
 
     /// Returns a pool that lends at most `max` of the same connections concurrently.
     pub(super) fn share(&self, max: u32) -> Self {
-        Self { share: Some(Arc::new(Semaphore::new(max as usize))), ..self.clone() }
+        Self { share: Some(Arc::new(Semaphore::new(max as usize))), spare: None, ..self.clone() }
     }
 
     async fn wait_for_share(&self) -> sqlx::Result<Option<OwnedSemaphorePermit>> {
@@ -207,13 +91,7 @@ impl ConnectionPool {
     /// Lends a connection, with this timeout for each statement.
     pub(super) async fn borrow(&self, statement_timeout: Duration) -> sqlx::Result<PooledConnection> {
         let share_permit = self.wait_for_share().await?;
-        let open = match timeout(self.acquire_timeout, self.connections.get()).await {
-            Ok(Ok(open)) => open,
-            Ok(Err(PoolError::Backend(error))) => return Err(error),
-            Ok(Err(PoolError::Closed)) => return Err(sqlx::Error::PoolClosed),
-            Ok(Err(_)) => return Err(sqlx::Error::PoolTimedOut),
-            Err(_) => return Err(self.no_connection()),
-        };
+        let open = timeout(self.acquire_timeout, self.next_free()).await.map_err(|_| self.no_connection())??;
         Ok(PooledConnection {
             open: Some(open),
             servers: self.connections.manager().servers.clone(),
@@ -224,14 +102,44 @@ impl ConnectionPool {
         })
     }
 
+    /// Waits for the connection that is free first: one that is returned, or one that is being opened.
+    async fn next_free(&self) -> sqlx::Result<Object<Connector>> {
+        let connector = self.connections.manager();
+        let is_first_in_line = connector.line.try_lock().is_ok();
+        if is_first_in_line && let Some(open) = take_idle(&self.connections).await? {
+            return Ok(open);
+        }
+        let began_at = Instant::now();
+        let _turn = connector.line.lock().await;
+        loop {
+            let changed = connector.servers.pools_changed.notified();
+            // A refused login, for example. With an open connection, the caller can still be served.
+            if let Some(error) = connector.lasting_failure_since(began_at)
+                && self.connections.status().size == 0
+            {
+                return Err(error.into());
+            }
+            if let Some(open) = take_idle(&self.connections).await? {
+                return Ok(open);
+            }
+            if let Some(spare) = &self.spare
+                && connector.cannot_open()
+                && spare.status().available > 0
+                && let Some(open) = take_idle(spare).await?
+            {
+                return Ok(open);
+            }
+            changed.await;
+        }
+    }
+
     /// The error for a caller that got no connection in time: all are in use, or no more can be opened.
     fn no_connection(&self) -> sqlx::Error {
         let (status, connector) = (self.connections.status(), self.connections.manager());
         if status.size >= status.max_size {
             return sqlx::Error::PoolTimedOut;
         }
-        let last_error = connector.last_error.lock().clone();
-        last_error.unwrap_or_else(|| connector.servers.no_answer(self.acquire_timeout)).into()
+        connector.last_failure().unwrap_or_else(|| connector.servers.no_answer(self.acquire_timeout)).into()
     }
 
     pub(super) fn acquire_timeout(&self) -> Duration {
@@ -246,16 +154,19 @@ impl ConnectionPool {
     pub(super) async fn close(&self) {
         let mut idle = self.connections.retain(|_, _| false).removed;
         self.connections.close();
+        idle.extend(self.connections.manager().take_offered());
+        self.connections.manager().servers.pools_changed.notify_waiters();
         join_all(idle.iter_mut().filter_map(|open| open.connection.take()).map(close_connection)).await;
     }
 }
 
-/// Closes connections that have been idle for too long, until the pool is dropped.
-async fn close_idle(connections: managed::WeakPool<Connector>) {
-    while let Some(pool) = connections.upgrade() {
-        pool.retain(|open, _| open.idle_since.elapsed() < IDLE_TIMEOUT);
-        drop(pool);
-        sleep(IDLE_TIMEOUT / 4).await;
+/// Takes an idle connection, and waits for one if the pool is full. `None` means that one is being opened.
+async fn take_idle(pool: &managed::Pool<Connector>) -> sqlx::Result<Option<Object<Connector>>> {
+    match pool.get().await {
+        Ok(open) => Ok(Some(open)),
+        Err(PoolError::Backend(NoIdleConnection)) => Ok(None),
+        Err(PoolError::Closed) => Err(sqlx::Error::PoolClosed),
+        Err(_) => Err(sqlx::Error::PoolTimedOut),
     }
 }
 
@@ -273,13 +184,12 @@ pub(super) struct PooledConnection {
 
 impl PooledConnection {
     /// Runs a statement. The timeout applies to each row, since rows may be many and large.
-    pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<QueryResults>
-    where
-        E: Execute<'q, Postgres> + 'q,
-    {
+    pub(super) async fn run(&mut self, statement: Statement) -> sqlx::Result<QueryResults> {
+        let sql = statement.sql.clone();
+        self.refuse_known_write(sql.as_str())?;
         let (limit, servers) = (self.statement_timeout, self.servers.clone());
         let mut results = QueryResults::new();
-        let mut stream = self.connection()?.fetch_many(query);
+        let mut stream = self.connection()?.fetch_many(statement);
         let result = loop {
             match wait_for(stream.try_next(), limit, &servers.suspects).await {
                 Ok(Some(answer)) => results.push(answer),
@@ -287,15 +197,17 @@ impl PooledConnection {
             }
         };
         drop(stream);
-        self.discard_if_broken(result)?;
+        self.discard_if_broken(sql.as_str(), result)?;
         Ok(results)
     }
 
     pub(super) async fn begin(&mut self, sql: AssertSqlSafe<String>, limit: Duration) -> sqlx::Result<()> {
+        let sql = sql.into_sql_str();
+        self.refuse_known_write(sql.as_str())?;
         self.is_in_transaction = true;
         let servers = self.servers.clone();
-        let answer = wait_for(sqlx::raw_sql(sql).execute(self.connection()?), limit, &servers.suspects).await;
-        self.discard_if_broken(answer).map(drop)
+        let answer = wait_for(sqlx::raw_sql(sql.clone()).execute(self.connection()?), limit, &servers.suspects).await;
+        self.discard_if_broken(sql.as_str(), answer).map(drop)
     }
 
     /// Runs a whole transaction: `sql` contains all statements from `begin` to `commit`.
@@ -308,7 +220,7 @@ impl PooledConnection {
     pub(super) async fn commit(mut self) -> sqlx::Result<()> {
         let (limit, servers) = (self.statement_timeout, self.servers.clone());
         let answer = wait_for(sqlx::raw_sql("commit").execute(self.connection()?), limit, &servers.suspects).await;
-        self.discard_if_broken(answer)?;
+        self.discard_if_broken("commit", answer)?;
         self.is_in_transaction = false;
         Ok(())
     }
@@ -320,9 +232,27 @@ impl PooledConnection {
         connection.ok_or_else(|| io::Error::new(ErrorKind::NotConnected, "the connection was lost").into())
     }
 
+    fn is_read_only(&self) -> bool {
+        self.open.as_ref().is_some_and(|open| open.is_read_only)
+    }
+
+    /// Keeps a statement from a read-only server that has refused it before. The server would log its text each time,
+    /// and its disk may be full.
+    fn refuse_known_write(&self, sql: &str) -> sqlx::Result<()> {
+        if self.is_read_only() && self.servers.known_writes.lock().contains(sql) {
+            return Err(self.servers.read_only_error().into());
+        }
+        Ok(())
+    }
+
     /// Drops the connection if the result of the last statement shows that it is unusable.
-    fn discard_if_broken<T>(&mut self, answer: sqlx::Result<T>) -> sqlx::Result<T> {
+    fn discard_if_broken<T>(&mut self, sql: &str, answer: sqlx::Result<T>) -> sqlx::Result<T> {
         self.is_busy = false;
+        // Another connection would be read-only too, and this one still answers queries.
+        if self.is_read_only() && answer.as_ref().is_err_and(|error| has_code(error, &[READ_ONLY])) {
+            self.servers.known_writes.lock().insert(sql.to_owned());
+            return Err(self.servers.read_only_error().into());
+        }
         if let Err(error) = &answer
             && needs_another_connection(error)
             && let Some(open) = self.open.take()
@@ -344,12 +274,16 @@ impl Drop for PooledConnection {
         let Some(mut open) = self.open.take() else { return };
         if !self.is_busy && !self.is_in_transaction {
             open.idle_since = Instant::now();
+            drop(open);
+            self.servers.pools_changed.notify_waiters();
         } else if let Ok(runtime) = Handle::try_current() {
             let cleaned = clean_up(open, self.servers.clone(), self.statement_timeout, self.is_in_transaction);
             // An abandoned statement still has its connection, so it counts against the share until it ends.
             let share_permit = self.share_permit.take();
+            let servers = self.servers.clone();
             runtime.spawn(async move {
                 cleaned.await;
+                servers.pools_changed.notify_waiters();
                 drop(share_permit);
             });
         } else {

@@ -1,6 +1,7 @@
 //! The servers that the database's URL names, and connecting to the primary among them.
 
 use std::{
+    collections::HashSet,
     fmt,
     path::{Path, PathBuf},
     sync::atomic::{AtomicUsize, Ordering},
@@ -11,7 +12,11 @@ use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
-use tokio::{sync::watch, task::spawn_blocking, time::sleep};
+use tokio::{
+    sync::{Notify, watch},
+    task::spawn_blocking,
+    time::sleep,
+};
 
 use super::endpoint::ServerEndpoint;
 use crate::{
@@ -25,6 +30,10 @@ use crate::{
 
 /// How long to wait for one server before the next one is tried as well.
 const HEAD_START: Duration = Duration::from_millis(500);
+
+/// The bounds of [`Servers::read_only_delay`].
+const MIN_READ_ONLY_DELAY: Duration = Duration::from_millis(100);
+const MAX_READ_ONLY_DELAY: Duration = Duration::from_secs(10);
 
 /// Asks a server whether it accepts writes. This is the last statement when a connection is opened.
 pub(super) const WRITE_CHECK: &str = "select case \
@@ -42,7 +51,13 @@ pub(crate) struct Servers {
     url_file: Option<PathBuf>,
     /// The server to try first: the one that was the primary the last time.
     first: AtomicUsize,
+    /// Since when no server has taken writes.
+    read_only_since: Mutex<Option<Instant>>,
+    /// The statements that a read-only server has refused.
+    pub(super) known_writes: Mutex<HashSet<String>>,
     pub(super) suspects: SuspectConnections,
+    /// Notified when a connection is returned to a pool, and after each try to open one.
+    pub(super) pools_changed: Notify,
 }
 
 struct Server {
@@ -54,6 +69,8 @@ struct Server {
 pub(super) struct ServerConnection {
     pub(super) connection: PgConnection,
     pub(super) server: usize,
+    /// Whether the URL names only this server, and it is known to take no writes.
+    pub(super) is_read_only: bool,
 }
 
 impl Servers {
@@ -73,7 +90,10 @@ impl Servers {
             url: Mutex::new(url.clone()),
             url_file: url_file.map(Path::to_owned),
             first: AtomicUsize::new(0),
+            read_only_since: Mutex::default(),
+            known_writes: Mutex::default(),
             suspects: SuspectConnections::default(),
+            pools_changed: Notify::new(),
         })
     }
 
@@ -140,6 +160,9 @@ impl Servers {
                     Err(error) => {
                         let error = errors.take().map_or(error.clone(), |earlier| earlier.and(error));
                         if is_last && connecting.is_empty() {
+                            if error.is_read_only() {
+                                self.read_only_since.lock().get_or_insert_with(Instant::now);
+                            }
                             return Err(error);
                         }
                         errors = Some(error);
@@ -165,9 +188,21 @@ impl Servers {
     /// Records that a server is read-only, so that the next one is tried first.
     pub(crate) fn mark_read_only(&self, server: usize) {
         self.servers[server].record_read_only();
+        self.read_only_since.lock().get_or_insert_with(Instant::now);
         let next = (server + 1) % self.servers.len();
         // Do not override a primary that was found meanwhile.
         _ = self.first.compare_exchange(server, next, Ordering::Relaxed, Ordering::Relaxed);
+    }
+
+    /// How long to wait before another connection is opened to see whether a server takes writes again. It is a tenth
+    /// of the time that none has taken any: a failover takes seconds, and a full disk stays full for hours.
+    pub(crate) fn read_only_delay(&self) -> Duration {
+        let duration = self.read_only_since.lock().map(|since| since.elapsed()).unwrap_or_default();
+        (duration / 10).clamp(MIN_READ_ONLY_DELAY, MAX_READ_ONLY_DELAY)
+    }
+
+    pub(super) fn read_only_error(&self) -> ConnectError {
+        ConnectError::read_only(&self.to_string(), "read-only")
     }
 
     /// The error if no server has answered within `limit`.
@@ -204,14 +239,19 @@ impl Servers {
         let name = &server.endpoint.name;
         // The future is boxed so that it does not enlarge every caller's future.
         let mut connection = Box::pin(server.endpoint.connect()).await?;
-        let check = if self.target == Target::Any { "" } else { WRITE_CHECK };
+        let needs_check = self.target != Target::Any || self.read_only_since.lock().is_some();
+        let check = if needs_check { WRITE_CHECK } else { "" };
         let write_state = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
         let write_state = write_state.map_err(|error| ConnectError::new(name, &error))?;
         if !matches_target(self.target, write_state.as_deref()) {
             server.record_read_only();
             return Err(ConnectError::read_only(name, write_state.as_deref().unwrap_or_default()));
         }
-        Ok(ServerConnection { connection, server: index })
+        let takes_writes = write_state.is_none_or(|state| state == "read-write");
+        if needs_check && takes_writes {
+            *self.read_only_since.lock() = None;
+        }
+        Ok(ServerConnection { connection, server: index, is_read_only: !takes_writes && self.servers.len() == 1 })
     }
 }
 

@@ -50,10 +50,9 @@ impl Tx {
     where
         E: Execute<'q, Postgres> + 'q,
     {
-        match self.pooling {
-            Pooling::Session => self.connection.run(query).await,
-            Pooling::Transaction => self.connection.run(UnnamedStatement(query)).await,
-        }
+        let mut statement = Statement::new(query)?;
+        statement.is_named &= self.pooling == Pooling::Session;
+        self.connection.run(statement).await
     }
 }
 
@@ -63,23 +62,36 @@ impl fmt::Debug for Tx {
     }
 }
 
-struct UnnamedStatement<E>(E);
+/// A query, taken apart so that its text can be read before it runs.
+pub(super) struct Statement {
+    pub(super) sql: SqlStr,
+    arguments: Option<PgArguments>,
+    /// Whether it is prepared under a name, and so stays in the session.
+    is_named: bool,
+}
 
-impl<'q, E: Execute<'q, Postgres>> Execute<'q, Postgres> for UnnamedStatement<E> {
+impl Statement {
+    pub(super) fn new<'q>(mut query: impl Execute<'q, Postgres>) -> sqlx::Result<Self> {
+        let arguments = query.take_arguments().map_err(sqlx::Error::Encode)?;
+        Ok(Self { is_named: query.persistent(), arguments, sql: query.sql() })
+    }
+}
+
+impl Execute<'_, Postgres> for Statement {
     fn sql(self) -> SqlStr {
-        self.0.sql()
+        self.sql
     }
 
     fn statement(&self) -> Option<&PgStatement> {
-        self.0.statement()
+        None
     }
 
     fn take_arguments(&mut self) -> Result<Option<PgArguments>, BoxDynError> {
-        self.0.take_arguments()
+        Ok(self.arguments.take())
     }
 
     fn persistent(&self) -> bool {
-        false
+        self.is_named
     }
 }
 

@@ -33,7 +33,9 @@ pub(crate) use accept::{CommitError, NewRow, StoredMessages};
 pub(crate) use accept_copies::CopyResult;
 pub use content::Metadata;
 pub(super) use content::NEWEST_VERSION;
-pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_timeout};
+pub(crate) use content::{
+    MessageRead, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
+};
 pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};
 pub use dispatch::block_reasons::ContentFault;
 pub(crate) use dispatch::block_reasons::UnblockedLane;

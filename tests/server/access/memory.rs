@@ -47,7 +47,7 @@ async fn ask(service: &Service, times: usize, bytes: usize) -> Option<Streaming<
 async fn unauthenticated_clients_use_no_memory_for_requests() {
     let service = service_with(|settings| {
         admit(settings, "billing", keyed("billing-key"));
-        settings.server.max_inflight_bytes = 2 * MEGABYTE;
+        settings.server.max_inflight_bytes = Some(2 * MEGABYTE);
     })
     .await;
     assert!(ask(&service, 1, MEGABYTE).await.is_none(), "no name is that long");

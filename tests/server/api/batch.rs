@@ -200,22 +200,33 @@ async fn idempotency_keys_of_a_batch_belong_to_its_client() {
 }
 
 #[tokio::test]
-async fn requests_beyond_the_queue_limit_are_refused_one_by_one() {
-    let service = service_with(|settings| settings.server.waiting_bytes = 300_000).await;
+async fn requests_beyond_the_queue_limit_wait_and_are_then_refused_one_by_one() {
+    let service = service_with(|settings| settings.server.waiting_bytes = Some(300_000)).await;
     let large = |index: usize| {
         let mut request = keyed(&format!("report-{index}"));
         request.email.as_mut().expect("an email").text = "x".repeat(100_000);
         request
     };
     let mut client = client(&service).await;
-    let answers = send(&mut client, (0..10).map(large).collect()).await;
+    assert!(send(&mut client, (10..20).map(large).collect()).await.iter().all(Result::is_ok));
+
+    // The lock outlasts the wait of 10 seconds.
+    let mut lock = service.database.sql.begin().await.unwrap();
+    sqlx::raw_sql("lock table message").execute(&mut *lock).await.unwrap();
+    let unlock = async {
+        let waits = "pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'";
+        crate::support::caller::until("a commit waits", || async { service.database.count(waits).await > 0 }).await;
+        tokio::time::sleep(std::time::Duration::from_secs(12)).await;
+        lock.commit().await.unwrap();
+    };
+    let (answers, ()) = tokio::join!(send(&mut client, (0..10).map(large).collect()), unlock);
     let (accepted, refused): (Vec<_>, Vec<_>) = answers.into_iter().partition(Result::is_ok);
     assert!(!accepted.is_empty() && !refused.is_empty(), "{} accepted, {} refused", accepted.len(), refused.len());
     for error in refused.into_iter().map(|refused| refused.expect_err("refused")) {
         assert_eq!((error.code, error.reason.as_str()), (Code::ResourceExhausted as i32, "OVERLOADED"));
         assert!(error.retry_delay.is_some());
     }
-    assert_eq!(service.database.count("message").await, accepted.len() as i64);
+    assert_eq!(service.database.count("message").await, 10 + accepted.len() as i64);
 }
 
 #[tokio::test]

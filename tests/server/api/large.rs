@@ -34,7 +34,7 @@ fn large(bytes: usize) -> SendEmailRequest {
 
 /// A service with 8 MB for requests, 7 MB of it for large ones.
 async fn small_service() -> Service {
-    service_with(|settings| settings.server.max_inflight_bytes = 8 * MEGABYTE).await
+    service_with(|settings| settings.server.max_inflight_bytes = Some(8 * MEGABYTE)).await
 }
 
 /// A call whose body the test sends in parts.
@@ -114,7 +114,7 @@ async fn requests_beyond_the_memory_limit_may_be_retried() {
 #[tokio::test]
 async fn an_upload_that_never_ends_releases_its_memory() {
     let service = service_with(|settings| {
-        settings.server.max_inflight_bytes = 8 * MEGABYTE;
+        settings.server.max_inflight_bytes = Some(8 * MEGABYTE);
         settings.server.call_timeout = Duration::from_secs(5);
     })
     .await;

@@ -22,7 +22,7 @@ const LIMIT: usize = 256 * 1024;
 async fn small_service() -> Service {
     service_with(|settings| {
         settings.server.max_request_bytes = LIMIT;
-        settings.server.max_inflight_bytes = 2 * LIMIT;
+        settings.server.max_inflight_bytes = Some(2 * LIMIT);
         settings.server.call_timeout = PATIENCE;
     })
     .await

@@ -275,7 +275,7 @@ async fn a_server_without_clients_refuses_web_pages() {
 async fn bytes_count_toward_the_size_limit_and_other_values_toward_the_memory_limit() {
     let api = Api::start(|settings| {
         settings.server.max_request_bytes = 256 * 1024;
-        settings.server.max_inflight_bytes = 512 * 1024;
+        settings.server.max_inflight_bytes = Some(512 * 1024);
     })
     .await;
     let with_bytes = |count| email(json!({"attachments": [{"filename": "a.txt", "content": vec![b'a'; count]}]}));

@@ -24,7 +24,7 @@ pub(super) fn operator(store: Store, settings: Settings) -> Operator {
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
     let intake = Intake::new(&settings, store.outbox.clone(), rules, None, notifier.clone());
-    let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+    let memory = MemoryBudget::new(settings.budgets());
     Operator::new(&Reloadable::new(settings), store, statuses, intake, Default::default(), notifier, memory)
 }
 

@@ -208,3 +208,22 @@ fn mistakes_in_the_settings_of_a_source_are_named() {
         assert!(errors.contains(expected) && !errors.contains("hidden"), "{errors}");
     }
 }
+
+#[tokio::test]
+async fn a_request_joins_the_trace_that_it_names() {
+    let (database, setup) = (Database::new().await, reading_by("table"));
+    sql_intake::install(&setup.settings(&database), "shop").await.unwrap();
+    let process = Process::start_as_is(&database, &setup).await;
+    let parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+    // An invalid value is ignored, as in a header.
+    for traceparent in [parent, "none"] {
+        let mut request = crate::support::json_caller::email();
+        (request["traceparent"], request["tracestate"]) = (traceparent.into(), "shop=1".into());
+        database.execute(&format!("select postrider_intake.send_email('{request}')")).await;
+    }
+    until("both are accepted", || async { database.count("pending").await == 2 }).await;
+    let stored: Vec<String> =
+        database.scalar("select array_agg(traceparent || tracestate order by id) from message").await;
+    assert_eq!(stored, [format!("{parent}shop=1"), String::new()]);
+    process.finish().await;
+}

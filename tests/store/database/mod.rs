@@ -2,7 +2,9 @@
 
 mod backup;
 mod encoding;
+mod limits;
 mod login;
+mod requirements;
 mod server;
 mod tls;
 mod tunnel;

@@ -270,7 +270,8 @@ pub async fn express_path(db: &Database, settings: &Dispatch, wake: &Notifier) -
     let providers = ManagedProviders::new([(adapter, provider)], &ProviderRegistry::default(), clock);
     let chain = Chain::new("default", &config::Chain::from_iter(["primary"]), &providers).unwrap();
     let chains = config::Reloadable::new(BTreeMap::from([("default".to_owned(), chain)]));
-    let (path, receiver) = ExpressReceiver::new(settings, &chains, wake, CancellationToken::new());
+    let (path, receiver) =
+        ExpressReceiver::new(settings, config::Settings::default().budgets(), &chains, wake, CancellationToken::new());
     let lanes = db.outbox.list_lanes().await.unwrap().into_iter().map(|seen| LaneDue { earliest: None, ..seen });
     receiver.refresh(lanes.collect(), clock.now());
     (path, receiver)

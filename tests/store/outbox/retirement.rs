@@ -294,7 +294,7 @@ async fn partitions_are_cleaned_up_counted_and_dropped_behind_a_pooler() {
     let db = Database::new().await;
     let before = days(&db).await;
     let (gone, waits) = old_day(&db, 5, 2).await;
-    let settings = config::Database { pooling: Pooling::Transaction, ..db.settings.clone() };
+    let settings = config::Database { pooling: Some(Pooling::Transaction), ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
     assert_eq!(turn(&outbox).await.finished, 5);
     assert_eq!(outbox.status(&[gone, waits].concat(), None).await.unwrap().len(), 2);

@@ -33,7 +33,7 @@ async fn no_transaction_stays_open_when_its_call_is_canceled() {
         let db = Database::new().await;
         db.store.close().await;
         db.sessions_ended().await;
-        let settings = config::Database { pooling, max_connections: 2, ..db.settings.clone() };
+        let settings = config::Database { pooling: Some(pooling), max_connections: 2, ..db.settings.clone() };
         let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
         outbox.database().missing_migrations().await.unwrap();
         let undone = || async {

@@ -182,7 +182,7 @@ async fn tables_are_as_they_should_be(db: &Database) {
 async fn statements_use_their_own_settings_whatever_the_defaults() {
     for pooling in BOTH {
         let mut db = hostile().await;
-        db.settings.pooling = pooling;
+        db.settings.pooling = Some(pooling);
         hold(&db, pooling).await;
     }
 }

@@ -90,7 +90,7 @@ async fn of_any_name(seen: &Database) {
 async fn schemas_of_any_name_in_one_database_do_not_see_each_other() {
     for pooling in BOTH {
         let mut db = Database::new().await;
-        db.settings.pooling = pooling;
+        db.settings.pooling = Some(pooling);
         of_any_name(&db).await;
     }
 }

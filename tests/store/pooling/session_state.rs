@@ -1,17 +1,24 @@
 //! Session state on the shared connections of a pooler: we leave none to other clients, and are not affected by theirs.
 
+use std::str::FromStr as _;
+
 use postrider::{
     config::{self, Pooling},
     store::{ContentFault, Store},
 };
+use secrecy::ExposeSecret as _;
+use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
 use tokio::task::JoinSet;
 
 use super::{BOTH, Neighbour, Pooled, claim_of};
 use crate::{
     store::outbox::Draft,
     support::{
+        caller::{email_to, until},
+        intake_source::reading_by,
         pgbouncer::{Pgbouncer, SHARED},
         postgres::Database,
+        process::Process,
     },
 };
 
@@ -129,7 +136,7 @@ async fn round_trips_of_ten(pooling: Pooling) -> i64 {
     let db = Database::new().await;
     let pgbouncer = Pgbouncer::start(pooling, &db.url).await;
     let name: String = db.scalar("select current_database()::text").await;
-    let settings = config::Database { pooling, max_connections: 2, ..db.settings.clone() };
+    let settings = config::Database { pooling: Some(pooling), max_connections: 2, ..db.settings.clone() };
     let outbox = Store::connect(&settings, &pgbouncer.url(Some(&name))).await.unwrap().outbox;
     outbox.counts().await.unwrap();
     let before = pgbouncer.console("show stats_totals", "query_count", &name).await.unwrap();
@@ -151,4 +158,35 @@ async fn a_statement_takes_the_documented_number_of_round_trips() {
     // The statement alone, or also begin, prepare and commit. On a slow machine, a connection that was idle for a
     // second is checked before.
     assert!((10..=20).contains(&costs[0]) && (40..=50).contains(&costs[1]), "{costs:?}");
+}
+
+#[tokio::test]
+#[ignore = "needs pgbouncer"]
+async fn no_command_leaves_state_in_the_pool_of_an_application() {
+    let pooled = Pooled::new(Pooling::Transaction).await;
+    pooled.execute("create table public.orders as select 'one' as name").await;
+    let setup = reading_by("table").unset("process.roles").set("database.schema", "mail");
+    let url = pooled.url.expose_secret();
+    for command in [
+        &["check-config", "--connect"][..],
+        &["migrate"],
+        &["intake", "install", "shop"],
+        &["intake", "resume", "shop"],
+    ] {
+        let status = Process::spawn(url, &setup, command).ended().await;
+        assert_eq!(status.success(), matches!(command, ["migrate"] | [_, "install", _]), "{command:?}");
+        nothing_is_left(&pooled).await;
+    }
+
+    let process = Process::start_at(url, &setup).await;
+    let mut application = PgConnectOptions::from_str(url).unwrap().extra_float_digits(None).connect().await.unwrap();
+    let request = r#"select postrider_intake.send_email('{"email": {"from": {"address": "shop@example.com"},
+        "to": [{"address": "ada@example.org"}], "text": "Hello"}}') from orders"#;
+    for _ in 0..10 {
+        process.send(email_to("ada@example.org")).await;
+        sqlx::raw_sql(request).execute(&mut application).await.unwrap();
+    }
+    until("all are stored", || async { pooled.count("mail.outbox").await == 20 }).await;
+    process.finish().await;
+    nothing_is_left(&pooled).await;
 }

@@ -37,7 +37,10 @@ pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
              xact_start, query from pg_stat_activity where datname = current_database() order by xact_start limit 5`. \
              Let it finish, or end it with pg_terminate_backend."
         }
-        DatabaseState::ReadOnly => "Promote the standby, or point database.url at the primary.",
+        DatabaseState::ReadOnly => {
+            "Check its disk: many hosts make a server read-only when the disk is full. If it is a standby, promote it, \
+             or point database.url at the primary."
+        }
         DatabaseState::DiskFull => "Give the database more disk space.",
         DatabaseState::Refuses => "Look for the database's error in the log.",
         DatabaseState::Healthy | DatabaseState::Unreachable => {

@@ -2,8 +2,7 @@
 //! of a gRPC call.
 //!
 //! gRPC puts the length before the protobuf message, so the whole body is read first. This module reserves memory for
-//! the body until it is converted. After that, the converted body counts against the process's memory budget like any
-//! gRPC request.
+//! the body, and the gRPC call takes that reservation over.
 
 use bytes::Bytes;
 use prost_reflect::MessageDescriptor;
@@ -36,7 +35,6 @@ impl Upload {
     }
 
     async fn translate(mut self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
-        // This keeps the memory reserved until the converted body is passed on, and is counted there.
         let limits = self.limits.clone();
         let framed = match codec {
             Codec::Proto => self.read(PREFIX_BYTES).await?,
@@ -62,10 +60,13 @@ impl Upload {
     /// Returns the decompressed body after `offset` zero bytes.
     async fn read(self, offset: usize) -> Result<Vec<u8>, Status> {
         let Self { body, length, is_gzip, limits, .. } = self;
-        // Check the size before the first read, because reading sends `100 Continue` to a client that waits for it.
-        limits.check_size(length.unwrap_or(0))?;
+        // Do this before the first read, because reading sends `100 Continue` to a client that waits for it.
+        let length = length.unwrap_or(0);
+        limits.admit(length).await?;
         if !is_gzip {
-            return receive(body, vec![0; offset], &limits).await.map_err(add_error_details);
+            let mut buffer = Vec::with_capacity(offset + length);
+            buffer.resize(offset, 0);
+            return receive(body, buffer, &limits).await.map_err(add_error_details);
         }
         let data = receive(body, Vec::new(), &limits).await.map_err(add_error_details)?.into();
         Compressed { coding: Coding::Gzip, data, invalid: not_gzip }.decompress(offset, &limits).await

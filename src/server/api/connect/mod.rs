@@ -185,6 +185,9 @@ impl Translator {
         }
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
         parts.extensions.insert(ConnectCall);
+        if let Some(memory) = &limits.memory {
+            parts.extensions.insert(memory.clone());
+        }
         let send_call = parts.extensions.get().cloned();
         let resend_call = parts.extensions.get().cloned();
         let upload = Upload { body, length, is_gzip: call.is_gzip, limits, send_call, resend_call };

@@ -11,17 +11,18 @@ use tonic::body::Body;
 use tower::Service;
 
 use super::connection::{Connection, MAX_BUFFERED_HEADER_BYTES};
+use crate::{config::Settings, net::http2_windows};
 
 /// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Answers calls until the connection ends, up to `max_calls` concurrently.
+/// Answers calls until the connection ends.
 pub(super) async fn serve<S>(
     connection: Arc<Connection<S>>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    max_calls: u32,
+    settings: &Settings,
 ) where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
@@ -30,7 +31,7 @@ pub(super) async fn serve<S>(
         let connection = connection.clone();
         move |request: Request<Incoming>| connection.answer(request.map(Body::new))
     });
-    let mut served = pin!(protocol(max_calls).serve_connection(TokioIo::new(stream), service));
+    let mut served = pin!(protocol(settings).serve_connection(TokioIo::new(stream), service));
     let retired = pin!(connection.retired());
     // Return if the connection ends before it is retired, that is, before it reaches its maximum age or the server
     // stops. Its error is ignored: only the client needs to know it.
@@ -39,13 +40,16 @@ pub(super) async fn serve<S>(
     select(served, pin!(connection.drained())).await;
 }
 
-fn protocol(max_calls: u32) -> http2::Builder<TokioExecutor> {
+fn protocol(settings: &Settings) -> http2::Builder<TokioExecutor> {
+    let (stream_window, connection_window) = http2_windows(settings.budgets().inflight_bytes);
     let mut protocol = http2::Builder::new(TokioExecutor::new());
     protocol
         .timer(TokioTimer::new())
         .keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-        .max_concurrent_streams(max_calls)
+        .max_concurrent_streams(settings.server.max_connection_calls)
+        .initial_stream_window_size(stream_window)
+        .initial_connection_window_size(connection_window)
         .max_header_list_size(MAX_BUFFERED_HEADER_BYTES);
     protocol
 }

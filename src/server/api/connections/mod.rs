@@ -43,7 +43,7 @@ struct ApiPort<S> {
 /// Sets up and serves each accepted connection.
 struct Handshake {
     tls: Option<Arc<Tls>>,
-    settings: config::Server,
+    settings: config::Settings,
     stopping: CancellationToken,
 }
 
@@ -53,11 +53,11 @@ impl Listener {
     /// register it again.
     pub(super) fn new(
         socket: TcpListener,
-        settings: &config::Server,
+        settings: &config::Settings,
         problems: &ProblemSources,
         stopping: CancellationToken,
     ) -> Result<Self, CertificateError> {
-        let tls = Tls::new(&settings.tls, &[HTTP2, HTTP1])?.map(Arc::new);
+        let tls = Tls::new(&settings.server.tls, &[HTTP2, HTTP1])?.map(Arc::new);
         if let Some(tls) = &tls {
             problems.add(tls.clone());
         }
@@ -72,7 +72,7 @@ impl Listener {
         S::Future: Send + 'static,
     {
         let Self { socket, handshake } = self;
-        let connections = OpenConnections::new(handshake.settings.max_connections);
+        let connections = OpenConnections::new(handshake.settings.server.max_connections);
         let port = ApiPort { handshake, service };
         tokio::select! {
             () = connections.accept_all(socket, &port) => {}
@@ -122,7 +122,7 @@ impl Handshake {
         S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
         S::Future: Send + 'static,
     {
-        let limit = self.settings.handshake_timeout;
+        let limit = self.settings.server.handshake_timeout;
         let (stream, certificate_names, version) = match &self.tls {
             None => (Either::Left(stream), None, None),
             Some(tls) => {
@@ -136,7 +136,7 @@ impl Handshake {
             }
         };
         let peer = Peer::new(address, certificate_names, unauthenticated);
-        let connection = Connection::new(service, peer, &self.settings, self.stopping.clone());
+        let connection = Connection::new(service, peer, &self.settings.server, self.stopping.clone());
         connection.serve(stream, version, &self.settings).await;
         Ok(())
     }

@@ -30,9 +30,9 @@ where
         self,
         mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         negotiated: Option<Version>,
-        settings: &config::Server,
+        settings: &config::Settings,
     ) {
-        let handshake_deadline = Instant::now() + settings.handshake_timeout;
+        let handshake_deadline = Instant::now() + settings.server.handshake_timeout;
         let (version, first_bytes) = match negotiated {
             Some(version) => (version, Bytes::new()),
             None => tokio::select! {
@@ -49,7 +49,7 @@ where
             Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_deadline)).await,
             Version::Http2 => {
                 let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_deadline);
-                http2::serve(Arc::new(self), stream, settings.max_connection_calls).await;
+                http2::serve(Arc::new(self), stream, settings).await;
             }
         }
     }

@@ -1,5 +1,5 @@
-//! Limits the total memory of all requests. Bytes are reserved as frames arrive, and the reservation grows to the size
-//! of the decoded message before it is decoded.
+//! Limits the total memory of all requests. A request waits until the size that it announces is free, and its
+//! reservation grows to the size of the decoded message before that is decoded.
 //!
 //! tonic reads a whole request before it calls a service, so the limit has to wrap request bodies. A call's memory is
 //! released when it ends. Only Postrider's own services count: health and reflection are open to unauthenticated
@@ -26,8 +26,9 @@ use crate::{
     net::{MemoryBudget, ReservedMemory},
     server::api::{
         context, errors,
-        request_body::{Coding, Limits, one_frame, uncompressed_message},
+        request_body::{Coding, Limits, PREFIX_BYTES, one_frame, uncompressed_message},
     },
+    store::max_wait_for_memory,
 };
 
 tokio::task_local! {
@@ -35,7 +36,7 @@ tokio::task_local! {
     static CALL: Call;
 }
 
-/// Answers RESOURCE_EXHAUSTED to calls whose requests exceed the budget.
+/// Answers RESOURCE_EXHAUSTED to calls whose requests find no room in the budget in time.
 #[derive(Clone, Debug)]
 pub(in crate::server::api) struct MemoryLimit {
     budget: MemoryBudget,
@@ -86,10 +87,11 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request<Body>) -> Self::Future {
+    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let MemoryLimit { budget, max_request_bytes, schemas, rules } = &self.limit;
         let policies = &rules.get().policies;
-        let reservation = Arc::new(budget.reserve());
+        // A call that was translated from Connect brings its reservation.
+        let reservation = request.extensions_mut().remove().unwrap_or_else(|| Arc::new(budget.reserve()));
         // The service refuses an invalid client name later.
         let policy = match context::client_id(request.headers()) {
             Ok(client) => policies.for_client(&client),
@@ -106,12 +108,11 @@ where
             Some(b"zstd") => Some(Coding::Zstd),
             _ => None,
         };
-        let request = request.map(|body| match coding {
-            Some(coding) => {
-                let limits = Limits { max_bytes: *max_request_bytes, memory: Some(reservation) };
-                one_frame(uncompressed_message(body, coding, limits))
-            }
-            None => Body::new(CountedBody { body, reservation }),
+        let max_bytes = *max_request_bytes;
+        let request = request.map(|body| {
+            let counted = CountedBody { body, reservation: reservation.clone(), max_bytes, received: 0, waiting: None };
+            let Some(coding) = coding else { return Body::new(counted) };
+            one_frame(uncompressed_message(Body::new(counted), coding, Limits { max_bytes, memory: Some(reservation) }))
         });
         Box::pin(CALL.scope(call, self.inner.call(request)))
     }
@@ -148,10 +149,23 @@ pub(in crate::server::api) fn reserve_for_request(request: &[u8]) -> Result<(), 
     CALL.try_with(|call| call.reserve(request)).unwrap_or(Ok(()))
 }
 
-/// Reserves memory for a request body as it arrives. If the budget is exceeded, the body fails with RESOURCE_EXHAUSTED.
+/// Reserves memory for a request body. If there is no room in time, the body fails with RESOURCE_EXHAUSTED.
 struct CountedBody {
     body: Body,
     reservation: Arc<ReservedMemory>,
+    max_bytes: usize,
+    received: usize,
+    /// Yields the first frame once the request is admitted.
+    waiting: Option<BoxFuture<'static, Result<Frame<Bytes>, Status>>>,
+}
+
+impl CountedBody {
+    /// The size of the message with its prefix, if these are the first bytes. tonic refuses one that is too large.
+    fn announced_bytes(&self, data: &[u8]) -> Option<usize> {
+        let [_flag, length @ ..] = *data.first_chunk::<PREFIX_BYTES>().filter(|_| self.received == 0)?;
+        let length = u32::from_be_bytes(length) as usize;
+        (length <= self.max_bytes).then_some(PREFIX_BYTES + length)
+    }
 }
 
 impl http_body::Body for CountedBody {
@@ -159,12 +173,24 @@ impl http_body::Body for CountedBody {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
-        if let Some(Ok(frame)) = &frame
-            && let Some(data) = frame.data_ref()
-        {
-            self.reservation.grow_by(data.len()).map_err(|_| errors::memory_full())?;
+        if let Some(waiting) = &mut self.waiting {
+            let first = ready!(waiting.as_mut().poll(context));
+            self.waiting = None;
+            return Poll::Ready(Some(first));
         }
-        Poll::Ready(frame)
+        let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(context)?) else { return Poll::Ready(None) };
+        let data = frame.data_ref().map_or(&[][..], |data| data);
+        let announced = self.announced_bytes(data);
+        self.received += data.len();
+        if let Some(bytes) = announced.filter(|bytes| !self.reservation.try_admit(*bytes)) {
+            let reservation = self.reservation.clone();
+            self.waiting = Some(Box::pin(async move {
+                reservation.admit(bytes, max_wait_for_memory()).await.map_err(|_| errors::memory_full())?;
+                Ok(frame)
+            }));
+            return self.poll_frame(context);
+        }
+        self.reservation.grow_to(self.received).map_err(|_| errors::memory_full())?;
+        Poll::Ready(Some(Ok(frame)))
     }
 }

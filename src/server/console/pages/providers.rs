@@ -103,6 +103,10 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
                     dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
                 }
                 @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
+                @if let Some((url, remark)) = context.settings.events_url(&provider.name) {
+                    dt { "URL for its events" }
+                    dd { code { (url) } @if let Some(remark) = remark { " (" (remark) ")" } }
+                }
             }
             (provider_checks::failed_attempts(context, failed))
             p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }

@@ -8,7 +8,7 @@
 mod connection;
 mod messages;
 
-use std::{io, time::Duration};
+use std::time::Duration;
 
 use bytes::BufMut as _;
 use postgres_protocol::message::frontend;
@@ -60,7 +60,7 @@ impl LogStream {
                 }
             }
         };
-        within(timeout, Box::pin(starting)).await.map_err(explain_pooler)
+        within(timeout, Box::pin(starting)).await
     }
 
     /// Waits for the next event. This is cancel safe.
@@ -107,14 +107,4 @@ impl LogStream {
         let sent = self.connection.send(|out| frontend::CopyData::new(update.as_slice()).map(|data| data.write(out)));
         within(self.timeout, sent).await
     }
-}
-
-/// Explains the errors that a connection pooler causes: it refuses the startup parameters of a replication connection,
-/// or passes the command on to an ordinary connection.
-fn explain_pooler(error: sqlx::Error) -> sqlx::Error {
-    let text = error.to_string();
-    if !["unsupported startup parameter", "\"START_REPLICATION\""].iter().any(|phrase| text.contains(phrase)) {
-        return error;
-    }
-    io::Error::other(format!("the log reader needs a direct connection, not one through a pooler: {text}")).into()
 }

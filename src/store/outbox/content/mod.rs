@@ -38,7 +38,7 @@ pub(crate) use encoding::encode_message;
 pub(super) use encoding::{parse, remove_body};
 pub use metadata::Metadata;
 pub(super) use packing::{Packing, into_location};
-pub(crate) use packing::{RowContent, with_call_timeout};
+pub(crate) use packing::{RowContent, max_wait_for_memory, with_call_timeout};
 
 /// The newest content version that this build can read. Fields may be added within a version. A row gets a later
 /// version only if an older reader would send something other than what was accepted.

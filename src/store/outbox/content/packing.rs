@@ -70,6 +70,14 @@ pub(crate) fn with_call_timeout<F: Future>(limit: Duration, call: F) -> impl Fut
     CALL_DEADLINE.scope(Instant::now() + limit, call)
 }
 
+/// How long the call that this task serves may wait for memory. It is at most half of the time that is left, so that the
+/// caller learns that nothing was stored, instead of passing its deadline.
+pub(crate) fn max_wait_for_memory() -> Duration {
+    const MAX_WAIT: Duration = Duration::from_secs(10);
+    let time_left = CALL_DEADLINE.try_with(|deadline| deadline.saturating_duration_since(Instant::now()));
+    time_left.map_or(MAX_WAIT, |time_left| MAX_WAIT.min(time_left / 2))
+}
+
 /// How an outbox stores content. Clones share `common_version`.
 #[derive(Clone, Default)]
 pub(in crate::store::outbox) struct Packing {

@@ -1,0 +1,130 @@
+//! One port for the API, the console, providers' events and the probes.
+
+use futures_util::future::join_all;
+use postrider::config::KeyHash;
+use serde_json::json;
+use tokio::{io::AsyncWriteExt as _, net::TcpStream};
+
+use super::console::visitor::Visitor;
+use crate::support::{
+    caller::until,
+    json_caller::{JsonAnswer, client_builder, email},
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+};
+
+const PASSWORD: &str = "the-password-for-events";
+
+fn with_clients() -> Setup {
+    let hash = |key: &str| vec![KeyHash::from_key(key.as_bytes()).to_string()];
+    Setup::new()
+        .api("main", "postmark", "http://127.0.0.1:1")
+        .set("providers.main.events.secret", PASSWORD)
+        .set("clients.shop.keys", hash("shop-key"))
+        .set("clients.ada.keys", hash("ada-key"))
+        .set("clients.ada.scopes", vec!["operate"])
+}
+
+fn public() -> Setup {
+    with_clients().set("server.public_url", "https://mail.example.com")
+}
+
+async fn get(process: &Process, path: &str, key: &str) -> (u16, String) {
+    let request = client_builder().build().unwrap().get(format!("{}{path}", process.url())).bearer_auth(key);
+    let response = request.send().await.unwrap();
+    (response.status().as_u16(), response.text().await.unwrap())
+}
+
+#[tokio::test]
+async fn a_stranger_learns_only_whether_the_process_is_ready() {
+    let database = Database::new().await;
+    let process = Process::start_as_is(&database, &public().set("intake.shop.client", "shop")).await;
+    until("it has a warning", || async { !process.is_serving("postrider.sql_intake").await }).await;
+    for key in ["", "wrong", "shop-key"] {
+        assert_eq!(get(&process, "/livez", key).await, (200, "alive\n".into()));
+        assert_eq!(get(&process, "/readyz", key).await, (200, "ready\n".into()));
+        for path in ["/metrics", "/problems"] {
+            assert_eq!(get(&process, path, key).await.0, 401, "{path} {key}");
+        }
+    }
+    assert!(get(&process, "/metrics", "ada-key").await.1.contains("\npostrider_"));
+    assert!(get(&process, "/problems", "ada-key").await.1.contains("\"problems\""));
+    // The source is not installed.
+    assert!(get(&process, "/readyz", "ada-key").await.1.starts_with("ready\n- "));
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn without_a_public_url_the_port_has_only_the_api() {
+    let database = Database::new().await;
+    let process = Process::start_as_is(&database, &with_clients()).await;
+    for path in ["/", "/livez", "/readyz", "/metrics", "/problems", "/console/sign-in"] {
+        assert_eq!(get(&process, path, "ada-key").await.0, 405, "{path}");
+    }
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn strangers_lock_out_neither_operators_nor_applications_nor_events() {
+    let database = Database::new().await;
+    // This leaves 4 MiB for events, and room for 32 posts.
+    let setup = public().set("process.memory_bytes", 64 << 20).set("server.max_connections", 120);
+    let process = Process::start_as_is(&database, &setup.set("server.call_timeout", "5m")).await;
+    let console = format!("{}/console/", process.url());
+    let stranger = Visitor::of_console(console.clone()).await;
+    for answer in join_all((0..20).map(|_| stranger.post("sign-in", "key=wrong"))).await {
+        assert_eq!(answer.status, 403);
+    }
+    let mut held = Vec::new();
+    for (count, path, sent) in
+        [(150, "", 0), (40, "/console/sign-in", 1), (40, "/events/main", 1), (8, "/events/main", 1 << 20)]
+    {
+        for _ in 0..count {
+            let mut socket = TcpStream::connect(process.url().trim_start_matches("http://")).await.unwrap();
+            if sent > 0 {
+                let head = format!("POST {path} HTTP/1.1\r\nHost: a\r\nContent-Length: 4000000\r\n\r\n");
+                // An evicted post is answered early.
+                socket.write_all((head + &" ".repeat(sent)).as_bytes()).await.ok();
+            }
+            held.push(socket);
+        }
+    }
+
+    let operator = Visitor::of_console(console).await.sign_in("ada-key").await;
+    operator.get("providers").await.assert(200, "https://postrider:SECRET@mail.example.com/events/main");
+    for client in [client_builder().build().unwrap(), client_builder().http2_prior_knowledge().build().unwrap()] {
+        let post = |path: &str| client.post(format!("{}{path}", process.url()));
+        JsonAnswer::to(post("/postrider.v1.EmailService/SendEmail").bearer_auth("shop-key").json(&email())).await.ok();
+        let event = json!({"RecordType": "Open", "Padding": " ".repeat(500_000)});
+        let answer = JsonAnswer::to(post("/events/main").basic_auth("any", Some(PASSWORD)).json(&event)).await;
+        assert_eq!(answer.ok()["ignored"], 1);
+    }
+    drop(held);
+    process.kill().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
+    let database = Database::new().await;
+    let setup = Setup::new().set("process.roles", vec!["api"]).set("process.memory_bytes", 64 << 20);
+    let process = Process::start_as_is(&database, &setup.set("server.call_timeout", "5m")).await;
+    // The budget is 4 MiB, so the last one goes alone.
+    let sizes = || [400_000; 20].into_iter().chain([5_000_000]);
+    for client in [client_builder().build().unwrap(), client_builder().http2_prior_knowledge().build().unwrap()] {
+        let send = |bytes: usize| {
+            let mut request = email();
+            request["email"]["text"] = "a".repeat(bytes).into();
+            JsonAnswer::to(client.post(format!("{}/postrider.v1.EmailService/SendEmail", process.url())).json(&request))
+        };
+        join_all(sizes().map(send)).await.into_iter().for_each(|answer| drop(answer.ok()));
+    }
+    let send = |bytes: usize| {
+        let mut request = crate::support::caller::email_to("ada@example.org");
+        request.email.as_mut().unwrap().text = "a".repeat(bytes);
+        process.send(request)
+    };
+    join_all(sizes().map(send)).await;
+    assert_eq!(database.count("message").await, 63);
+    process.finish().await;
+}

@@ -1,0 +1,87 @@
+//! A server that has no connection left, or that its host has made read-only.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use postrider::store::{FaultKind, Store};
+use secrecy::ExposeSecret as _;
+
+use crate::{
+    store::outbox::Draft,
+    support::{
+        caller::{email_to, until},
+        own_server::own_server,
+        postgres::Database,
+        process::Process,
+        setup::Setup,
+        web::WebPort,
+    },
+};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn calls_share_the_connections_that_the_server_allows() {
+    let server = own_server().await;
+    let database = Database::on(&server).await;
+    for limit in [1, 3] {
+        database.execute(&format!("create role app{limit} login connection limit {limit} in role postgres")).await;
+        let mut url: url::Url = database.url.expose_secret().parse().unwrap();
+        url.set_username(&format!("app{limit}")).unwrap();
+        let store = Store::connect(&database.settings, &url.to_string().into()).await.unwrap();
+        let call = || async {
+            let ids = Draft::default().accept(&store.outbox, 1).await;
+            assert_eq!(store.outbox.status(&ids, None).await.unwrap().len(), 1);
+        };
+        join_all((0..60).map(|_| call())).await;
+        store.close().await;
+    }
+    assert_eq!(database.count("message").await, 120);
+}
+
+async fn set_read_only(database: &Database, value: &str) {
+    database.execute(&format!("alter system set default_transaction_read_only = {value}")).await;
+    database.execute("select pg_reload_conf()").await;
+    until("the setting applies", || async { database.scalar::<String>("show transaction_read_only").await == value })
+        .await;
+}
+
+#[tokio::test]
+async fn a_read_only_server_gets_a_write_only_until_it_has_refused_it() {
+    let server = own_server().await;
+    let database = Database::on(&server).await;
+    let store = database.another_process().await;
+    set_read_only(&database, "on").await;
+    for _ in 0..200 {
+        let error = store.outbox.probe_write().await.unwrap_err();
+        assert_eq!(error.database_fault(), Some(FaultKind::ReadOnly), "{error}");
+    }
+    store.outbox.counts().await.expect("queries are answered");
+    store.close().await;
+    let ours = "pg_stat_activity where application_name = 'postrider' and backend_start > now() - interval '1 hour'";
+    database.store.close().await;
+    until("the sessions have ended", || async { database.count(ours).await == 0 }).await;
+    let refused = "select xact_rollback from pg_stat_database where datname = current_database()";
+    let refused: i64 = database.scalar(refused).await;
+    assert!((1..=3).contains(&refused), "{refused}");
+}
+
+#[tokio::test]
+async fn a_process_starts_on_a_read_only_server_names_the_disk_and_recovers() {
+    let server = own_server().await;
+    let database = Database::on(&server).await;
+    set_read_only(&database, "on").await;
+    let setup = Setup::new().http("nobody", "http://127.0.0.1:1/").set("web.listen", "127.0.0.1:0");
+    let process = Process::start(&database, &setup.set("retention.days_ahead", 5)).await;
+    assert_eq!(WebPort::of(&process).await.get("/readyz?exclude=writes").await.0, 200);
+    let mut problems = crate::support::program::postrider(["problems", "--address", process.url()]);
+    problems.kill_on_drop(true);
+    let problems = crate::support::program::run(problems).await;
+    assert!(problems.out.contains("Check its disk"), "{problems:?}");
+
+    set_read_only(&database, "off").await;
+    until("an email is accepted", || async {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        process.try_send(email_to("ada@example.org")).await.is_ok()
+    })
+    .await;
+    process.kill().await;
+}

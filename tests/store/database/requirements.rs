@@ -1,0 +1,131 @@
+//! What a host's database may lack, and administrators who are no superusers.
+
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Stdio};
+
+use postrider::app::sandbox::postgres::Postgres;
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use tokio::process::Command;
+
+use crate::support::{
+    caller::until,
+    documents::blocks,
+    installed::installed,
+    own_server::own_server,
+    program::{CommandOutput, postrider, run},
+};
+
+/// Runs a command with the variables that a platform sets.
+async fn run_at(url: &str, arguments: &[&str], schema: &str) -> CommandOutput {
+    let mut command = postrider(arguments);
+    command
+        .env("DATABASE_URL", url)
+        .env("POSTRIDER_DATABASE__SCHEMA", schema)
+        .env("POSTRIDER_PROCESS__ROLES", "maintain");
+    run(command).await
+}
+
+async fn execute(url: &str, statements: &str) {
+    let mut connection = PgConnection::connect(url).await.unwrap();
+    for statement in statements.split_terminator(';') {
+        sqlx::raw_sql(AssertSqlSafe(statement)).execute(&mut connection).await.unwrap();
+    }
+}
+
+fn url(port: u16, role: &str, database: &str) -> String {
+    format!("postgres://{role}@127.0.0.1:{port}/{database}")
+}
+
+async fn follow_the_manual_without_a_superuser(port: u16) {
+    execute(
+        &url(port, "postgres", "postgres"),
+        "drop database if exists postrider; create role admin login createrole createdb",
+    )
+    .await;
+    execute(&url(port, "admin", "postgres"), blocks("docs/deployment.md", "sql")[0].trim()).await;
+    for command in [&["migrate"][..], &["check-config", "--connect"]] {
+        run_at(&url(port, "postrider", "postrider"), command, "postrider").await.expect_success();
+    }
+}
+
+#[tokio::test]
+async fn an_administrator_who_is_no_superuser_can_run_the_statements_of_the_manual() {
+    follow_the_manual_without_a_superuser(own_server().await.port()).await;
+}
+
+#[tokio::test]
+async fn missing_privileges_and_readers_from_the_internet_are_named() {
+    let server: Postgres = own_server().await;
+    let (administrator, shop) = (server.url("postrider"), url(server.port(), "shop", "postrider"));
+    let setup = "create role shop login; create role anon; revoke temporary on database postrider from public;
+        grant create on schema public to shop; alter default privileges for role shop grant select on tables to anon";
+    execute(&administrator, setup).await;
+    let check = async |schema| run_at(&shop, &["check-config", "--connect"], schema).await;
+
+    let own_schema = check("postrider").await;
+    assert!(own_schema.err.contains("`grant temporary on database postrider to shop`"), "{own_schema:?}");
+    assert!(own_schema.err.contains("`create schema postrider authorization shop`"), "{own_schema:?}");
+    assert!(!own_schema.err.contains("anon"), "{own_schema:?}");
+    assert!(check("public").await.err.contains("anon can read the emails in the schema public"));
+
+    execute(
+        &administrator,
+        "grant temporary on database postrider to shop; create schema postrider authorization shop",
+    )
+    .await;
+    for (schema, code) in [("postrider", 0), ("public", 1)] {
+        run_at(&shop, &["migrate"], schema).await.expect_success();
+        assert_eq!(check(schema).await.code, code, "{schema}");
+    }
+}
+
+/// A server of conda-forge. It stops when it is dropped.
+struct OtherVersion {
+    port: u16,
+    _process: tokio::process::Child,
+    _folder: tempfile::TempDir,
+}
+
+impl OtherVersion {
+    async fn start(set: &str) -> Self {
+        let programs = installed(&format!("target/peers/{set}/bin"));
+        let folder = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
+        fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o777)).unwrap();
+        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let mut initdb = unprivileged(&programs.join("initdb"), folder.path());
+        initdb.args(["-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]);
+        initdb.stdout(Stdio::piped()).stderr(Stdio::piped());
+        run(initdb).await.expect_success();
+        let mut server = unprivileged(&programs.join("postgres"), folder.path());
+        server.args(["-D", "data", "-F", "-k", "", "-h", "127.0.0.1", "-p", &port.to_string()]).stderr(Stdio::null());
+        let process = server.spawn().unwrap();
+        until("it starts", || async { PgConnection::connect(&url(port, "postgres", "postgres")).await.is_ok() }).await;
+        Self { port, _process: process, _folder: folder }
+    }
+}
+
+/// PostgreSQL refuses to run as root. The capability lets it read its files below a folder that only root may enter.
+fn unprivileged(program: &Path, folder: &Path) -> Command {
+    let mut command = Command::new("setpriv");
+    if rustix::process::geteuid().is_root() {
+        command.args(["--reuid=nobody", "--regid=nogroup", "--clear-groups"]);
+        command.args(["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]);
+    }
+    command.arg("--").arg(program).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
+    command
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL 14"]
+async fn a_server_that_is_too_old_is_named() {
+    let server = OtherVersion::start("conda-postgres-old").await;
+    for command in [&["migrate"][..], &["check-config", "--connect"]] {
+        let output = run_at(&url(server.port, "postgres", "postgres"), command, "postrider").await;
+        assert!(output.code == 1 && output.err.contains("it is PostgreSQL 14, and Postrider needs 15"), "{output:?}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs the newest PostgreSQL"]
+async fn the_statements_of_the_manual_work_on_the_newest_server() {
+    follow_the_manual_without_a_superuser(OtherVersion::start("conda-postgres-new").await.port).await;
+}
