@@ -75,6 +75,7 @@ fn types_of_dependencies_stay_in_their_modules() {
                 "operations::webhooks",
                 "monitoring::telemetry",
                 "app::sandbox",
+                "cli",
             ],
         ),
         ("lettre", &["provider", "email::message"]),

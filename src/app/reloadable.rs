@@ -72,7 +72,7 @@ impl ReloadableParts {
             rules: Reloadable::new(IntakeRules::new(settings, Chains::new())),
             clients: Reloadable::default(),
             event_sources: Reloadable::default(),
-            webhooks: Webhooks::new(settings, &store.webhooks),
+            webhooks: Webhooks::new(settings, &store.webhooks, &store.outbox),
             member: Reloadable::new(Member::new(&settings.process.roles, [])),
             fingerprint: Reloadable::default(),
             content_store: store.outbox.content_store().cloned(),

@@ -103,7 +103,11 @@ Examples:
     #[command(after_help = "\
 Examples:
   postrider key > api-key")]
-    Key,
+    Key {
+        /// Begin the key with re_, for an application that checks that it has a key of Resend.
+        #[arg(long)]
+        resend: bool,
+    },
     /// Ask the service on this machine whether it is ready, for a health check.
     #[command(after_help = "\
 Examples:
@@ -197,7 +201,7 @@ impl Cli {
             Command::Serve(serve) => serve.run().boxed_local().await,
             Command::Migrate(file) => serve::migrate(&file).boxed_local().await,
             Command::CheckConfig(check) => check.run().boxed_local().await,
-            Command::Key => run_key(),
+            Command::Key { resend } => run_key(if resend { "re_" } else { "" }),
             Command::Ready(file) => serve::run_ready(&file).boxed_local().await,
             Command::Intake(intake) => intake.run().boxed_local().await,
             Command::Send(send) => send.run().boxed_local().await,
@@ -278,10 +282,10 @@ impl Completions {
 const KEY_PREFIX: &str = "postrider_";
 
 /// Creates a key of 256 random bits. Only the key goes to standard output, so that it can be redirected into a file.
-fn run_key() -> Result<ExitStatus, CommandError> {
+fn run_key(beginning: &str) -> Result<ExitStatus, CommandError> {
     // 43 alphanumeric characters hold 256 bits. The key must stay short, since several applications truncate a password
     // at 64 characters.
-    let key = format!("{KEY_PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
+    let key = format!("{beginning}{KEY_PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
     output::print_result(&format!("{key}\n"))?;
     let hash = KeyHash::from_key(key.as_bytes());
     output::print_note(&format!(

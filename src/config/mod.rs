@@ -90,7 +90,7 @@ pub(crate) use server_verifier::{ServerVerifier, explain_certificate, is_ca_cert
 pub use sql_intake::{IntakeReader, IntakeSource};
 pub(crate) use submission::Submission;
 pub(crate) use text_file::{EncodingError, decode_text, find_typographic};
-pub use webhook::Webhook;
+pub use webhook::{EventFormat, Webhook};
 pub use webhook_secret::WebhookSecret;
 
 use reader::{SettingsProblems, SettingsReader, Table, section, source, source::Environment};

@@ -30,8 +30,9 @@ section! {
         /// The allowed values of an email's document type, each up to 64 characters of A–Z, 0–9 and _. If the list is
         /// empty, an email may have any document type, or none.
         document_types: Vec<String> => any,
-        /// The allowed media types of attachments: `application/pdf`, `image/*`. `*/*` turns the check off.
-        attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
+        /// The allowed media types of attachments: `application/pdf`, `image/*`. `*/*` turns the check off. Without a
+        /// list, everything but programs, scripts and macros is allowed.
+        attachment_types: Option<Vec<String>> => optional,
         /// Media types that are allowed besides those of `attachment_types`.
         extra_attachment_types: Vec<String> => any,
         /// The maximum number of emails from one client to one address in an hour, counted in each process. 0 is no
@@ -43,38 +44,6 @@ section! {
         resend_blocked: bool = false => any,
     }
 }
-
-/// The default attachment types: data that cannot run code, and emails that contain only such data. Archives, HTML,
-/// SVG, the Office formats from before 2007 and everything with macros are left out, since they can hide or run code.
-/// XML is allowed, but XML that a browser would run is detected as HTML, and so is refused.
-const ATTACHMENT_TYPES: [&str; 26] = [
-    "application/pdf",
-    "image/*",
-    "audio/*",
-    "video/*",
-    "text/plain",
-    "text/csv",
-    "text/tab-separated-values",
-    "text/markdown",
-    "text/x-diff",
-    "text/x-patch",
-    "text/calendar",
-    "text/vcard",
-    "application/xml",
-    "application/json",
-    "application/x-ndjson",
-    "application/yaml",
-    "application/pgp-keys",
-    "application/pgp-signature",
-    "application/vnd.openxmlformats-officedocument.wordprocessingml.document",
-    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-    "application/vnd.openxmlformats-officedocument.presentationml.presentation",
-    "application/vnd.oasis.opendocument.text",
-    "application/vnd.oasis.opendocument.spreadsheet",
-    "application/vnd.oasis.opendocument.presentation",
-    "application/vnd.apple.pkpass",
-    "message/rfc822",
-];
 
 section! {
     /// Policy settings of one client. A setting that the client leaves unset is taken from the general policy.
@@ -115,7 +84,7 @@ impl ClientPolicy {
             sender_domains: list_or(self.sender_domains.as_deref(), &general.sender_domains),
             recipients: list_or(self.recipients.as_deref(), &general.recipients),
             document_types: list_or(self.document_types.as_deref(), &general.document_types),
-            attachment_types: list_or(self.attachment_types.as_deref(), &general.attachment_types),
+            attachment_types: self.attachment_types.as_ref().or(general.attachment_types.as_ref()).cloned(),
             extra_attachment_types: list_or(self.extra_attachment_types.as_deref(), extra),
             emails_per_recipient_per_hour: self
                 .emails_per_recipient_per_hour
@@ -132,7 +101,7 @@ fn list_or(client_list: Option<&[String]>, general_list: &[String]) -> Vec<Strin
 /// Lists each policy with its settings path. The lists of a client's policy hold only the client's own entries, so that
 /// a mistake in the general policy is not reported again for every client.
 fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
-    let empty = Policy { attachment_types: Vec::new(), ..Policy::default() };
+    let empty = Policy::default();
     let client_policies = settings.clients.iter();
     let client_policies =
         client_policies.map(move |(name, client)| (format!("clients.{name}.policy"), client.policy.applied_to(&empty)));
@@ -146,7 +115,8 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
         let error_text = "expected up to 64 of A-Z, 0-9 and _";
         problems.require_each(&path_of("document_types"), &policy.document_types, is_document_type, error_text);
         let error_text = "expected a media type in small letters, such as \"application/pdf\" or \"image/*\"";
-        problems.require_each(&path_of("attachment_types"), &policy.attachment_types, is_media_type, error_text);
+        let types = policy.attachment_types.unwrap_or_default();
+        problems.require_each(&path_of("attachment_types"), &types, is_media_type, error_text);
         problems.require_each(
             &path_of("extra_attachment_types"),
             &policy.extra_attachment_types,
@@ -175,7 +145,8 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     for (path, policy) in policies(settings) {
         let extra = policy.extra_attachment_types.iter().map(|text| ("extra_attachment_types", text));
-        for (key, text) in policy.attachment_types.iter().map(|text| ("attachment_types", text)).chain(extra) {
+        for (key, text) in policy.attachment_types.iter().flatten().map(|text| ("attachment_types", text)).chain(extra)
+        {
             let is_container = text.starts_with("multipart/") || text.starts_with("message/");
             if is_container && !matches!(text.as_str(), "message/rfc822" | "message/*") {
                 warnings.push(format!("{path}.{key}: {text:?} has no effect, since it cannot be attached"));
@@ -216,5 +187,15 @@ fn is_recipient(text: &str) -> bool {
     match text.rsplit_once('@') {
         Some((local, domain)) => !local.is_empty() && !domain.starts_with('*') && is_domain_pattern(domain),
         None => is_domain_pattern(text),
+    }
+}
+
+#[cfg(test)]
+impl Policy {
+    /// The default settings with the list of attachment types that the manual shows.
+    pub(crate) fn with_listed_types() -> Self {
+        let (_, list) = include_str!("../../docs/configuration.md").split_once("\nattachment_types = [").unwrap();
+        let types = list.split_once(']').unwrap().0.split('"').skip(1).step_by(2).map(str::to_owned).collect();
+        Self { attachment_types: Some(types), ..Self::default() }
     }
 }

@@ -3,8 +3,7 @@
 //! That page, called the reference here, has tables with the columns "setting", "default" and "meaning":
 //!
 //! - A row names a path, and may add further keys of the same table. It has one default for all, or one for each.
-//! - A default is written as `check-config` prints it. Plain words mean that the setting has no value by default, and
-//!   "below" that a block shows it.
+//! - A default is written as `check-config` prints it. Plain words mean that the setting has no value by default.
 //! - A row of a provider applies to the kinds that its meaning lists before a colon. Without such a list it applies to
 //!   the kinds in the table's header row, or else to all kinds that have the setting.
 
@@ -72,13 +71,10 @@ fn rows(reference: &str) -> Vec<Row<'_>> {
 }
 
 impl Row<'_> {
-    fn has_default_of(&self, setting: &Setting, reference: &str) -> bool {
-        let compact = |text: &str| text.split_whitespace().collect::<String>();
-        let (_, key) = self.path.rsplit_once('.').unwrap();
+    fn has_default_of(&self, setting: &Setting) -> bool {
         match (&setting.default, self.default) {
-            (Some(value), "below") => compact(reference).contains(&compact(&format!("{key} = {value}"))),
             (Some(value), shown) => shown.trim_matches('`') == value,
-            (None, shown) => !shown.starts_with('`') && shown != "below",
+            (None, shown) => !shown.starts_with('`'),
         }
     }
 }
@@ -98,7 +94,7 @@ fn differences(reference: &str) -> BTreeSet<String> {
             |row: &&Row<'_>| row.kinds.is_empty() || row.kinds.contains(&setting.kind.unwrap_or_default());
         let difference = match rows.iter().filter(|row| row.path == path).filter(is_for_kind).collect::<Vec<_>>()[..] {
             [] => "no row",
-            [row] if has_default && !row.has_default_of(setting, reference) => "wrong default",
+            [row] if has_default && !row.has_default_of(setting) => "wrong default",
             [_] => continue,
             _ => "several rows",
         };
@@ -136,7 +132,6 @@ fn a_wrong_row_is_found() {
         ("max_rounds` | `10`", "max_rounds` | none", "retry.max_rounds: wrong default"),
         ("max_connection_age` | none", "max_connection_age` | `\"1h\"`", "server.max_connection_age: wrong default"),
         ("`\"5s\"`, `\"1h\"`", "`\"5s\"`, `\"2h\"`", "clients.NAME.webhook.ceiling: wrong default"),
-        ("\"text/csv\", ", "", "policy.attachment_types: wrong default"),
         ("`\"us\"` | `mailgun`", "`\"eu\"` | `mailgun`", "providers.NAME.region: wrong default"),
         ("`postmark`: ", "`brevo`: ", "providers.NAME.message_stream: no such setting"),
         ("`retry.jitter`", "`retry.jitter`, `spread`", "retry.spread: no such setting"),

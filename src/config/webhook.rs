@@ -10,7 +10,7 @@ use super::{
     addresses::{check_url, is_public, parse_ip},
     credentials::check_pem,
     read_ca_certificates,
-    reader::{DAY, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
+    reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
 /// The kinds of status events, which report a message's final status. They are posted only if `kinds` lists them.
@@ -35,6 +35,8 @@ section! {
         previous_secret: Option<SecretString> => secret,
         /// The kinds of events that are posted.
         kinds: Vec<String> = DELIVERY_KINDS.map(str::to_owned).into() => any,
+        /// The format of the requests.
+        format: EventFormat = EventFormat::Postrider => any,
         /// Whether the endpoint may have a private, loopback or link-local address.
         allow_private_addresses: bool = false => any,
         /// A file with CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
@@ -50,6 +52,18 @@ section! {
         /// How long an event is retried.
         retry_for: Duration = 3 * DAY => within(millis(0)..=YEAR),
     }
+}
+
+/// The format in which an event is posted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
+pub enum EventFormat {
+    Postrider,
+    /// For a handler that was written for Resend.
+    Resend,
+}
+
+impl EnumValue for EventFormat {
+    const WORDS: &'static [(Self, &'static str)] = &[(Self::Postrider, "postrider"), (Self::Resend, "resend")];
 }
 
 impl Webhook {

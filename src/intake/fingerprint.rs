@@ -66,6 +66,8 @@ fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
         sensitive,
         trace: _,
         unreadable: _,
+        send_after: _,
+        derives_text: _,
     } = request;
 
     let mut hasher = FieldHasher::default();

@@ -33,6 +33,7 @@ use crate::{
     dispatch::dispatcher::ExpressPath,
     email::{
         delivery::Status,
+        eml,
         message::{ClientId, Email, Message, MessageId, TraceContext},
         policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     },
@@ -424,8 +425,17 @@ impl RequestParser {
             Some(id) if has_expired => id.time(),
             _ => self.now,
         };
-        let email = self.policy.check(&mut request, checked_at)?;
+        request.send_at = request.send_after.map(|delay| self.now.saturating_add(delay)).or(request.send_at);
+        let mut email = self.policy.check(&mut request, checked_at)?;
+        if request.derives_text && email.text.is_none() && email.content_bytes() < self.max_bytes_to_derive_text() {
+            email.text = email.html.as_deref().map(eml::to_text).filter(|text| !text.trim().is_empty());
+        }
         self.route(request, email, assigned.unwrap_or_else(|| MessageId::new_at(self.now)))
+    }
+
+    /// A derived text is about as large as the HTML at most, so below this size the email stays within its limit.
+    fn max_bytes_to_derive_text(&self) -> u64 {
+        self.policy.max_message_bytes() as u64 / 2
     }
 
     /// Creates the message for a validated email: chooses its chain, and sets its correlation id and its times.

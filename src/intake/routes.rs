@@ -141,6 +141,7 @@ mod tests {
             metadata: BTreeMap::new(),
             document_type: Some("INVOICE".into()),
             origin: Default::default(),
+            repairs: Vec::new(),
         };
         change(&mut email);
         email

@@ -147,12 +147,14 @@ impl SendRequest {
     }
 }
 
-/// Appends the list of repairs to the provider's text in each accepted verdict, so that the history records them.
-pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
-    if repairs.is_empty() {
+/// Appends the repairs of the email and of its form to the provider's text in each accepted verdict, so that the
+/// history records them.
+pub(super) fn with_repairs(mut outcome: Outcome, email: &Email, repairs: &Repairs) -> Outcome {
+    let of_form = repairs.iter().map(|repair| repair.as_str());
+    let names: Vec<&str> = of_form.chain(email.repairs.iter().map(String::as_str)).collect();
+    if names.is_empty() {
         return outcome;
     }
-    let names: Vec<&str> = repairs.iter().map(|repair| repair.as_str()).collect();
     let note = format!("[repaired: {}]", names.join("; "));
     for (_, verdict) in outcome.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
         let provider_text = one_line(&verdict.detail, Verdict::DETAIL_LIMIT.saturating_sub(note.len() + 1));

@@ -467,6 +467,7 @@ async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
     assert!(key.starts_with("postrider_") && key.len() == 53 && key != other.expect_success().trim_end(), "{one:?}");
     assert!(one.err.ends_with(&format!("\nkeys = [\"{}\"]\n", KeyHash::from_key(key.as_bytes()))), "{one:?}");
     assert!(!one.err.contains(key));
+    assert!(run(postrider(["key", "--resend"])).await.expect_success().starts_with("re_postrider_"));
 }
 
 #[tokio::test]

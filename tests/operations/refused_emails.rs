@@ -311,3 +311,14 @@ async fn nothing_is_kept_of_a_caller_without_a_key() {
     let subjects: Vec<String> = system.database.scalar("select array_agg(subject) from refused_email").await;
     assert_eq!(subjects, ["Known"]);
 }
+
+#[tokio::test]
+async fn the_problem_counts_the_refused_emails() {
+    let system = System::start().await;
+    for name in ["ada", "bob"] {
+        system.refuse(invalid(&format!("{name}@example.org"), "Invoice")).await;
+    }
+    listed(&system.service, "RECENT_REFUSALS", |problem| problem.summary.starts_with("2 emails of client default"))
+        .await;
+    system.service.finish().await;
+}

@@ -382,3 +382,17 @@ async fn one_page_reads_a_limited_amount_of_metadata_and_the_search_goes_on() {
     assert_eq!(found.messages[0].message_id, oldest);
     app.finish().await;
 }
+
+#[tokio::test]
+async fn an_email_is_found_by_its_sender() {
+    let (app, _relay) = start().await;
+    let mut request = email_to("ada@example.net");
+    let from = request.email.as_mut().unwrap().from.as_mut().unwrap();
+    (from.name, from.address) = ("Bücher Krüger".into(), "billing@books.example".into());
+    let id = app.send(request).await;
+    app.send(email_to("bob@example.net")).await;
+    for text in ["billing@books.example", "kruger", "Krüger <billing@books.example>", "ada billing"] {
+        assert_eq!(find_ids(&app, text).await, [id.as_str()], "{text}");
+    }
+    app.finish().await;
+}

@@ -8,8 +8,11 @@ use tokio::process::Command;
 use super::{foreign, gateway, python};
 use crate::support::{
     caller::PATIENCE,
+    dev::Dev,
+    http_peer::{Behaviour, HttpPeer, Received, response},
     installed::{installed, repository},
-    program::{Program, run},
+    json_caller::{JsonAnswer, client_builder},
+    program::{Program, run, run_with_input, terminate},
 };
 
 const KEY: &str = "the-key-of-the-shop";
@@ -65,4 +68,45 @@ async fn the_sdk_for_python_sends_a_list_of_bytes() {
 async fn anymail_sends_from_django() {
     let invoice = check(python_client("resend_api/django_app.py"), "RESEND_API_URL", 3).await;
     assert!(invoice["headers"].to_string().contains("X-Metadata"), "{}", invoice["headers"]);
+}
+
+#[tokio::test]
+#[ignore = "needs node and python"]
+async fn handlers_for_resend_read_a_delivery_and_a_bounce_of_another_provider() {
+    let secret = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";
+    let mut endpoint = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
+    let settings = [("URL", &*endpoint.url()), ("SECRET", secret), ("FORMAT", "resend")]
+        .map(|(name, value)| (format!("POSTRIDER_EVENTS__WEBHOOK__{name}"), value.to_owned()));
+    let mut dev = Dev::spawn(Dev::command().envs(settings)).await;
+    let (mut ids, mut requests) = (Vec::new(), Vec::new());
+    for to in ["ada@example.org", "bounce@example.org"] {
+        let email = json!({
+            "from": "shop@example.com", "to": to, "subject": "Invoice", "text": "Hello",
+            "tags": [{"name": "order", "value": "4711"}], "headers": {"X-Metadata": r#"{"user": 7}"#},
+        });
+        let request = client_builder().build().unwrap().post(format!("{}/emails", dev.caller.url())).json(&email);
+        ids.push(JsonAnswer::to(request).await.ok()["id"].clone());
+        let Received { headers, body, .. } = endpoint.request().await;
+        requests.push(json!({"headers": Value::from_iter(headers), "body": String::from_utf8(body).unwrap()}));
+    }
+    let read = async |mut handler: Command| -> Value {
+        handler.env("WEBHOOK_SECRET", secret).env("RESEND_BASE_URL", dev.caller.url());
+        let output = run_with_input(handler, json!(requests).to_string().as_bytes()).await;
+        output.expect_success().lines().map(|line| serde_json::from_str::<Value>(line).unwrap()).collect()
+    };
+
+    let expected = json!([
+        ["delivered", ids[0], "ada@example.org", null, {"user": 7}],
+        ["bounced", ids[1], "bounce@example.org", "bounced", {"user": 7}],
+    ]);
+    assert_eq!(read(python_client("resend_api/django_webhook.py")).await, expected);
+    let mut node = foreign("node");
+    node.arg(repository("tests/peers/resend_api/webhook.js"));
+    node.env("NODE_PATH", installed("target/peers/npm-resend/node_modules"));
+    let expected = json!([
+        ["email.delivered", ids[0], ["ada@example.org"], {"order": "4711"}, null],
+        ["email.bounced", ids[1], ["bounce@example.org"], {"order": "4711"}, "Permanent"],
+    ]);
+    assert_eq!(read(node).await, expected);
+    assert!(terminate(&mut dev.process).await.success());
 }

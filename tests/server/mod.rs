@@ -8,6 +8,7 @@ pub mod console;
 mod openapi;
 mod public_port;
 mod readiness;
+mod repairs;
 mod sql_intake;
 mod submission;
 mod web;

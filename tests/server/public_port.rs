@@ -121,6 +121,7 @@ async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
     }
     let send = |bytes: usize| {
         let mut request = crate::support::caller::email_to("ada@example.org");
+        request.idempotency_key.clear();
         request.email.as_mut().unwrap().text = "a".repeat(bytes);
         process.send(request)
     };

@@ -77,7 +77,7 @@ pub struct HttpPeer {
     scheme: &'static str,
     events: mpsc::UnboundedReceiver<Event>,
     accepting: JoinHandle<()>,
-    scripts_checks: Arc<AtomicBool>,
+    script: Script,
 }
 
 #[derive(Debug)]
@@ -103,8 +103,13 @@ impl HttpPeer {
         let address = listener.local_addr().expect("its address");
         let scheme = if tls.is_some() { "https" } else { "http" };
         let (sender, events) = mpsc::unbounded_channel();
-        let script = Script { behaviours: behaviours.to_vec(), next: Arc::default(), has_checks: Arc::default() };
-        let scripts_checks = script.has_checks.clone();
+        let script = Script {
+            behaviours: behaviours.to_vec(),
+            next: Arc::default(),
+            has_checks: Arc::default(),
+            has_further_checks: Arc::default(),
+        };
+        let shared = script.clone();
         let accepting = tokio::spawn(async move {
             let mut connections = tokio::task::JoinSet::new();
             for connection in 0.. {
@@ -112,12 +117,18 @@ impl HttpPeer {
                 connections.spawn(serve(stream, tls.clone(), script.clone(), connection, sender.clone()));
             }
         });
-        Self { address, scheme, events, accepting, scripts_checks }
+        Self { address, scheme, events, accepting, script: shared }
     }
 
     /// Treats the checks of providers like other requests.
     pub fn scripting_checks(self) -> Self {
-        self.scripts_checks.store(true, Ordering::SeqCst);
+        self.script.has_checks.store(true, Ordering::SeqCst);
+        self
+    }
+
+    /// Answers the requests that follow a passed check, for credits or senders, from the script.
+    pub fn scripting_further_checks(self) -> Self {
+        self.script.has_further_checks.store(true, Ordering::SeqCst);
         self
     }
 
@@ -166,6 +177,7 @@ struct Script {
     behaviours: Vec<Behaviour>,
     next: Arc<std::sync::atomic::AtomicUsize>,
     has_checks: Arc<AtomicBool>,
+    has_further_checks: Arc<AtomicBool>,
 }
 
 impl Script {
@@ -177,7 +189,13 @@ impl Script {
     /// The answer to a check that is not part of the script. It passes at every kind of provider, unless the next email
     /// would be refused for its credentials.
     fn answer_to_check(&self, request: &Received) -> Option<String> {
-        request.header("postrider-check").filter(|_| !self.has_checks.load(Ordering::SeqCst))?;
+        request.header("postrider-check")?;
+        if request.line.starts_with("GET /v3/user/credits ") || request.line.starts_with("GET /v3/senders") {
+            return (!self.has_further_checks.load(Ordering::SeqCst)).then(|| response(200, "", "{}"));
+        }
+        if self.has_checks.load(Ordering::SeqCst) {
+            return None;
+        }
         Some(match self.current() {
             Behaviour::Answer(bytes) if matches!(bytes.split(' ').nth(1), Some("401" | "403")) => bytes,
             _ => response(200, "content-type: application/json\r\n", r#"{"scopes":["mail.send"]}"#),

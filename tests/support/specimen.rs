@@ -58,6 +58,7 @@ pub fn message() -> Message {
             metadata: BTreeMap::from([("order".to_owned(), "4711".to_owned())]),
             document_type: Some("INVOICE".to_owned()),
             origin: Default::default(),
+            repairs: Vec::new(),
         },
     }
 }

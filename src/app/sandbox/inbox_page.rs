@@ -3,14 +3,28 @@
 
 use std::sync::Arc;
 
+use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::{DOCTYPE, Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::Value;
 use time::macros::format_description;
 use url::{Position, Url};
 use uuid::Uuid;
 
-use super::{FaultSwitch, Inbox, inbox::Mail, inbox_filter::InboxFilter};
-use crate::primitives::plural::counted;
+use super::{
+    FaultSwitch, Inbox,
+    inbox::{Mail, MailContent},
+    inbox_filter::InboxFilter,
+};
+use crate::{
+    email::{
+        eml,
+        message::Attachment,
+        policy::{Draft, DraftAttachment},
+    },
+    primitives::plural::counted,
+    server::console::preview::{self, Links},
+};
 
 pub(super) const STYLE: &str = include_str!("../../server/console/assets/style.css");
 
@@ -118,7 +132,56 @@ fn row(mail: &Mail, sign_in_url: &Url) -> Markup {
             td data-label="Provider" { (&*mail.provider) }
             td data-label="Time (UTC)" { (received.unwrap_or_default()) }
             td.number data-label="Duplicates" { (mail.duplicates) }
-            td data-label="Content" { a href={ "/inbox/" (mail.number) } { "As received" } }
+            td data-label="Content" {
+                a href={ "/inbox/" (mail.number) "/view" } { "Open" } " · "
+                a href={ "/inbox/" (mail.number) } { "As received" }
+            }
+        }
+    }
+}
+
+/// The email as its recipient would see it, with links that work; `None` if its content is gone or cannot be read.
+pub(super) fn view(mail: &Mail) -> Option<String> {
+    let email = match &mail.content {
+        MailContent::Mime(bytes) => eml::read(bytes.to_vec()).ok()?,
+        MailContent::Json(bytes) => read_json(&serde_json::from_slice(bytes).ok()?),
+        MailContent::Dropped => return None,
+    };
+    let images =
+        email.attachments.into_iter().map(|DraftAttachment { filename, content_type, content, content_id }| {
+            Attachment { filename, content_type, content, content_id: Some(content_id) }
+        });
+    let html = if email.html.is_empty() { text_with_links(&email.text).into_string() } else { email.html };
+    Some(preview::document(&html, &images.collect::<Vec<_>>(), Links::Enabled))
+}
+
+/// Reads the bodies and the files of a request to a gateway.
+fn read_json(request: &Value) -> Draft {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let files = request["attachments"].as_array().into_iter().flatten().map(|file| DraftAttachment {
+        filename: text(&file["filename"]),
+        content_type: text(&file["content_type"]),
+        content: BASE64_STANDARD.decode(text(&file["content"])).unwrap_or_default().into(),
+        content_id: text(&file["content_id"]),
+    });
+    Draft {
+        text: text(&request["text"]),
+        html: text(&request["html"]),
+        attachments: files.collect(),
+        ..Draft::default()
+    }
+}
+
+fn text_with_links(text: &str) -> Markup {
+    html! {
+        pre style="white-space: pre-wrap" {
+            @for word in text.split_inclusive(char::is_whitespace) {
+                @let url = word.trim_end().trim_start_matches(['<', '(']).trim_end_matches(['>', ')', '.', ',']);
+                @match word.split_once(url).filter(|_| preview::is_web_url(url)) {
+                    Some((before, after)) => { (before) a href=(url) { (url) } (after) }
+                    None => (word),
+                }
+            }
         }
     }
 }

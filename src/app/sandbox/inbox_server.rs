@@ -27,6 +27,10 @@ use crate::{config, primitives::rfc3339};
 const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
+/// An email runs no scripts, and loads nothing. The sandbox gives it an origin of its own.
+const POLICY_FOR_EMAILS: &str = "sandbox; default-src 'none'; \
+    style-src 'unsafe-inline'; img-src data:; base-uri 'none'; frame-ancestors 'none'";
+
 /// The running server. Dropping it closes its listener and its connections.
 ///
 /// | request | what it does |
@@ -35,6 +39,7 @@ const CONTENT_SECURITY_POLICY: &str =
 /// | `GET /inbox` | lists the emails as JSON |
 /// | `DELETE /inbox`, or `POST /empty` from the page | removes the emails |
 /// | `GET /inbox/{number}` | returns one email as it was received |
+/// | `GET /inbox/{number}/view` | shows one email, with links that work |
 /// | `POST /faults/{provider}/{fault}` | switches to a fault |
 /// | `/console/…` | is passed to the console |
 ///
@@ -67,6 +72,7 @@ impl InboxServer {
             .route("/inbox", get(list_emails).delete(delete_emails))
             .route("/empty", post(empty_from_page))
             .route("/inbox/{number}", get(show_email))
+            .route("/inbox/{number}/view", get(view_email))
             .route("/faults/{provider}/{fault}", post(switch_fault))
             .layer(map_response(add_security_headers))
             // The console sets its own security headers.
@@ -143,6 +149,13 @@ async fn show_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) 
     }
 }
 
+async fn view_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
+    match shared.inbox.get(number).and_then(|mail| inbox_page::view(&mail)) {
+        Some(page) => ([(header::CONTENT_SECURITY_POLICY, POLICY_FOR_EMAILS)], Html(page)).into_response(),
+        None => (StatusCode::NOT_FOUND, "this email is gone, or cannot be shown\n").into_response(),
+    }
+}
+
 async fn switch_fault(State(shared): State<Arc<Shared>>, Path((provider, fault)): Path<(String, String)>) -> Response {
     let Some(switch) = shared.switches.iter().find(|switch| switch.name() == provider) else {
         return (StatusCode::NOT_FOUND, "no such provider\n").into_response();
@@ -179,7 +192,7 @@ async fn reject_other_sites(State(listens_on): State<SocketAddr>, request: Reque
 async fn add_security_headers(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, header::HeaderValue::from_static("nosniff"));
-    headers.insert(header::CONTENT_SECURITY_POLICY, header::HeaderValue::from_static(CONTENT_SECURITY_POLICY));
+    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(header::HeaderValue::from_static(CONTENT_SECURITY_POLICY));
     headers.insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
     response
 }

@@ -27,15 +27,37 @@ pub struct Check {
 pub struct SenderDomains {
     /// The domains that may not send, each with the provider's word for its state.
     pub unusable: Vec<(String, String)>,
-    /// Whether the account has other domains, which may send or which the answer does not list.
-    pub has_others: bool,
+    /// The domains that may send.
+    pub usable: Vec<String>,
+    pub coverage: DomainCoverage,
+    /// What an operator can do about a domain that the account lacks, besides adding it.
+    pub advice: &'static str,
+}
+
+/// How many of an account's sender domains a check has seen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DomainCoverage {
+    /// The answer lists some of them, or none.
+    #[default]
+    Some,
+    All,
+    /// The key may not ask for them.
+    Forbidden,
 }
 
 impl SenderDomains {
-    /// Adds a domain in the form that addresses have. A name that is not a domain is ignored, since it would be logged.
-    pub(crate) fn add_unusable(&mut self, name: &str, state: &str) {
-        if let Ok(address) = EmailAddress::parse(&format!("a@{name}")) {
-            self.unusable.push((address.domain().to_owned(), state.to_owned()));
+    pub(crate) fn with_coverage(coverage: DomainCoverage) -> Self {
+        Self { coverage, ..Self::default() }
+    }
+
+    /// Adds a domain in the form that addresses have. `fault` is its state if it may not send. A name that is not a
+    /// domain is ignored, since it would be logged.
+    pub(crate) fn add(&mut self, name: &str, fault: Option<&str>) {
+        let Ok(address) = EmailAddress::parse(&format!("a@{name}")) else { return };
+        let domain = address.domain().to_owned();
+        match fault {
+            Some(state) => self.unusable.push((domain, state.to_owned())),
+            None => self.usable.push(domain),
         }
     }
 }

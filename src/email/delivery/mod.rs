@@ -50,7 +50,7 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, CheckStep, NoticeEmail, SenderDomains, StepResult, TestAddresses};
+pub use check::{Check, CheckStep, DomainCoverage, NoticeEmail, SenderDomains, StepResult, TestAddresses};
 pub(crate) use check::{ProviderRequest, TestEmail, TestEmailKind};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, SuppressionReason,

@@ -5,15 +5,15 @@ use std::collections::HashSet;
 use bytes::Bytes;
 use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, PartType};
 
-use super::{Source, declared_charset, decoded_content, images, on_one_line};
-use crate::email::{message::MediaType, policy::DraftAttachment};
+use super::{Source, declared_charset, decoded_content, images};
+use crate::email::{
+    message::{MediaType, default_name, file_name},
+    policy::DraftAttachment,
+};
 
 /// Alternative text formats that only some programs show.
 pub(super) const ALTERNATIVE_FORMATS: [&str; 4] =
     ["text/enriched", "text/richtext", "text/watch-html", "text/x-amp-html"];
-
-/// The default name of a file that has no name and no well-known type.
-pub(super) const FALLBACK_NAME: &str = "attachment";
 
 /// Reads the attachments and inline images of an email. Rewrites `html` so that it refers to each inline image by its
 /// Content-ID.
@@ -98,26 +98,6 @@ fn remove_duplicates(attachments: &mut Vec<DraftAttachment>) {
         let without_line_ends: Vec<u8> = file.content.iter().copied().filter(|byte| !b"\r\n".contains(byte)).collect();
         invitations.insert(without_line_ends)
     });
-}
-
-/// The file name without folders, control characters and slashes.
-pub(super) fn file_name(raw: &str) -> String {
-    let is_path = raw.starts_with(['/', '\\']) || raw.get(1..3) == Some(":\\");
-    let name = if is_path { raw.rsplit(['/', '\\']).next().unwrap_or_default() } else { raw };
-    on_one_line(name).replace(['/', '\\'], "_")
-}
-
-/// A default file name, with an extension by which the recipient can open it.
-fn default_name(content_type: &str) -> String {
-    match content_type.split(';').next().unwrap_or_default() {
-        "text/calendar" => "invite.ics".to_owned(),
-        "text/vcard" => "contact.vcf".to_owned(),
-        "message/rfc822" => "forwarded.eml".to_owned(),
-        "application/pdf" => "attachment.pdf".to_owned(),
-        "image/jpeg" => "image.jpg".to_owned(),
-        image @ ("image/png" | "image/gif" | "image/webp") => image.replace('/', "."),
-        _ => FALLBACK_NAME.to_owned(),
-    }
 }
 
 /// The media type with its parameters, except for the file name and the boundary.

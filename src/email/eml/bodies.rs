@@ -109,7 +109,7 @@ fn to_html(text: &str) -> String {
 const BLOCK_ELEMENTS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
 
 /// The text that HTML shows, with the URL of each link after it.
-fn to_text(html: &str) -> String {
+pub(crate) fn to_text(html: &str) -> String {
     let mut text = String::new();
     let mut link = String::new();
     let mut rest = html;

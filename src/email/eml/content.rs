@@ -15,7 +15,7 @@ use super::{
     structure::Part,
 };
 use crate::email::{
-    message::{Attachment, EMAIL_TYPE, Repair, Repairs, is_content_id, split_extension},
+    message::{Attachment, EMAIL_TYPE, FALLBACK_NAME, Repair, Repairs, is_content_id, split_extension},
     policy::{self, DraftAttachment, PartRole, non_empty},
 };
 
@@ -190,7 +190,7 @@ fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repa
         _ => essence.strip_prefix("message/"),
     };
     if let Some(kind) = report_kind {
-        if file.filename == attachments::FALLBACK_NAME {
+        if file.filename == FALLBACK_NAME {
             file.filename = format!("{kind}.txt");
         }
         file.content_type = "text/plain".to_owned();
@@ -211,7 +211,7 @@ fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repa
 
 fn valid_name(name: &str) -> String {
     if matches!(name.trim(), "" | "." | "..") {
-        return attachments::FALLBACK_NAME.to_owned();
+        return FALLBACK_NAME.to_owned();
     }
     if name.len() <= MAX_FILENAME_BYTES {
         return name.to_owned();

@@ -30,11 +30,12 @@ use super::{
 use crate::email::{
     message::{
         AddressError, Email, EmailAddress, Mailbox, MessageId, Origin, Original, Priority, Repair, Repairs,
-        Requirement, header_section, mime, parser::Unreadable, quoted,
+        Requirement, header_section, mime, parser::Unreadable, quoted, removed_headers,
     },
     policy::{
-        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, Policy, Violation,
-        Violations, is_provider_instruction, non_empty, own_headers,
+        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, NOT_FOLLOWED,
+        Policy, Violation, Violations, is_essential_instruction, is_provider_instruction, non_empty, own_headers,
+        request::is_idempotency_key,
     },
 };
 
@@ -43,6 +44,9 @@ pub(super) const MAX_SUBJECT_BYTES: usize = 20 * 1024;
 
 /// The maximum size of the value of an `X-Postrider-` header, in bytes.
 const MAX_POSTRIDER_HEADER_BYTES: usize = 8 * 1024;
+
+/// The header with the idempotency key at Resend's SMTP relay (<https://resend.com/docs/send-with-smtp>).
+const RESEND_KEY_HEADER: &str = "Resend-Idempotency-Key";
 
 /// The headers besides From that name a sender.
 const SENDER_HEADERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
@@ -117,6 +121,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let (from, is_from_kept) = sender(&section, &mail_from, &decoder)?;
     let mut email = Email::new(from, Vec::new());
     let mut options = read_postrider_headers(&section, &decoder, &mut email);
+    let has_resend_key = read_instructions(&section, &decoder, &mut options, &mut email);
     // An empty line inside a header value moves the following headers into the body, so look for the header that marks
     // a sensitive email at the start of the body too.
     options.sensitive |=
@@ -152,7 +157,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let filenames = filenames.map(|name| name[..name.floor_char_boundary(MAX_FILENAME_BYTES)].to_owned()).collect();
     email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses, filenames }));
     let has_id_and_date = has_value(&section, "Message-ID") && has_value(&section, "Date");
-    Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date })
+    Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date, has_resend_key })
 }
 
 /// Reads the parts of the original, and returns them with their reader, which keeps counting against the same limits
@@ -299,6 +304,31 @@ fn read_postrider_headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, em
         }
     }
     request
+}
+
+/// Reads the instructions to providers, which are removed. One that the email cannot do without is added to the
+/// request's `unreadable` violations, and the others are named in the history. Returns whether Resend's header has
+/// become the idempotency key.
+fn read_instructions(
+    section: &HeaderSection<'_>,
+    decoder: &Decoder<'_>,
+    request: &mut EmailRequest,
+    email: &mut Email,
+) -> bool {
+    let (mut removed, mut has_resend_key) = (Vec::new(), false);
+    for field in section.fields.iter().filter(|field| is_provider_instruction(field.name)) {
+        let value = decoder.text(field.value);
+        if field.is(RESEND_KEY_HEADER) && request.idempotency_key.is_empty() && is_idempotency_key(&value) {
+            request.idempotency_key = value;
+            has_resend_key = true;
+        } else if is_essential_instruction(field.name, &value) {
+            request.unreadable.add(field.name, NOT_FOLLOWED);
+        } else {
+            removed.push(field.name);
+        }
+    }
+    email.repairs.extend(removed_headers(removed.into_iter()));
+    has_resend_key
 }
 
 fn is_postrider_header(field: &Field<'_>) -> bool {

@@ -36,6 +36,7 @@ use mail_parser::{
     decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
 };
 
+pub(crate) use self::bodies::to_text;
 pub(crate) use self::conversion::{convert, preview};
 pub(crate) use self::copy::copy_of_original;
 pub(crate) use self::header_repair::{file_names, repair_headers};
@@ -44,6 +45,7 @@ pub(crate) use self::mime_email::repairs_at_intake;
 use self::source::Source;
 use crate::email::{
     message::{
+        on_one_line,
         parser::{self, Unreadable},
         quoted, unfold,
     },
@@ -148,11 +150,6 @@ fn mailboxes<'a>(addresses: impl IntoIterator<Item = &'a Address<'a>>) -> Vec<Dr
             Some(DraftMailbox { address: address.to_owned(), name: on_one_line(name) })
         })
         .collect()
-}
-
-/// Replaces line ends, tabs and other control characters, which the service refuses, by spaces.
-fn on_one_line(text: &str) -> String {
-    text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " ")
 }
 
 /// The charset of a text part. A file that was saved with a byte-order mark or as UTF-16 has been converted to UTF-8 as

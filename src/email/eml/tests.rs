@@ -1,4 +1,5 @@
-use super::{attachments::file_name, *};
+use super::*;
+use crate::email::message::file_name;
 
 fn email(lines: &str) -> Draft {
     read_bytes(lines.replace('\n', "\r\n").into_bytes()).expect("an email")

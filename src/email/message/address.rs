@@ -4,9 +4,8 @@ use std::fmt;
 
 use unicode_normalization::UnicodeNormalization;
 
-/// The longest local part, in octets (RFC 5321, section 4.5.3.1.1).
-const MAX_LOCAL_PART_BYTES: usize = 64;
-/// The longest address, in octets (RFC 5321, section 4.5.3.1.3, without the angle brackets of a path).
+/// The longest address, in octets (RFC 5321, section 4.5.3.1.3, without the angle brackets of a path). The
+/// limit of 64 octets for a local part is left to the provider, since reply tokens exceed it.
 const MAX_ADDRESS_BYTES: usize = 254;
 
 /// A valid email address: the local part as given, the domain as lowercase A-labels (ASCII, with Punycode for
@@ -47,9 +46,6 @@ pub enum AddressError {
          this name needs quotation marks, as in \"ada..l\"@example.com"
     )]
     LocalDots,
-    /// The part before the "@" is longer than 64 octets (RFC 5321, section 4.5.3.1.1).
-    #[error("has a local part of more than 64 bytes")]
-    LocalPartTooLong,
     /// The part after the "@" is an IP address in brackets. RFC 5321 allows that, but no provider delivers there.
     #[error("has an IP address for a domain, which is not accepted")]
     AddressLiteral,
@@ -88,10 +84,7 @@ impl EmailAddress {
         let (local, domain) = text.rsplit_once('@').ok_or(AddressError::NoAt)?;
         // Refuse very long input before doing further work. Normalization can shorten the text, so this first limit is
         // four times the real one, which is checked afterwards.
-        if local.len() > 4 * MAX_LOCAL_PART_BYTES {
-            return Err(AddressError::LocalPartTooLong);
-        }
-        if domain.len() > 4 * MAX_ADDRESS_BYTES {
+        if text.len() > 4 * MAX_ADDRESS_BYTES {
             return Err(AddressError::TooLong);
         }
         let local = parse_local(local)?;
@@ -200,12 +193,11 @@ fn parse_local(text: &str) -> Result<String, AddressError> {
     // ASCII is always in normal form.
     let local: String = if text.is_ascii() { text.to_owned() } else { text.nfc().collect() };
     let quoted = local.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-    let local = match quoted {
-        Some(inside) => requote(inside)?,
-        None if is_dot_atom(&local) => local,
-        None => return Err(AddressError::LocalPart),
-    };
-    if local.len() > MAX_LOCAL_PART_BYTES { Err(AddressError::LocalPartTooLong) } else { Ok(local) }
+    match quoted {
+        Some(inside) => requote(inside),
+        None if is_dot_atom(&local) => Ok(local),
+        None => Err(AddressError::LocalPart),
+    }
 }
 
 /// Normalizes the inside of a quoted string: without quotes if it needs none, otherwise with only the necessary

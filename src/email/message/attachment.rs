@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use super::quoted;
+use super::{on_one_line, quoted};
 
 /// An attached file.
 #[derive(Clone, PartialEq, Eq)]
@@ -22,6 +22,29 @@ pub struct Attachment {
 impl fmt::Debug for Attachment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Attachment").field("bytes", &self.content.len()).finish_non_exhaustive()
+    }
+}
+
+/// The default name of a file that has no name and no well-known type.
+pub(crate) const FALLBACK_NAME: &str = "attachment";
+
+/// The file name without folders, control characters and slashes.
+pub(crate) fn file_name(raw: &str) -> String {
+    let is_path = raw.starts_with(['/', '\\']) || raw.get(1..3) == Some(":\\");
+    let name = if is_path { raw.rsplit(['/', '\\']).next().unwrap_or_default() } else { raw };
+    on_one_line(name).replace(['/', '\\'], "_")
+}
+
+/// A default file name, with an extension by which the recipient can open it.
+pub(crate) fn default_name(content_type: &str) -> String {
+    match content_type.split(';').next().unwrap_or_default() {
+        "text/calendar" => "invite.ics".to_owned(),
+        "text/vcard" => "contact.vcf".to_owned(),
+        "message/rfc822" => "forwarded.eml".to_owned(),
+        "application/pdf" => "attachment.pdf".to_owned(),
+        "image/jpeg" => "image.jpg".to_owned(),
+        image @ ("image/png" | "image/gif" | "image/webp") => image.replace('/', "."),
+        _ => FALLBACK_NAME.to_owned(),
     }
 }
 
@@ -144,7 +167,7 @@ impl fmt::Display for MediaType {
 }
 
 /// The longest content id in bytes.
-pub(crate) const MAX_CONTENT_ID_BYTES: usize = 128;
+const MAX_CONTENT_ID_BYTES: usize = 128;
 
 /// Whether attachments may have this content id.
 pub(crate) fn is_content_id(id: &str) -> bool {

@@ -28,12 +28,12 @@ pub(crate) use address::{AddressError, address_key, may_hold_address};
 pub use address::{EmailAddress, Mailbox};
 pub use attachment::Attachment;
 pub(crate) use attachment::{EMAIL_TYPE, MediaType};
-pub(crate) use attachment::{MAX_CONTENT_ID_BYTES, is_content_id, safe_filename, split_extension};
+pub(crate) use attachment::{FALLBACK_NAME, default_name, file_name, is_content_id, safe_filename, split_extension};
 pub use clock::Clock;
 pub use id::MessageId;
 pub(crate) use origin::{ConversionError, Converted};
 pub use origin::{Origin, Original, Requirement};
-pub(crate) use repair::{Repair, Repairs};
+pub(crate) use repair::{Repair, Repairs, is_control, on_one_line, removed_headers};
 pub(crate) use structured::{HeaderKind, MAX_TOKEN_BYTES, unfold};
 
 /// A message as it was accepted. It never changes.
@@ -186,6 +186,8 @@ pub struct Email {
     pub document_type: Option<String>,
     /// How the email arrived. The content of a MIME email is in its original, not in the fields above.
     pub origin: Origin,
+    /// What was repaired when the email was accepted, in the words of its history. They quote only names of headers.
+    pub repairs: Vec<String>,
 }
 
 impl Email {
@@ -206,6 +208,7 @@ impl Email {
             metadata: BTreeMap::new(),
             document_type: None,
             origin: Origin::Fields,
+            repairs: Vec::new(),
         }
     }
 

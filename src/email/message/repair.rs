@@ -1,11 +1,11 @@
-//! The repairs that make a MIME email deliverable. The history of a message lists them.
+//! The repairs that make an email deliverable. The history of a message lists them.
 
 use std::collections::BTreeSet;
 
 /// The repairs made to one form of an email: the original, or its conversion to fields.
 pub(crate) type Repairs = BTreeSet<Repair>;
 
-/// A change made to a MIME email. The doc of each variant says what made it necessary.
+/// A change made to an email. The doc of each variant says what made it necessary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Repair {
     /// A line break in a header had ended the headers early.
@@ -62,6 +62,16 @@ pub enum Repair {
     CcAsTo,
     /// The provider requires a To header, but the recipients must not see each other, so they cannot be listed in one.
     SentSeparately,
+    /// A text that must fit on one line had a line end, a tab or another control character.
+    ControlCharacter,
+    /// A text in JSON had half of a character.
+    BrokenCharacter,
+    /// The email had only attachments, and most providers require a text.
+    TextAdded,
+    /// The declared media type of a file was invalid, or was one that a file cannot have.
+    FileType,
+    /// A tag was empty.
+    TagLeftOut,
 }
 
 impl Repair {
@@ -94,6 +104,33 @@ impl Repair {
             Self::ReplyTo => "Reply-To addresses left out",
             Self::CcAsTo => "Cc sent as To",
             Self::SentSeparately => "sent to each recipient separately",
+            Self::ControlCharacter => "control characters replaced by spaces",
+            Self::BrokenCharacter => "half of a character replaced",
+            Self::TextAdded => "empty text added",
+            Self::FileType => "file type detected from the content",
+            Self::TagLeftOut => "empty tag left out",
         }
     }
+}
+
+/// The most headers that the history names, and the most characters of each name. The history has one short line.
+const MAX_NAMED_HEADERS: usize = 8;
+const MAX_NAME_CHARS: usize = 40;
+
+/// The text that the history shows for the headers with these names, which were removed; `None` without any.
+pub(crate) fn removed_headers<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
+    let names: BTreeSet<String> = names.map(|name| name.chars().take(MAX_NAME_CHARS).collect()).collect();
+    let shown: Vec<&str> = names.iter().take(MAX_NAMED_HEADERS).map(String::as_str).collect();
+    let more = if names.len() > MAX_NAMED_HEADERS { " and more" } else { "" };
+    (!names.is_empty()).then(|| format!("removed {}{more}", shown.join(", ")))
+}
+
+/// Whether it is a control character, or a line or paragraph separator of Unicode.
+pub(crate) fn is_control(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
+}
+
+/// Replaces line ends, tabs and other control characters by spaces, so that the text cannot end a header.
+pub(crate) fn on_one_line(text: &str) -> String {
+    text.replace(is_control, " ")
 }

@@ -1,7 +1,7 @@
-//! Checks attachments: names, content ids, and whether their media type is allowed. An `essence` is a media type
+//! Checks attachments: their names, and whether their media type is allowed. An `essence` is a media type
 //! without its parameters.
 
-use std::collections::HashSet;
+use bytes::Bytes;
 
 use super::{
     media_type::{
@@ -11,7 +11,7 @@ use super::{
     non_empty,
     request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
 };
-use crate::email::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID_BYTES, MediaType, is_content_id};
+use crate::email::message::{Attachment, EMAIL_TYPE, MediaType};
 
 /// The longest file name in bytes, as in most file systems.
 const MAX_FILENAME_BYTES: usize = 255;
@@ -44,22 +44,18 @@ pub(super) fn parse(
         violations.add("email.attachments", format!("has {} attachments; the limit is {max}", drafts.len()));
         return Vec::new();
     }
-    let mut content_ids = HashSet::new();
     let mut attachments = Vec::with_capacity(drafts.len());
     for (index, mut draft) in drafts.into_iter().enumerate() {
         let field = format!("email.attachments[{index}]");
-        draft.content_id = without_brackets(&draft.content_id).to_owned();
         check_filename(&format!("{field}.filename"), &draft.filename, violations);
-        check_content_id(&format!("{field}.content_id"), &draft.content_id, violations);
-        if !draft.content_id.is_empty() && !content_ids.insert(draft.content_id.clone()) {
-            violations.add(format!("{field}.content_id"), "is also used by another attachment");
-        }
         let declared = check_content_type(&format!("{field}.content_type"), &draft.content_type, violations);
+        let Some(rules) = rules else { continue };
+        let mut checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed, 0);
         if draft.content.is_empty() {
-            violations.add(format!("{field}.content"), "is empty");
+            // Most providers refuse an empty file. Only its name and its declared type can be checked.
+            draft.content = Bytes::from_static(b"\n");
+            checked.content_allowed = true;
         }
-        let Some(rules) = rules.filter(|_| !draft.content.is_empty()) else { continue };
-        let checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed, 0);
         report(|name| format!("{field}.{name}"), &checked, rules, violations);
         attachments.push(Attachment {
             content_type: content_type(&draft, declared.as_ref(), &checked),
@@ -155,7 +151,9 @@ fn report(
     }
     if let Some(refused_part) = &checked.refused_part {
         let setting = &rules.setting;
-        let description = format!("is an email that contains {refused_part}, which may not be attached; see {setting}");
+        let container = if *detected == EMAIL_TYPE { "an email" } else { "an archive" };
+        let description =
+            format!("is {container} that contains {refused_part}, which may not be attached; see {setting}");
         violations.add(field("content"), description);
     }
     if let Some(ProgramExtension { extension, media_type }) = checked.refused_extension {
@@ -188,15 +186,9 @@ fn is_bidi_control(c: char) -> bool {
 }
 
 fn check_filename(field: &str, name: &str, violations: &mut Violations) {
-    if name.is_empty() {
-        violations.add(field, "is empty");
-    }
     check_bytes(field, name, MAX_FILENAME_BYTES, violations);
     if name.chars().any(is_bidi_control) {
         violations.add(field, CHANGES_DIRECTION);
-    }
-    if name.contains(['/', '\\']) || name == "." || name == ".." {
-        violations.add(field, "is a path; only a name is allowed, without \"/\" and \"\\\"");
     }
 }
 
@@ -205,28 +197,16 @@ fn check_content_type(field: &str, declared: &str, violations: &mut Violations) 
     if declared.is_empty() {
         return None;
     }
-    let description = match MediaType::parse(declared) {
-        // These types build the structure of an email (RFC 2046, section 5), so a file cannot have them. The exception
-        // is `message/rfc822`, a forwarded email.
-        Ok(media) if matches!(media.kind(), "message" | "multipart") && media.essence() != EMAIL_TYPE => {
-            format!("is {}, which cannot be attached; a forwarded email is {EMAIL_TYPE}", media.essence())
-        }
-        Ok(media) => return Some(media),
-        Err(error) => error.to_string(),
-    };
-    violations.add(field, description);
-    None
+    parse_content_type(declared).map_err(|description| violations.add(field, description)).ok()
 }
 
-/// The content id as HTML refers to it, without the angle brackets of the header.
-fn without_brackets(id: &str) -> &str {
-    let id = id.trim();
-    id.strip_prefix('<').and_then(|id| id.strip_suffix('>')).unwrap_or(id)
-}
-
-fn check_content_id(field: &str, id: &str, violations: &mut Violations) {
-    if !is_content_id(id) {
-        let alphabet = "ASCII letters, digits, parentheses and the punctuation of an address, without angle brackets";
-        violations.add(field, format!("must be at most {MAX_CONTENT_ID_BYTES} {alphabet}"));
+/// Parses the declared type of a file. The error is the description of a violation.
+pub(super) fn parse_content_type(declared: &str) -> Result<MediaType, String> {
+    let media = MediaType::parse(declared).map_err(|error| error.to_string())?;
+    // These types build the structure of an email (RFC 2046, section 5), so a file cannot have them. The exception is
+    // `message/rfc822`, a forwarded email.
+    if matches!(media.kind(), "message" | "multipart") && media.essence() != EMAIL_TYPE {
+        return Err(format!("is {}, which cannot be attached; a forwarded email is {EMAIL_TYPE}", media.essence()));
     }
+    Ok(media)
 }

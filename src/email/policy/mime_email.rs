@@ -53,6 +53,8 @@ pub struct MimeDraft {
     /// Whether the client wrote both Message-ID and Date. Only then can an idempotency key be derived for an email that
     /// has none.
     pub has_id_and_date: bool,
+    /// Whether the idempotency key is that of Resend's header.
+    pub has_resend_key: bool,
 }
 
 impl Policy {
@@ -129,6 +131,9 @@ impl Policy {
 /// Returns the Content-Type to send for an attachment of a converted email, without applying the allowed types of the
 /// settings. Returns `None` if the file is empty.
 pub(crate) fn detect_content_type(file: DraftAttachment) -> Option<String> {
+    if file.content.is_empty() {
+        return None;
+    }
     let all = attachments::AttachmentRules { allowed: AllowedTypes::all(), setting: String::new() };
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }

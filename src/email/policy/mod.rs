@@ -4,10 +4,14 @@
 //! returns the parsed [`Email`] or every violation found. [`Policy::check_mime`] checks an email submitted by SMTP.
 
 mod attachments;
+#[cfg(test)]
+mod by_machine;
 mod content;
+mod headers;
 mod mailboxes;
 mod media_type;
 mod mime_email;
+mod repair;
 pub(crate) mod request;
 #[cfg(test)]
 mod tests;
@@ -26,12 +30,14 @@ pub(crate) use self::request::{
 };
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
-    content::{
-        MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT_CHARS, accepted_header, is_custom_header, is_metadata_entry,
-        is_provider_instruction,
+    content::{MAX_SUBJECT_CHARS, is_metadata_entry},
+    headers::{
+        MAX_HEADER_BYTES, MAX_HEADERS, NOT_FOLLOWED, accepted_header, is_custom_header, is_essential_instruction,
+        is_provider_instruction, is_refused_header,
     },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME_CHARS, MAX_REPLY_TO},
     mime_email::{detect_content_type, own_headers},
+    repair::BROKEN_CHARACTER,
 };
 use crate::{
     config,
@@ -106,7 +112,7 @@ pub struct ListLimits {
 
 impl Policy {
     pub fn new(settings: &config::Policy) -> Self {
-        let allowed = AllowedTypes::new(&[&settings.attachment_types[..], &settings.extra_attachment_types].concat());
+        let allowed = AllowedTypes::from_settings(settings);
         Self {
             max_recipients: settings.max_recipients,
             max_message_bytes: settings.max_message_bytes,
@@ -134,7 +140,7 @@ impl Policy {
             recipients: self.max_recipients,
             reply_to: mailboxes::MAX_REPLY_TO,
             attachments: self.max_attachments,
-            headers: content::MAX_HEADERS,
+            headers: MAX_HEADERS,
             tags: content::MAX_TAGS,
             metadata: content::MAX_METADATA,
         }
@@ -166,11 +172,12 @@ impl Policy {
         }
     }
 
-    /// Parses and checks an email. Returns all violations in the order of the fields, each with its path in the API
-    /// (`email.to[2].address`). No description contains content of the email.
+    /// Repairs, parses and checks an email. Returns all violations in the order of the fields, each with its path in the
+    /// API (`email.to[2].address`). No description contains content of the email.
     ///
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.
-    pub(crate) fn admit(&self, draft: Draft) -> Result<Email, Violations> {
+    pub(crate) fn admit(&self, mut draft: Draft) -> Result<Email, Violations> {
+        let repairs = repair::repair(&mut draft);
         let mut violations = Violations::default();
         let (text, html) = (non_empty(draft.text), non_empty(draft.html));
         let attachment_bytes: usize = draft.attachments.iter().map(|a| a.content.len()).sum();
@@ -185,7 +192,7 @@ impl Policy {
         // If the message is too large, its attachments' types are not checked.
         let type_rules = self.check_size(bytes, &mut violations).then_some(&self.attachment_types);
         let attachments = attachments::parse(draft.attachments, self.max_attachments, type_rules, &mut violations);
-        let headers = content::parse(draft.headers, &mut violations);
+        let headers = headers::parse(draft.headers, &mut violations);
         content::check_tags(&draft.tags, &mut violations);
         content::check_metadata(&draft.metadata, &mut violations);
         content::check_document_type(&draft.document_type, &self.document_types, &mut violations);
@@ -210,6 +217,7 @@ impl Policy {
             metadata,
             document_type,
             origin: Origin::Fields,
+            repairs,
         })
     }
 

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, fmt};
 use bytes::Bytes;
 use time::{Duration, OffsetDateTime};
 
-use crate::email::message::{Priority, UnknownOutcome};
+use crate::email::message::{Priority, UnknownOutcome, is_control};
 
 /// The longest idempotency key in bytes.
 pub(crate) const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
@@ -26,6 +26,10 @@ pub struct EmailRequest {
     pub email: Option<Draft>,
     /// The earliest time to send.
     pub send_at: Option<OffsetDateTime>,
+    /// A delay that takes the place of `send_at`. It is not part of the fingerprint, so a retry is the same request.
+    pub send_after: Option<Duration>,
+    /// Whether an email with only HTML gets a text that is derived from it, as it would at Resend.
+    pub derives_text: bool,
     /// The latest time to send.
     pub expire_at: Option<OffsetDateTime>,
     pub priority: Priority,
@@ -306,11 +310,6 @@ fn check_controls(field: &str, text: &str, violations: &mut Violations) {
     if text.chars().any(is_control) {
         violations.add(field, "has a control character, such as a line end or a tab");
     }
-}
-
-/// Whether it is a control character, or a line or paragraph separator of Unicode.
-pub(super) fn is_control(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
 /// A part of a MIME email.

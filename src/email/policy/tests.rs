@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
-use super::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Policy, Violation};
+use super::{Draft, DraftAttachment, DraftHeader, DraftMailbox, NOT_FOLLOWED, Policy, Violation};
 use crate::{
     config,
-    email::message::{ClientId, Mailbox, Message, mime},
+    email::message::{ClientId, Email, Mailbox, Message, mime},
 };
 
 fn mailbox(address: &str) -> DraftMailbox {
@@ -42,7 +42,7 @@ fn draft() -> Draft {
 }
 
 fn settings() -> config::Policy {
-    config::Policy::default()
+    config::Policy::with_listed_types()
 }
 
 fn violations_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
@@ -128,8 +128,6 @@ fn senders_and_recipients_are_refused_with_the_reason() {
             "email.reply_to names 26 mailboxes; the limit is 25",
         ),
         (many, "email.to names 101 recipients together with email.cc and email.bcc; the limit is 100"),
-        (to(named("a\r\nBcc: b@c.example")), "email.to[0].name has a control character, such as a line end or a tab"),
-        (from(named("a\u{2028}b")), "email.from.name has a control character, such as a line end or a tab"),
         (to(named(&"n".repeat(257))), "email.to[0].name has 257 characters; the limit is 256"),
     ];
     for (draft, expected) in table {
@@ -156,7 +154,6 @@ fn a_duplicate_recipient_gets_the_email_once() {
 fn subjects_and_bodies_are_refused_with_the_reason() {
     for (subject, text, expected) in [
         ("s".repeat(10_000), "Hello", "email.subject has 10000 characters; the limit is 998"),
-        ("a\nb".into(), "Hello", "email.subject has a control character, such as a line end or a tab"),
         (String::new(), "", "email.text is empty, and so is email.html; at least one of them is required"),
     ] {
         assert_eq!(violations_of(Draft { subject, text: text.into(), ..draft() }), [expected]);
@@ -167,15 +164,10 @@ fn subjects_and_bodies_are_refused_with_the_reason() {
 fn headers_are_refused_with_the_reason() {
     for (headers, expected) in [
         (vec![header("", "v")], "[0].name is empty"),
-        (vec![header("X-A", "")], "[0].value is empty"),
         (vec![header(&"n".repeat(77), "v")], "[0].name has 77 bytes; the limit is 76"),
         (
             vec![header("X-A", "v"), header("X B", "v")],
             "[1].name has a character other than printable ASCII, or a space or a colon",
-        ),
-        (
-            vec![header("X-A", "v\r\nBcc: a@b.example")],
-            "[0].value has a control character, such as a line end or a tab",
         ),
         (vec![header("X-A", &"v".repeat(2_001))], "[0].value has 2001 characters; the limit is 2000"),
         (vec![header("X-A", "v"); 51], " has 51 headers; the limit is 50"),
@@ -201,31 +193,85 @@ fn structured_headers_are_normalized() {
     let unsubscribe = format!("{url}, <mailto:u@shop.example>");
     assert_eq!(values, [ids.join(" ").as_str(), "<2@example.com>", &unsubscribe, "one  two"]);
 
-    for (name, value, expected) in [
-        ("References", "<почта@a.example>", "has letters other than ASCII, which this header cannot carry"),
-        ("In-Reply-To", "<1@a>\r\nBcc: b@c.example", "has a control character, such as a line end or a tab"),
-        ("List-Unsubscribe", &format!("<{}>", "u".repeat(959)), "has an id or a URL of 961 bytes; the limit is 960"),
-        ("In-Reply-To", "  ", "is empty"),
-    ] {
-        let found = violations_of(Draft { headers: vec![header(name, value)], ..draft() });
-        assert_eq!(found, [format!("email.headers[0].value {expected}")]);
-    }
+    let long = header("List-Unsubscribe", &format!("<{}>", "u".repeat(959)));
+    let expected = "email.headers[0].value has an id or a URL of 961 bytes; the limit is 960";
+    assert_eq!(violations_of(Draft { headers: vec![long], ..draft() }), [expected]);
 }
 
 #[test]
-fn reserved_headers_are_refused() {
-    let reserved = "From To CC bcc Sender Subject Date Message-ID message-id Reply-To MIME-Version Content-Type \
-                 Content-Transfer-Encoding Content-Disposition Received Return-Path DKIM-Signature ARC-Seal \
-                 ARC-Authentication-Results Resent-To Resent-Bcc Authentication-Results Delivered-To X-Postrider-Id \
-                 X-SMTPAPI X-SES-CONFIGURATION-SET X-Mailgun-Variables X-PM-Message-Stream";
-    for name in reserved.split_whitespace() {
+fn a_header_is_refused_or_left_out_by_name_or_sent() {
+    let with = |name: &str, value: &str| Draft { headers: vec![header(name, value)], ..draft() };
+    for name in "From To CC bcc Sender Subject Reply-To Resent-To Resent-Bcc X-Postrider-Sensitive".split(' ') {
         let expected = "email.headers[0].name is reserved for Postrider or a provider; a caller cannot set it";
-        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [expected], "{name}");
+        assert_eq!(violations_of(with(name, "v")), [expected], "{name}");
+    }
+    for (name, value) in [("X-SMTPAPI", r#"{"to": ["a@b.example"]}"#), ("X-Mailgun-Drop-Message", "yes")] {
+        assert_eq!(violations_of(with(name, value)), [format!("email.headers[0].name {NOT_FOLLOWED}")]);
+    }
+    let reserved = "Date Message-ID message-id MIME-Version Content-Type Content-Transfer-Encoding Received Return-Path \
+                    DKIM-Signature ARC-Seal Delivered-To X-SMTPAPI X-SES-CONFIGURATION-SET X-PM-Message-Stream";
+    let invalid = [("X-A", ""), ("In-Reply-To", "  "), ("References", "<почта@a.example>")];
+    for (name, value) in reserved.split(' ').map(|name| (name, "v")).chain(invalid) {
+        let email = repaired(with(name, value), &format!("removed {name}"));
+        assert_eq!(email.headers, [], "{name}");
     }
     let free = "List-Unsubscribe List-Unsubscribe-Post In-Reply-To References Auto-Submitted X-Entity-Ref-ID Feedback-ID \
                 Precedence Importance X-Priority Organization Tolerated From-Shop";
     for name in free.split_whitespace() {
-        assert_eq!(violations_of(Draft { headers: vec![header(name, "v")], ..draft() }), [""; 0], "{name}");
+        assert_eq!(repaired(with(name, "v"), "").headers.len(), 1, "{name}");
+    }
+}
+
+/// Accepts the email with these repairs.
+#[track_caller]
+fn repaired(draft: Draft, repairs: &str) -> Email {
+    let email = Policy::new(&config::Policy::default()).admit(draft).expect("it is accepted");
+    assert_eq!(email.repairs.join("; "), repairs);
+    email
+}
+
+#[test]
+fn texts_from_the_data_of_users_are_repaired() {
+    let input = Draft {
+        to: vec![named("Ann\tLee")],
+        subject: "Invoice\r\nBcc: b@c.example\n".into(),
+        text: "Cut \u{ffff}".into(),
+        headers: vec![header("X-A", "a\nb")],
+        tags: vec!["a\0b".into(), String::new()],
+        metadata: BTreeMap::from([("note".into(), "a\u{2028}b".into())]),
+        ..draft()
+    };
+    let email =
+        repaired(input, "control characters replaced by spaces; half of a character replaced; empty tag left out");
+    assert_eq!((email.to[0].name.as_deref(), email.subject.as_str()), (Some("Ann Lee"), "Invoice Bcc: b@c.example"));
+    assert_eq!(email.text.as_deref(), Some("Cut \u{fffd}"));
+    assert_eq!([&email.headers[0].value, &email.tags.concat(), &email.metadata["note"]], ["a b"; 3]);
+}
+
+#[test]
+fn files_from_the_data_of_users_are_repaired() {
+    let one = |file, repairs| repaired(Draft { attachments: vec![file], ..draft() }, repairs).attachments.remove(0);
+    let names =
+        [("2026/0007.pdf", "2026_0007.pdf"), ("C:\\tmp\\a.pdf", "a.pdf"), ("..", "attachment"), ("", "attachment")];
+    for (name, expected) in names {
+        assert_eq!(one(file(name, b"%PDF-1.7"), "file renamed").filename, expected);
+    }
+    assert_eq!(one(file("rows.csv", b""), "line end added to an empty file").content, "\n");
+    for declared in ["pdf", "multipart/mixed"] {
+        let typed = DraftAttachment { content_type: declared.into(), ..file("a.pdf", b"%PDF-1.7") };
+        assert_eq!(one(typed, "file type detected from the content").content_type, "application/pdf");
+    }
+    assert_eq!(one(image("a b"), "inline image attached").content_id, None);
+    let twice = repaired(Draft { attachments: vec![image("<a>"), image("a")], ..draft() }, "inline image attached");
+    assert_eq!(twice.attachments.iter().map(|file| file.content_id.as_deref()).collect::<Vec<_>>(), [Some("a"), None]);
+    let only_a_file = Draft { text: String::new(), attachments: vec![file("a.pdf", b"%PDF-1.7")], ..draft() };
+    assert_eq!(repaired(only_a_file, "empty text added").text.as_deref(), Some("\n"));
+
+    // The repaired name is the one that is checked.
+    for name in ["a.exe\n", "/tmp/a.exe", "a.\texe"] {
+        for content in [&b""[..], b"x"] {
+            assert_eq!(violations_of(Draft { attachments: vec![file(name, content)], ..draft() }).len(), 1, "{name}");
+        }
     }
 }
 
@@ -238,18 +284,12 @@ fn tags_metadata_and_document_types_are_refused_with_the_reason() {
     let metadata = (0..51).map(|n| (n.to_string(), String::new())).collect();
     let table = [
         (Draft { tags: vec!["t".into(); 11], ..draft() }, "email.tags has 11 tags; the limit is 10"),
-        (Draft { tags: vec!["a".into(), "".into()], ..draft() }, "email.tags[1] is empty"),
         (Draft { tags: vec!["t".repeat(65)], ..draft() }, "email.tags[0] has 65 characters; the limit is 64"),
-        (
-            Draft { tags: vec!["\t".into()], ..draft() },
-            "email.tags[0] has a control character, such as a line end or a tab",
-        ),
         (Draft { metadata, ..draft() }, "email.metadata has 51 keys; the limit is 50"),
         (one("", "v"), bad_key),
         (one(&"k".repeat(65), "v"), bad_key),
         (one("a\nb", "v"), bad_key),
         (one("order", &"v".repeat(501)), "email.metadata[\"order\"] has 501 characters; the limit is 500"),
-        (one("Имя \"", "\0"), "email.metadata has a control character, such as a line end or a tab"),
         (typed("invoice"), bad_type),
         (typed("INVOICE-2"), bad_type),
         (typed(&"I".repeat(65)), bad_type),
@@ -280,33 +320,14 @@ fn only_listed_document_types_are_accepted() {
 #[test]
 fn attachments_are_refused_with_the_reason() {
     let typed = |content_type: &str| DraftAttachment { content_type: content_type.into(), ..file("a.txt", b"x") };
-    let a_path = "[0].filename is a path; only a name is allowed, without \"/\" and \"\\\"";
-    let id_alphabet = "[0].content_id must be at most 128 ASCII letters, digits, parentheses and the punctuation of \
-                       an address, without angle brackets";
     let executable = b"MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0";
     let not_allowed =
         |what: &str, add: &str| format!("{what}; to allow it, add {add} to policy.extra_attachment_types");
     let program = "application/vnd.microsoft.portable-executable";
     let table = [
         (vec![file("a.txt", b"x"); 51], " has 51 attachments; the limit is 50"),
-        (vec![file("", b"x")], "[0].filename is empty"),
-        (vec![file("a.txt", b"x"), file("b.txt", b"")], "[1].content is empty"),
-        (vec![file("../a.txt", b"x")], a_path),
-        (vec![file("a\\b.txt", b"x")], a_path),
-        (vec![file("..", b"x")], a_path),
-        (vec![file(".", b"x")], a_path),
         (vec![file(&"n".repeat(256), b"x")], "[0].filename has 256 bytes; the limit is 255"),
-        (vec![file("a\r\n.txt", b"x")], "[0].filename has a control character, such as a line end or a tab"),
         (vec![file("a\u{202e}txt.pdf", b"x")], "[0].filename has a character that changes the direction of text"),
-        (vec![image("<a@b")], id_alphabet),
-        (vec![image("a b")], id_alphabet),
-        (vec![image(&"i".repeat(129))], id_alphabet),
-        (vec![image("a"), image("a")], "[1].content_id is also used by another attachment"),
-        (vec![typed("text")], "[0].content_type is not a media type of the form type/subtype; attribute=value"),
-        (
-            vec![typed("multipart/mixed")],
-            "[0].content_type is multipart/mixed, which cannot be attached; a forwarded email is message/rfc822",
-        ),
         (
             vec![typed("application/x-unknown")],
             &not_allowed(
@@ -385,8 +406,8 @@ fn all_violations_are_listed_in_the_order_of_the_fields() {
     let wrong = Draft {
         from: None,
         to: vec![mailbox("a")],
-        subject: "\n".into(),
-        attachments: vec![file("", b"")],
+        subject: "s".repeat(999),
+        attachments: vec![file("a\u{202e}", b"<svg/>")],
         headers: vec![header("To", "\n")],
         document_type: "x".into(),
         ..Default::default()
@@ -397,7 +418,6 @@ fn all_violations_are_listed_in_the_order_of_the_fields() {
         "email.from",
         "email.to[0].address",
         "email.subject",
-        "email.text",
         "email.attachments[0].filename",
         "email.attachments[0].content",
         "email.headers[0].name",
@@ -418,7 +438,7 @@ fn a_long_list_of_violations_is_truncated_with_a_count() {
 
 #[test]
 fn no_violation_quotes_the_email() {
-    let secret = "s3cret\n";
+    let secret = &*"s3cret\n".repeat(400);
     let wrong = Draft {
         from: Some(DraftMailbox { address: secret.into(), name: secret.into() }),
         to: vec![DraftMailbox { address: secret.into(), name: secret.into() }],
@@ -436,7 +456,7 @@ fn no_violation_quotes_the_email() {
         ..draft()
     };
     let found = violations_of(wrong);
-    assert!(found.len() >= 14 && !found.concat().contains("s3cret"), "{found:?}");
+    assert!(found.len() >= 12 && !found.concat().contains("s3cret"), "{found:?}");
     assert!(!format!("{:?}", draft()).contains("ann"));
 }
 
@@ -525,8 +545,9 @@ fn random_draft(rng: &mut StdRng) -> Draft {
 fn every_accepted_email_has_a_mime_form() {
     let mut rng = StdRng::seed_from_u64(11);
     let everything = vec!["*/*".to_owned()];
-    let policies = [config::Policy::default(), config::Policy { attachment_types: everything, ..Default::default() }]
-        .map(|s| Policy::new(&s));
+    let policies =
+        [config::Policy::default(), config::Policy { attachment_types: Some(everything), ..Default::default() }]
+            .map(|s| Policy::new(&s));
     let mut admitted = 0;
     for round in 0..20_000 {
         let Ok(email) = policies[round % 2].admit(random_draft(&mut rng)) else { continue };

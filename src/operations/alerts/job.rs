@@ -169,8 +169,6 @@ impl AlertJob {
         let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
         // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
-        // A mistyped address is not worth a notice. Many refusals are reported as `EmailsRefused`.
-        problems.retain(|problem| problem.code != ProblemCode::RecentRefusals);
         let observation = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
         self.tracker.ledger.observe(&observation, &self.sender.channels(), timing, now);

@@ -142,6 +142,7 @@ impl Ledger {
                 self.open.insert(key, OpenProblem { critical_for, ..OpenProblem::new(problem, now) });
             }
         }
+        self.open.retain(|_, open| !open.is_finished_digest(now));
         let any_confirmed = self.confirm_due_problems(timing);
         let any_ended = self.end_absent_problems(channels, timing, now);
         // Retry failed channels immediately: the problem that began or ended may be related to their failure.
@@ -304,6 +305,16 @@ impl OpenProblem {
         Self { description, first_seen_at: now, checked_at: now, ..Self::default() }
     }
 
+    /// Whether it is a count that is reported once a day, and whose end is no news. Mistyped addresses come and go.
+    fn is_digest(&self) -> bool {
+        self.description.code == ProblemCode::RecentRefusals.as_str()
+    }
+
+    fn is_finished_digest(&self, now: i64) -> bool {
+        let is_reported_today = self.reported.values().any(|report| elapsed(report.at, now) < REMINDER_INTERVAL);
+        self.is_digest() && self.is_confirmed && !self.is_present() && !is_reported_today
+    }
+
     fn is_present(&self) -> bool {
         self.absent_for.is_none() && self.description.is_known()
     }
@@ -345,7 +356,8 @@ impl OpenProblem {
     }
 
     fn ends_within(&self, time: Duration, timing: Timing) -> bool {
-        self.is_confirmed && self.absent_for.is_some_and(|absent| absent + time >= timing.end_after(self.recurrences))
+        let is_over = self.absent_for.is_some_and(|absent| absent + time >= timing.end_after(self.recurrences));
+        self.is_confirmed && is_over && !self.is_digest()
     }
 }
 

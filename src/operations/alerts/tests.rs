@@ -21,12 +21,16 @@ const DAY: u64 = 24 * 60;
 /// A problem and the minutes in which it is present. A lowercase letter is a warning, and its capital is the same
 /// problem as a critical one. During `?` the list of problems cannot be read, and during `!` notices by email fail. `N`
 /// is the problem that nothing is sent. It supersedes the other letters: while it is listed, their absence does not
-/// mean that they have ended.
+/// mean that they have ended. `r` is the count of refused emails.
 type Span = (char, Range<u64>);
 
 fn problem(letter: char) -> Problem {
     let severity = if letter.is_uppercase() { Severity::Critical } else { Severity::Warning };
-    let code = if letter == 'N' { ProblemCode::NothingSent } else { ProblemCode::ProviderFailing };
+    let code = match letter {
+        'N' => ProblemCode::NothingSent,
+        'r' => ProblemCode::RecentRefusals,
+        _ => ProblemCode::ProviderFailing,
+    };
     Problem {
         subject: ProblemSubject::provider(&letter.to_lowercase().to_string()),
         reply: "550 ada@example.com".to_owned(),
@@ -209,4 +213,10 @@ fn a_critical_demotion_and_an_outage_that_spreads_are_not_confirmed_twice() {
     let all = Problem::new(ProblemCode::NothingSent, Severity::Critical, "N", "Look.");
     let one = Problem { subject: ProblemSubject::from_fields([("chain", "a")]), ..all.clone() };
     assert_eq!(notice_after(&[vec![one; 4], vec![all; 2]].concat()).unwrap(), "+N");
+}
+
+#[test]
+fn refused_emails_cause_one_notice_a_day_and_none_when_they_end() {
+    let spans = [('r', 0..20), ('r', 200..300), ('r', 600..DAY + 60), ('r', 3 * DAY..3 * DAY + 10)];
+    assert_eq!(play(&spans, Channel::Email), ["5 +r", "1445 =r", "4325 +r"]);
 }

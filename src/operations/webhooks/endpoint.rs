@@ -10,12 +10,12 @@ use reqwest::{
 use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, timeout_at};
 
-use super::{explanation::explanation, payload::payload};
+use super::explanation::explanation;
 use crate::{
-    config::{self, WebhookSecret},
+    config::{self, EventFormat, WebhookSecret},
     email::message::Clock,
     net::outbound::{ApiResponse, RequestFailure, http_client_builder},
-    store::ClientEvent,
+    store::EventId,
 };
 
 /// `Retry-After` is capped at this, so that one wrong response cannot stop a webhook for days.
@@ -31,6 +31,7 @@ pub(super) struct WebhookEndpoint {
     http: reqwest::Client,
     url: Url,
     secrets: Vec<WebhookSecret>,
+    format: EventFormat,
     timeout: Duration,
     clock: Clock,
 }
@@ -83,13 +84,13 @@ impl WebhookEndpoint {
             http = http.dns_resolver(PublicResolver);
         }
         let http = http.build().map_err(|error| error.to_string())?;
-        Ok(Self { http, url, secrets, timeout: settings.timeout, clock })
+        Ok(Self { http, url, secrets, format: settings.format, timeout: settings.timeout, clock })
     }
 
     /// Makes one attempt. Any status from 200 to 299 is a success.
-    pub(super) async fn post(&self, event: &ClientEvent) -> Result<(), PostFailure> {
+    pub(super) async fn post(&self, id: EventId, body: String) -> Result<(), PostFailure> {
         let deadline = Instant::now() + self.timeout;
-        let sent = timeout_at(deadline, self.request(event).send()).await.map_err(|_| RequestFailure::Timeout)?;
+        let sent = timeout_at(deadline, self.request(id, body).send()).await.map_err(|_| RequestFailure::Timeout)?;
         let response = sent.map_err(|error| RequestFailure::from_reqwest(&error))?;
         let status = response.status();
         // The body is read so that the connection can be used again.
@@ -104,18 +105,19 @@ impl WebhookEndpoint {
         })
     }
 
-    fn request(&self, event: &ClientEvent) -> reqwest::RequestBuilder {
-        let id = event.id.to_string();
+    fn request(&self, id: EventId, body: String) -> reqwest::RequestBuilder {
+        let id = id.to_string();
         let now = self.clock.now().unix_timestamp();
-        let body = payload(event).to_string();
         let signatures: Vec<String> =
             self.secrets.iter().map(|secret| secret.sign(&id, now, body.as_bytes())).collect();
+        // Resend posts through Svix, which signs in the same way under its own names.
+        let prefix = if self.format == EventFormat::Resend { "svix" } else { "webhook" };
         self.http
             .post(self.url.clone())
             .header(CONTENT_TYPE, "application/json")
-            .header("webhook-id", id)
-            .header("webhook-timestamp", now)
-            .header("webhook-signature", signatures.join(" "))
+            .header(format!("{prefix}-id"), id)
+            .header(format!("{prefix}-timestamp"), now)
+            .header(format!("{prefix}-signature"), signatures.join(" "))
             .body(body)
     }
 }

@@ -8,6 +8,7 @@ mod backoff;
 mod endpoint;
 mod explanation;
 mod payload;
+mod resend_payload;
 mod worker;
 
 use std::{iter::zip, sync::Arc, time::Duration};
@@ -20,7 +21,7 @@ use crate::{
     config::{Changes, Reloadable, Settings},
     email::message::ClientId,
     monitoring::telemetry::{self, WebhookGauges, log},
-    store::{StoreError, WebhookQueue},
+    store::{Outbox, StoreError, WebhookQueue},
 };
 use endpoint::WebhookEndpoint;
 pub(crate) use endpoint::post_once;
@@ -44,6 +45,7 @@ pub struct WebhookSettingsError {
 #[derive(Clone)]
 pub(crate) struct Webhooks {
     queue: WebhookQueue,
+    outbox: Outbox,
     workers: Reloadable<WebhookWorkers>,
     maintenance_interval: Duration,
     drain_limit: Duration,
@@ -65,9 +67,10 @@ impl WebhookWorkers {
 
 impl Webhooks {
     /// Starts without any webhook.
-    pub(crate) fn new(settings: &Settings, queue: &WebhookQueue) -> Self {
+    pub(crate) fn new(settings: &Settings, queue: &WebhookQueue, outbox: &Outbox) -> Self {
         Self {
             queue: queue.clone(),
+            outbox: outbox.clone(),
             workers: Reloadable::default(),
             maintenance_interval: settings.retention.interval,
             drain_limit: settings.dispatch.drain_limit,
@@ -101,7 +104,8 @@ impl Webhooks {
             }
             let endpoint = WebhookEndpoint::new(webhook, self.queue.clock().clone());
             let endpoint = endpoint.map_err(|reason| WebhookSettingsError { client: client.to_owned(), reason })?;
-            workers.push(Arc::new(Worker::new(ClientId::new(client), webhook.clone(), endpoint, self.queue.clone())));
+            let (queue, outbox) = (self.queue.clone(), self.outbox.clone());
+            workers.push(Arc::new(Worker::new(ClientId::new(client), webhook.clone(), endpoint, queue, outbox)));
         }
         Ok(WebhookWorkers(workers))
     }

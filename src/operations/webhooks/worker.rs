@@ -13,13 +13,15 @@ use super::{
     DATABASE_RETRY_DELAY,
     backoff::{Throttle, retry_delay},
     endpoint::{PostFailure, PostFailureKind, WebhookEndpoint},
-    log_failure,
+    log_failure, payload, resend_payload,
 };
 use crate::{
-    config,
-    email::message::ClientId,
+    config::{self, EventFormat},
+    email::message::{ClientId, MessageId},
     monitoring::telemetry::{self, log},
-    store::{ClaimedWebhook, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection},
+    store::{
+        ClaimedWebhook, ClientEvent, Outbox, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection,
+    },
 };
 
 /// A lease lasts for the request timeout plus this margin. Leases are not renewed.
@@ -33,6 +35,7 @@ pub(super) struct Worker {
     pub(super) due: Notify,
     endpoint: Arc<WebhookEndpoint>,
     queue: WebhookQueue,
+    outbox: Outbox,
 }
 
 /// A finished request and its result.
@@ -48,8 +51,9 @@ impl Worker {
         settings: config::Webhook,
         endpoint: WebhookEndpoint,
         queue: WebhookQueue,
+        outbox: Outbox,
     ) -> Self {
-        Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue }
+        Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue, outbox }
     }
 
     /// Runs until `stop` is canceled, and then until the requests in flight are settled.
@@ -92,9 +96,23 @@ impl Worker {
         let lease = self.settings.timeout + LEASE_MARGIN;
         let claimed = self.queue.claim_webhooks(&self.client, selection, limit, lease).await;
         for ClaimedWebhook { event, attempt, lease } in claimed.inspect_err(log_failure).unwrap_or_default() {
-            let endpoint = self.endpoint.clone();
-            requests.spawn(async move { PostAttempt { lease, number: attempt, result: endpoint.post(&event).await } });
+            // After an error, the webhook is retried when its lease expires.
+            let Ok(body) = self.body(&event).await.inspect_err(log_failure) else { continue };
+            let (endpoint, id) = (self.endpoint.clone(), event.id);
+            requests
+                .spawn(async move { PostAttempt { lease, number: attempt, result: endpoint.post(id, body).await } });
         }
+    }
+
+    /// Resend's format needs the email. The worker reads one at a time, since an email can be large.
+    async fn body(&self, event: &ClientEvent) -> Result<String, StoreError> {
+        if self.settings.format == EventFormat::Postrider {
+            return Ok(payload::payload(event).to_string());
+        }
+        let ids = Vec::from_iter(MessageId::from_uuid(event.id.message_id));
+        let mut contents = Box::pin(self.outbox.contents(&ids)).await?;
+        let message = contents.pop().and_then(|(_, message)| message.ok());
+        Ok(resend_payload::payload(event, message.as_ref().map(|message| &message.email)).to_string())
     }
 
     /// Counts an attempt, updates the throttle, and decides when to retry.

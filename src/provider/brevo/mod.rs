@@ -21,7 +21,7 @@ use super::{
 use crate::{
     config::ApiProvider,
     email::{
-        delivery::{HealthCause, OutcomeClass},
+        delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
         message::{Attachment, Email, EmailAddress, Mailbox, Message},
     },
     net::outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
@@ -151,9 +151,39 @@ impl Api for Brevo {
         }
     }
 
+    /// Brevo accepts an email from a sender that it does not know, and discards it. So a check lists the senders
+    /// (<https://developers.brevo.com/reference/get-senders>) and the domains.
+    fn further_check_requests(&self) -> Vec<Request> {
+        vec![self.0.get(&["v3", "senders"]), self.0.get(&["v3", "senders", "domains"])]
+    }
+
+    fn complete_check(&self, answers: Option<&[Value]>, passed: CheckFinding) -> CheckFinding {
+        let domains = match answers {
+            Some([senders, domains]) => sender_domains(senders, domains),
+            _ => SenderDomains::with_coverage(DomainCoverage::Forbidden),
+        };
+        CheckFinding { domains, ..passed }
+    }
+
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.0.delete(&["v3", "smtp", "blockedContacts"], address)]))
     }
+}
+
+/// The domains that are authenticated, or that have an active sender.
+fn sender_domains(senders: &Value, domains: &Value) -> SenderDomains {
+    let (Some(senders), Some(listed)) = (senders["senders"].as_array(), domains["domains"].as_array()) else {
+        return SenderDomains::default();
+    };
+    let has_more = domains["total_pages"].as_u64().is_some_and(|pages| pages > 1);
+    let mut found = SenderDomains::with_coverage(if has_more { DomainCoverage::Some } else { DomainCoverage::All });
+    let active = senders.iter().filter(|sender| sender["active"] == true);
+    let of_senders = active.filter_map(|sender| Some(sender["email"].as_str()?.rsplit_once('@')?.1));
+    let authenticated = listed.iter().filter(|domain| domain["authenticated"] == true);
+    for name in of_senders.chain(authenticated.filter_map(|domain| domain["domain_name"].as_str())) {
+        found.add(name, None);
+    }
+    found
 }
 
 /// Whether the account lists plans for emails, and none has credits left

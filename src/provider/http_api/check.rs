@@ -1,4 +1,4 @@
-//! Checks an account at an HTTP API without an email: connection, TLS, and one authenticated request.
+//! Checks an account at an HTTP API without an email: connection, TLS, and authenticated requests.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{Api, HttpApiProvider, RequestContext};
 use crate::{
     email::{
-        delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+        delivery::{Check, HealthCause, OutcomeClass, ProviderSignal, StepResult},
         message::RecipientIndex,
     },
     net::outbound::{ApiResponse, Request, RequestFailure, body::BodyProgress},
@@ -19,8 +19,8 @@ use crate::{
 /// The header by which a server can tell a check from other requests.
 const CHECK_HEADER: &str = "postrider-check";
 
-/// How long a refused email waits to learn whether the key is the reason.
-const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a refused email waits to learn whether the key is the reason, and a passed check for its further requests.
+const FOLLOW_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl HttpApiProvider {
     pub(super) async fn check_account(&self) -> Check {
@@ -50,6 +50,9 @@ impl HttpApiProvider {
             Err(failure) => self.diagnose_failure(failure, deadline).await,
         };
 
+        if finding.result == StepResult::Passed {
+            finding = self.api.complete_check(self.further_answers(deadline).await.as_deref(), finding);
+        }
         if finding.signal == ProviderSignal::Misconfigured {
             self.api.forget_credentials();
         }
@@ -59,9 +62,21 @@ impl HttpApiProvider {
         finding.into_check(step, steps)
     }
 
+    async fn further_answers(&self, deadline: Instant) -> Option<Vec<serde_json::Value>> {
+        // A slow answer must not turn a passed check into a timeout.
+        let deadline = deadline.min(Instant::now() + FOLLOW_UP_TIMEOUT);
+        let mut answers = Vec::new();
+        for request in self.api.further_check_requests() {
+            let request = self.authorize_check(request, deadline).await.ok()?;
+            let response = self.check_client.exchange(request, deadline).await.ok()?;
+            answers.push(response.json().filter(|_| response.status == 200)?);
+        }
+        Some(answers)
+    }
+
     /// Whether the provider answers the request of a check with 401. No answer is no refusal.
     pub(super) async fn is_key_refused(&self, deadline: Instant) -> bool {
-        let deadline = deadline.min(Instant::now() + KEY_CHECK_TIMEOUT);
+        let deadline = deadline.min(Instant::now() + FOLLOW_UP_TIMEOUT);
         let Ok(request) = self.authorize_check(self.api.check_request(), deadline).await else { return false };
         self.check_client.exchange(request, deadline).await.is_ok_and(|response| response.status == 401)
     }

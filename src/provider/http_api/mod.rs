@@ -94,6 +94,17 @@ pub(super) trait Api: Send + Sync {
         default_finding
     }
 
+    /// The requests that follow a passed check, for what its response does not tell.
+    fn further_check_requests(&self) -> Vec<Request> {
+        Vec::new()
+    }
+
+    /// Completes the finding of a passed check by the JSON of the responses to those requests. `answers` is `None` if
+    /// one of them has failed, as it does for a key that may not ask.
+    fn complete_check(&self, _answers: Option<&[serde_json::Value]>, passed: CheckFinding) -> CheckFinding {
+        passed
+    }
+
     /// A request that the server answers whenever it is up. If the server closes the connection during a check, this
     /// request shows whether it is running.
     fn liveness_request(&self) -> Option<Request> {
@@ -209,9 +220,10 @@ impl HttpApiProvider {
         };
         if self.capabilities.sends_separately(&request.message.email, &request.recipients) {
             repairs.insert(Repair::SentSeparately);
-            return with_repairs(Box::pin(self.send_separately(request)).await, &repairs);
+            let message = request.message.clone();
+            return with_repairs(Box::pin(self.send_separately(request)).await, &message.email, &repairs);
         }
-        with_repairs(self.send_together(&request).await, &repairs)
+        with_repairs(self.send_together(&request).await, &request.message.email, &repairs)
     }
 
     /// Sends the message to all offered recipients in one request.

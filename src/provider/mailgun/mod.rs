@@ -24,7 +24,9 @@ use super::{
 use crate::{
     config::{ApiProvider, MailgunRegion},
     email::{
-        delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
+        delivery::{
+            DomainCoverage, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult,
+        },
         message::{EmailAddress, Requirement},
     },
     net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
@@ -98,6 +100,12 @@ impl Api for Mailgun {
         form = form.field(&format!("v:{MESSAGE_ID_FIELD}"), &message.id.to_string());
         for tag in &email.tags {
             form = form.field("o:tag", &fields::ascii_tag(tag));
+        }
+        if message.sensitive {
+            // Tracking would rewrite and store its links.
+            for option in ["o:tracking", "o:tracking-clicks", "o:tracking-opens"] {
+                form = form.field(option, "no");
+            }
         }
         form = form.file("message", "message.eml", "message/rfc822", content);
 
@@ -202,15 +210,17 @@ impl Api for Mailgun {
 /// Reads the list of domains. The sandbox domain does not count, since it cannot send to everybody.
 fn sender_domains(list: &serde_json::Value) -> SenderDomains {
     let items = list["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let has_more = list["total_count"].as_u64().is_some_and(|count| count > items.len() as u64);
-    let mut domains = SenderDomains { unusable: Vec::new(), has_others: has_more };
+    let is_complete = list["total_count"].as_u64() == Some(items.len() as u64);
+    let coverage = if is_complete { DomainCoverage::All } else { DomainCoverage::Some };
+    let advice = "; to send through one of these, name it in the provider's setting `domain`";
+    let mut domains = SenderDomains { advice, ..SenderDomains::with_coverage(coverage) };
     for domain in items {
         let Some(name) = domain["name"].as_str().filter(|name| !is_sandbox(name)) else { continue };
-        match domain["state"].as_str() {
-            Some(state @ ("unverified" | "disabled")) => domains.add_unusable(name, state),
-            _ if domain["is_disabled"] == true => domains.add_unusable(name, "disabled"),
-            _ => domains.has_others = true,
-        }
+        let fault = match domain["state"].as_str() {
+            Some(state @ ("unverified" | "disabled")) => Some(state),
+            _ => (domain["is_disabled"] == true).then_some("disabled"),
+        };
+        domains.add(name, fault);
     }
     domains
 }

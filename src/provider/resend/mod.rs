@@ -18,7 +18,7 @@ use super::{
 use crate::{
     config::ApiProvider,
     email::{
-        delivery::{HealthCause, OutcomeClass, SenderDomains},
+        delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
         message::{Attachment, EmailAddress, Mailbox},
     },
     net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
@@ -80,8 +80,8 @@ impl Api for Resend {
             ("bcc", mailboxes(context.mailboxes(List::Bcc, email))),
             ("reply_to", mailboxes(&email.reply_to)),
             ("subject", email.subject.as_str().into()),
-            // Without a text, Resend creates one from the HTML. An empty text prevents that.
-            ("text", email.text.as_deref().unwrap_or_default().into()),
+            // Without a text, Resend creates one from the HTML.
+            ("text", email.text.as_deref().into()),
             ("html", email.html.as_deref().into()),
             ("headers", fields::custom_headers_by_name(email).into()),
             ("tags", labels.into_iter().map(|(name, value)| json!({"name": name, "value": value})).collect()),
@@ -133,7 +133,8 @@ impl Api for Resend {
     fn classify_check(&self, response: &ApiResponse, default_finding: CheckFinding) -> CheckFinding {
         match response.json() {
             Some(json) if response.status == 401 && json["name"] == "restricted_api_key" => {
-                CheckFinding::passed("the key is valid, and may only send")
+                let domains = SenderDomains::with_coverage(DomainCoverage::Forbidden);
+                CheckFinding { domains, ..CheckFinding::passed("the key is valid, and may only send") }
             }
             Some(json) => CheckFinding { domains: sender_domains(&json), ..default_finding },
             None => default_finding,
@@ -148,14 +149,16 @@ impl Api for Resend {
 /// Reads the list of domains (<https://resend.com/docs/api-reference/domains/list-domains>). A domain that is partly
 /// verified, or has a temporary failure, may still be able to send.
 fn sender_domains(list: &Value) -> SenderDomains {
-    let mut domains = SenderDomains { unusable: Vec::new(), has_others: list["has_more"] == true };
+    let mut domains = SenderDomains::default();
+    if list["data"].is_array() && list["has_more"] != true {
+        domains.coverage = DomainCoverage::All;
+    }
     for domain in list["data"].as_array().into_iter().flatten() {
-        let Some(name) = domain["name"].as_str() else { continue };
-        match domain["status"].as_str() {
-            Some(status @ ("failed" | "pending" | "not_started")) => domains.add_unusable(name, status),
-            _ if domain["capabilities"]["sending"] == "disabled" => domains.add_unusable(name, "disabled"),
-            _ => domains.has_others = true,
-        }
+        let fault = match domain["status"].as_str() {
+            Some(status @ ("failed" | "pending" | "not_started")) => Some(status),
+            _ => (domain["capabilities"]["sending"] == "disabled").then_some("disabled"),
+        };
+        domains.add(domain["name"].as_str().unwrap_or_default(), fault);
     }
     domains
 }
@@ -194,8 +197,9 @@ fn is_about_api_key(json: &Value) -> bool {
 fn classify_general_error(context: &RequestContext<'_>, response: &ApiResponse, lowercase: &str) -> Classification {
     match response.status {
         // From Resend's test domain, an account can send only to its owner.
-        403 if lowercase.contains("testing emails")
-            || (lowercase.contains("domain") && lowercase.contains("not verified")) =>
+        400 | 403
+            if lowercase.contains("testing emails")
+                || (lowercase.contains("domain") && lowercase.contains("not verified")) =>
         {
             Classification::sender_not_verified()
         }

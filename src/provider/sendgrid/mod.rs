@@ -84,6 +84,7 @@ impl Api for Sendgrid {
             ("headers", headers.into()),
             ("categories", categories(&email.tags)),
             ("attachments", attachments?.into()),
+            ("tracking_settings", message.sensitive.then(no_tracking).into()),
         ]);
         Ok(self.0.post(&["v3", "mail", "send"], contents.into_body(&json)?))
     }
@@ -135,6 +136,24 @@ impl Api for Sendgrid {
         }
     }
 
+    /// Reads the credits (<https://www.twilio.com/docs/sendgrid/api-reference/users-api/retrieve-your-credit-balance>).
+    fn further_check_requests(&self) -> Vec<Request> {
+        vec![self.0.get(&["v3", "user", "credits"])]
+    }
+
+    /// A paid plan goes on sending beyond its credits, for a fee.
+    fn complete_check(&self, answers: Option<&[Value]>, passed: CheckFinding) -> CheckFinding {
+        let unknown = |note: &str, passed| CheckFinding { result: StepResult::Inconclusive, ..passed }.with_note(note);
+        let Some([credits]) = answers else { return unknown("its credits cannot be read", passed) };
+        if credits["remain"] != 0 || credits["overage"].as_u64().is_some_and(|overage| overage > 0) {
+            passed
+        } else if credits["total"] == 0 || credits["is_hard_limit"] == true {
+            CheckFinding::quota_used_up("the account has no credits")
+        } else {
+            unknown("its credits are used up, but the plan may allow more", passed)
+        }
+    }
+
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         let lists: [&[&str]; 5] = [
             &["v3", "suppression", "bounces"],
@@ -145,6 +164,15 @@ impl Api for Sendgrid {
         ];
         Some(Ok(lists.map(|list| self.0.delete(list, address)).into()))
     }
+}
+
+/// Overrides the account's tracking, which would rewrite and store the links of a sensitive email.
+fn no_tracking() -> Value {
+    json!({
+        "click_tracking": {"enable": false, "enable_text": false},
+        "open_tracking": {"enable": false},
+        "ganalytics": {"enable": false},
+    })
 }
 
 fn mailbox(mailbox: &Mailbox) -> Value {

@@ -172,7 +172,7 @@ impl SmtpProvider {
             }
             outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);
         }
-        with_repairs(outcome, &message.repairs)
+        with_repairs(outcome, &request.message.email, &message.repairs)
     }
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is

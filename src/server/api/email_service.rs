@@ -171,15 +171,15 @@ impl EmailService for EmailApi {
     }
 }
 
-/// Converts the requests of a call, and adds the faults that were found in their JSON.
+/// Converts the requests of a call, and adds the faults and the options that were found in their JSON.
 fn email_requests(
     requests: Vec<pb::SendEmailRequest>,
     extensions: &Extensions,
 ) -> impl Iterator<Item = EmailRequest> + Send + use<> {
-    let mut unreadable = extensions.get().map(ResendCall::take_unreadable).unwrap_or_default().into_iter();
+    let mut readers = extensions.get().map(ResendCall::take_readers).unwrap_or_default().into_iter();
     requests.into_iter().map(move |request| {
         let mut request = from_proto::email_request(request);
-        request.unreadable.append(unreadable.next().unwrap_or_default());
+        readers.next().unwrap_or_default().complete(&mut request);
         request
     })
 }

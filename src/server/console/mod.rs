@@ -24,7 +24,7 @@ mod headers;
 mod layout;
 mod pages;
 mod parameters;
-mod preview;
+pub(crate) mod preview;
 mod request;
 mod revocation;
 mod session;

@@ -39,10 +39,19 @@ const HIDDEN_ELEMENTS: &str = "desc iframe noembed script textarea title";
 const DOCUMENT_START: &str =
     "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
 
+/// What becomes of the links of an email.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Links {
+    /// A link only shows its URL.
+    Disabled,
+    /// Links to the web work. This is for the inbox of the sandbox, whose emails are the developer's own.
+    Enabled,
+}
+
 /// The document of the preview.
-pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
+pub(crate) fn document(html: &str, attachments: &[Attachment], links: Links) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
-    let mut writer = Writer { output: DOCUMENT_START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES };
+    let mut writer = Writer { output: DOCUMENT_START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES, links };
     let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(MAX_HTML_BYTES)]);
     // The name of the last start tag; any end tag clears it. No stack is needed, because `style` and the
     // `HIDDEN_ELEMENTS` elements are expected to hold only text.
@@ -79,6 +88,11 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     writer.output
 }
 
+pub(crate) fn is_web_url(text: &str) -> bool {
+    text.split_once("://")
+        .is_some_and(|(scheme, _)| ["http", "https"].iter().any(|web| web.eq_ignore_ascii_case(scheme)))
+}
+
 fn find_in(list: &'static str, name: &[u8]) -> Option<&'static str> {
     list.split_ascii_whitespace().find(|entry| entry.as_bytes() == name)
 }
@@ -88,6 +102,7 @@ struct Writer<'a> {
     /// The attachments, by content ID.
     images: HashMap<&'a str, &'a Attachment>,
     image_bytes_left: usize,
+    links: Links,
 }
 
 impl Writer<'_> {
@@ -97,6 +112,9 @@ impl Writer<'_> {
         for (name, value) in &tag.attributes {
             let value = String::from_utf8_lossy(value);
             let attribute = match (element, name.as_slice()) {
+                ("a", b"href") if self.links == Links::Enabled && is_web_url(value.trim()) => {
+                    Some(("href", value.into_owned()))
+                }
                 ("a", b"href") => Some(("title", value.into_owned())),
                 ("img", b"src") => self.embedded_image(value.trim()).map(|url| ("src", url)),
                 _ => find_in(ALLOWED_ATTRIBUTES, name).map(|name| (name, value.into_owned())),
@@ -146,13 +164,18 @@ mod tests {
             ("<noscript><b>a</b></noscript><template>b</template>", "<b>a</b><template>b</template>"),
             ("<xmp><link></xmp><p class='a", "&lt;link&gt;"),
         ] {
-            assert_eq!(document(html, &logo(vec![1, 2, 3])).strip_prefix(DOCUMENT_START), Some(expected), "{html}");
+            assert_eq!(
+                document(html, &logo(vec![1, 2, 3]), Links::Disabled).strip_prefix(DOCUMENT_START),
+                Some(expected),
+                "{html}"
+            );
         }
     }
 
     #[test]
     fn an_image_that_is_shown_many_times_is_embedded_up_to_the_limit() {
-        let preview = document(&"<img src=cid:logo@shop>".repeat(1_000), &logo(vec![0; MAX_IMAGE_BYTES / 3]));
+        let preview =
+            document(&"<img src=cid:logo@shop>".repeat(1_000), &logo(vec![0; MAX_IMAGE_BYTES / 3]), Links::Disabled);
         assert_eq!((preview.matches("<img").count(), preview.matches("data:").count()), (1_000, 2));
     }
 }

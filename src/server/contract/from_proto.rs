@@ -19,6 +19,8 @@ use crate::{
 pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
     let mut unreadable = Violations::default();
     EmailRequest {
+        send_after: None,
+        derives_text: false,
         idempotency_key: request.idempotency_key,
         email: request.email.map(draft),
         send_at: unreadable.take(time("send_at", request.send_at)).flatten(),

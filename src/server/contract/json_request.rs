@@ -124,12 +124,25 @@ fn excerpt(text: &str) -> &str {
     &text[..text.floor_char_boundary(MAX_QUOTED_BYTES)]
 }
 
-/// Parses an RFC 3339 timestamp.
+/// Parses an RFC 3339 timestamp. Its zone may also be `+0100`, `+01` or `UTC`, and may follow a space.
 pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
-    let time = OffsetDateTime::parse(text, &Rfc3339).map_err(|_| {
+    let time = OffsetDateTime::parse(&with_standard_zone(excerpt(text)), &Rfc3339).map_err(|_| {
         JsonError::invalid_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
     })?;
     Ok(Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or(0) })
+}
+
+fn with_standard_zone(time: &str) -> String {
+    const DATE_BYTES: usize = "2026-12-24".len();
+    let start = time.rfind(['+', '-', 'Z', 'U']).filter(|start| *start > DATE_BYTES);
+    let (local, zone) = time.split_at(start.unwrap_or(time.len()));
+    let local = local.trim_end();
+    match zone.split_at_checked("+01".len()) {
+        Some(("UTC", "")) => format!("{local}Z"),
+        Some((hours, "")) => format!("{local}{hours}:00"),
+        Some((hours, minutes)) => format!("{local}{hours}:{}", minutes.trim_start_matches(':')),
+        None => format!("{local}{zone}"),
+    }
 }
 
 /// A request whose field names are in snake case as in `proto/`, or in camel case as in protobuf's JSON mapping.
@@ -442,6 +455,17 @@ mod tests {
         for more in ["", r#", "html": null"#] {
             let request = read(format!(r#"{{"email": {{"text": "{long}"{more}}}}}"#).as_bytes(), None);
             assert!(request.expect("it is valid").email.expect("an email").text == long);
+        }
+    }
+
+    #[test]
+    fn a_time_needs_a_zone_in_any_usual_form() {
+        let expected = timestamp("at", "2026-12-24T17:00:00Z").unwrap();
+        for time in ["T18:00:00+0100", "T18:00:00+01", " 18:00:00 +0100", " 17:00:00 UTC", "T16:30:00.000-0030"] {
+            assert_eq!(timestamp("at", &format!("2026-12-24{time}")).ok(), Some(expected), "{time}");
+        }
+        for time in ["", "T18:00:00", "T18:00:00+1", "T18:00:00 CET", "T18:00:00+ää"] {
+            assert!(timestamp("at", &format!("2026-12-24{time}")).is_err(), "{time}");
         }
     }
 

@@ -1,8 +1,11 @@
-//! Scans JSON text before it is decoded, to limit the memory that decoding and its errors take.
+//! Scans JSON text before it is decoded: to limit the memory that decoding and its errors take, and for characters that
+//! cannot be decoded.
 
 use std::ops::Range;
 
 use serde::de::IgnoredAny;
+
+use crate::email::policy::BROKEN_CHARACTER;
 
 /// A string above this size counts as long. No field name, time, number or enum value is that long.
 const LONG_STRING_BYTES: usize = 64 * 1024;
@@ -48,6 +51,32 @@ pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
     Some(short)
 }
 
+/// Replaces each escape of half a surrogate pair, as JavaScript writes for a text that was cut inside an emoji, by that
+/// of [`BROKEN_CHARACTER`].
+pub(crate) fn mark_broken_characters(json: &mut [u8]) {
+    const ESCAPE_BYTES: usize = r"\ud83d".len();
+    let mut from = 0;
+    while let Some(offset) = json.get(from..).and_then(|rest| memchr::memchr(b'\\', rest)) {
+        let at = from + offset;
+        from = match (escaped_unit(&json[at..]), json.get(at + ESCAPE_BYTES..).and_then(escaped_unit)) {
+            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => at + 2 * ESCAPE_BYTES,
+            (Some(0xd800..0xe000), _) => {
+                let escape = format!(r"\u{:04x}", u32::from(BROKEN_CHARACTER));
+                json[at..at + ESCAPE_BYTES].copy_from_slice(escape.as_bytes());
+                at + ESCAPE_BYTES
+            }
+            // The next character is escaped, and may be a backslash.
+            _ => at + 2,
+        };
+    }
+}
+
+/// The UTF-16 code unit of the `\u` escape with which the text begins.
+fn escaped_unit(text: &[u8]) -> Option<u16> {
+    let digits = text.strip_prefix(br"\u")?.get(..4)?;
+    u16::from_str_radix(str::from_utf8(digits).ok()?, 16).ok()
+}
+
 /// Finds the syntax error in the original text. The error of its [`shortened`] copy would have a wrong position.
 pub(crate) fn syntax_error(json: &[u8]) -> Option<serde_json::Error> {
     serde_json::from_slice::<IgnoredAny>(json).err()
@@ -84,6 +113,19 @@ mod tests {
     fn values_are_counted_outside_of_strings() {
         for (json, expected) in [(r#"{"a": [1, 2]}"#, 3), (r#"["{,[\\", "\",", 3]"#, 3), (r#"["a,\"#, 1), ("", 0)] {
             assert_eq!(count_values(json.as_bytes()), expected, "{json}");
+        }
+    }
+
+    #[test]
+    fn only_halves_of_surrogate_pairs_are_marked() {
+        for (json, expected) in [
+            (r"a\ud83d", r"a\uffff"),
+            (r"\uDE00\ud83d\ude00\ud83d\n", r"\uffff\ud83d\ude00\uffff\n"),
+            (r"\\ud83d \u00e4 \ud8 \", r"\\ud83d \u00e4 \ud8 \"),
+        ] {
+            let mut marked = json.as_bytes().to_vec();
+            mark_broken_characters(&mut marked);
+            assert_eq!(marked, expected.as_bytes(), "{json}");
         }
     }
 

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use serde_json::value::RawValue;
+use time::Duration;
 
 use super::{
     json_request::{decode_base64, timestamp},
@@ -14,7 +15,7 @@ use super::{
 use crate::{
     email::{
         eml,
-        policy::{Violations, is_custom_header, request::truncate_with_ellipsis},
+        policy::{EmailRequest, Violations, is_refused_header, request::truncate_with_ellipsis},
     },
     proto::v1 as pb,
 };
@@ -54,38 +55,49 @@ pub(crate) fn entries(value: &RawValue) -> Option<Vec<&RawValue>> {
     parse(value, '[')
 }
 
-/// Returns the request as far as it can be read, and what is wrong with the rest.
-pub(crate) fn read(email: &RawValue) -> (pb::SendEmailRequest, Violations) {
+/// Returns the request as far as it can be read, and what it has no fields for.
+pub(crate) fn read(email: &RawValue) -> (pb::SendEmailRequest, Reader) {
     let mut reader = Reader::default();
-    let request = reader.request(email);
-    (request, reader.violations.into_root_cause())
+    (reader.request(email), reader)
 }
 
-/// Reads values, and collects their faults. A faulty value is read as empty.
+/// Reads values, and collects their faults and the options that Postrider's API lacks. A faulty value is read as empty.
 #[derive(Default)]
-struct Reader {
+pub(crate) struct Reader {
     violations: Violations,
+    delay: Option<Duration>,
+    derives_text: bool,
 }
 
 impl Reader {
+    /// Adds what it has collected to the request that it has read.
+    pub(crate) fn complete(self, request: &mut EmailRequest) {
+        request.unreadable.append(self.violations.into_root_cause());
+        request.send_after = self.delay;
+        request.derives_text = self.derives_text;
+    }
+
     fn request(&mut self, value: &RawValue) -> pb::SendEmailRequest {
         let mut email = pb::Email::default();
         let mut send_at = None;
-        for (name, value) in self.object("request", value) {
+        let fields: Fields<'_> = self.expect("request", parse(value, '{'), "an object");
+        // An empty text tells Resend not to derive one.
+        self.derives_text = fields.get("text").is_none_or(|text| text.get() == "null");
+        for (name, value) in fields.into_iter().filter(|(_, value)| is_set(value)) {
             let field = name.as_str();
             match field {
                 "from" => email.from = Some(self.mailbox(field, value)),
                 "to" => email.to = self.mailboxes(field, value),
                 "cc" => email.cc = self.mailboxes(field, value),
                 "bcc" => email.bcc = self.mailboxes(field, value),
-                "reply_to" => email.reply_to = self.mailboxes(field, value),
+                "reply_to" | "replyTo" => email.reply_to = self.mailboxes(field, value),
                 "subject" => email.subject = self.string(field, value),
                 "text" => email.text = self.string(field, value),
                 "html" => email.html = self.string(field, value),
-                "headers" => email.headers = self.headers(value),
+                "headers" => self.headers(value, &mut email),
                 "attachments" => email.attachments = self.list(field, value, Self::attachment),
                 "tags" => email.metadata = self.tags(value),
-                "scheduled_at" => send_at = self.time(field, value),
+                "scheduled_at" | "scheduledAt" => send_at = self.time(field, value),
                 "template" => self.violations.add(field, "is not supported; send html or text"),
                 "topic_id" => self.violations.add(field, "is not supported; Postrider has no contacts or topics"),
                 _ => self.unknown_field("request", name),
@@ -114,17 +126,18 @@ impl Reader {
         pb::Mailbox { address: address.to_owned(), name }
     }
 
-    fn headers(&mut self, value: &RawValue) -> Vec<pb::Header> {
-        let mut headers = Vec::new();
+    /// A header Reply-To counts unless the request has that field, which is read later.
+    fn headers(&mut self, value: &RawValue, email: &mut pb::Email) {
         for (name, value) in self.object("headers", value) {
-            if is_custom_header(&name) {
-                let value = self.string(&format!("headers[{name:?}]"), value);
-                headers.push(pb::Header { name, value });
-            } else {
+            let field = format!("headers[{name:?}]");
+            if name.eq_ignore_ascii_case("reply-to") {
+                email.reply_to = self.mailboxes(&field, value);
+            } else if is_refused_header(&name) {
                 self.violations.add("headers", format!("has {}, which a caller cannot set", quoted(name)));
+            } else {
+                email.headers.push(pb::Header { name, value: self.scalar(&field, value) });
             }
         }
-        headers
     }
 
     fn attachment(&mut self, path: &str, value: &RawValue) -> pb::Attachment {
@@ -132,9 +145,13 @@ impl Reader {
         for (name, value) in self.object(path, value) {
             let field = |name: &str| format!("{path}.{name}");
             match name.as_str() {
+                // The SDK for Node.js allows `false` for a file without a name.
+                "filename" if value.get() == "false" => {}
                 "filename" => file.filename = self.string(&field(&name), value),
-                "content_type" => file.content_type = self.string(&field(&name), value),
-                "content_id" | "inline_content_id" => file.content_id = self.string(&field(&name), value),
+                "content_type" | "contentType" => file.content_type = self.string(&field(&name), value),
+                "content_id" | "contentId" | "inline_content_id" | "inlineContentId" => {
+                    file.content_id = self.string(&field(&name), value);
+                }
                 "content" => {
                     file.content = self.expect(&field(&name), content(value), "base64 or a list of bytes").into();
                 }
@@ -154,7 +171,9 @@ impl Reader {
     /// Resend's tags are pairs of a name and a value, as Postrider's metadata is.
     fn tags(&mut self, value: &RawValue) -> HashMap<String, String> {
         let mut metadata = HashMap::new();
-        for (index, (name, value)) in self.list("tags", value, Self::tag).into_iter().enumerate() {
+        let is_single = value.get().starts_with('{');
+        let tags = if is_single { vec![self.tag("tags", value)] } else { self.list("tags", value, Self::tag) };
+        for (index, (name, value)) in tags.into_iter().enumerate() {
             if metadata.insert(name, value).is_some() {
                 self.violations.add(format!("tags[{index}].name"), "is also the name of another tag");
             }
@@ -167,7 +186,7 @@ impl Reader {
         for (name, value) in self.object(path, value) {
             match name.as_str() {
                 "name" => tag_name = self.string(&format!("{path}.name"), value),
-                "value" => tag_value = self.string(&format!("{path}.value"), value),
+                "value" => tag_value = self.scalar(&format!("{path}.value"), value),
                 _ => self.unknown_field(path, name),
             }
         }
@@ -175,17 +194,18 @@ impl Reader {
     }
 
     fn time(&mut self, field: &str, value: &RawValue) -> Option<prost_types::Timestamp> {
-        let time = parse::<String>(value, '"').and_then(|text| timestamp(field, &text).ok());
-        if time.is_none() {
-            self.violations.add(field, "is not a time like 2026-12-24T18:00:00Z; times in words are not supported");
+        let text: String = parse(value, '"').unwrap_or_default();
+        let time = timestamp(field, &text).ok();
+        self.delay = delay(&text);
+        if time.is_none() && self.delay.is_none() {
+            self.violations.add(field, "is not a time like 2026-12-24T18:00:00Z, or a delay like \"in 5 min\"");
         }
         time
     }
 
-    /// Leaves out the fields that are null or empty, which SDKs send for values that are not set.
     fn object<'a>(&mut self, field: &str, value: &'a RawValue) -> Fields<'a> {
         let mut fields: Fields<'a> = self.expect(field, parse(value, '{'), "an object");
-        fields.retain(|_, value| !matches!(value.get(), "null" | "\"\"" | "[]" | "{}"));
+        fields.retain(|_, value| is_set(value));
         fields
     }
 
@@ -196,6 +216,11 @@ impl Reader {
 
     fn string(&mut self, field: &str, value: &RawValue) -> String {
         self.expect(field, parse(value, '"'), "a string")
+    }
+
+    /// Reads a string, or a number or a Boolean as it is written.
+    fn scalar(&mut self, field: &str, value: &RawValue) -> String {
+        if value.get().starts_with(['"', '[', '{']) { self.string(field, value) } else { value.get().to_owned() }
     }
 
     fn expect<T: Default>(&mut self, field: &str, value: Option<T>, expected: &str) -> T {
@@ -210,6 +235,26 @@ impl Reader {
     }
 }
 
+/// SDKs send null or an empty value for a field that is not set.
+fn is_set(value: &RawValue) -> bool {
+    !matches!(value.get(), "null" | "\"\"" | "[]" | "{}")
+}
+
+/// Reads "in N units". Other times in words depend on a time zone or a language.
+fn delay(text: &str) -> Option<Duration> {
+    let (word, rest) = text.trim().split_at_checked("in ".len())?;
+    let (count, unit) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
+    let unit = match unit.trim().to_ascii_lowercase().as_str() {
+        "s" | "sec" | "secs" | "second" | "seconds" => Duration::SECOND,
+        "m" | "min" | "mins" | "minute" | "minutes" => Duration::MINUTE,
+        "h" | "hr" | "hrs" | "hour" | "hours" => Duration::HOUR,
+        "d" | "day" | "days" => Duration::DAY,
+        "week" | "weeks" => Duration::WEEK,
+        _ => return None,
+    };
+    unit.checked_mul(count.parse().ok()?).filter(|_| word.eq_ignore_ascii_case("in "))
+}
+
 /// Parses a value if its first character shows that it has the expected type.
 fn parse<'a, T: serde::Deserialize<'a>>(value: &'a RawValue, first: char) -> Option<T> {
     if !value.get().starts_with(first) {
@@ -219,7 +264,11 @@ fn parse<'a, T: serde::Deserialize<'a>>(value: &'a RawValue, first: char) -> Opt
 }
 
 /// Reads base64, a list of bytes, or the JSON form of a `Buffer` in Node.js: `{"type": "Buffer", "data": [1, 2]}`.
+/// Laravel sends a calendar as plain text.
 fn content(value: &RawValue) -> Option<Vec<u8>> {
+    if value.get().starts_with("\"BEGIN:") {
+        return parse::<String>(value, '"').map(String::into_bytes);
+    }
     if value.get().starts_with('"') {
         // Only a string with escapes needs a copy.
         if value.get().contains('\\') {

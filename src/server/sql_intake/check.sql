@@ -55,10 +55,18 @@ language plpgsql as $$
 begin
     if length(line) > max_characters and getdatabaseencoding() <> 'SQL_ASCII' then
         perform postrider_intake.refuse(field, format('is longer than %s characters', max_characters));
-    elsif line ~ '[\r\n]' then
+    end if;
+end
+$$;
+
+-- For the names that Postrider cannot repair, since two of them could become equal.
+create or replace function postrider_intake.check_key(key text, field text) returns void
+language plpgsql as $$
+begin
+    if key ~ '[\r\n]' then
         perform postrider_intake.refuse(field, 'has a line break');
     -- The second pattern needs UTF-8: in other encodings, its code points are other characters.
-    elsif line ~ '[\x01-\x1f\x7f]' or getdatabaseencoding() = 'UTF8' and line ~ E'[\\x80-\\x9f\\x2028\\x2029]' then
+    elsif key ~ '[\x01-\x1f\x7f]' or getdatabaseencoding() = 'UTF8' and key ~ E'[\\x80-\\x9f\\x2028\\x2029]' then
         perform postrider_intake.refuse(field, 'has a control character, such as a tab');
     end if;
 end
@@ -104,13 +112,8 @@ declare
     part text;
     digits bigint := 0;
 begin
-    if coalesce(filename, '') = '' then
-        perform postrider_intake.refuse(path || '.filename', 'is required');
-    elsif coalesce(size, 0) = 0 then
-        perform postrider_intake.refuse(path || '.content', 'is required');
-    end if;
     perform postrider_intake.check_line(filename, path || '.filename', 255);
-    for skipped in 0 .. size - 1 by part_bytes loop
+    for skipped in 0 .. coalesce(size, 0) - 1 by part_bytes loop
         part := encode(substr(content, skipped + 1, least(part_bytes, size - skipped)), 'escape');
         -- `encode(..., 'base64')` writes line breaks.
         part := replace(replace(part, E'\n', ''), E'\r', '');
@@ -125,17 +128,10 @@ $$;
 
 create or replace function postrider_intake.check_header(header jsonb, path text) returns void
 language plpgsql as $$
-declare
-    -- The headers with lists of message IDs, URLs or addresses, which may be folded.
-    lists constant text := '^(in-reply-to|references|original-message-id|supersedes|list-.*|.*-to)$';
 begin
     header := postrider_intake.read_object(header, path, '{"name": "string", "value": "string"}');
     if coalesce(header ->> 'name', '') !~ '^[!-9;-~]+$' then
         perform postrider_intake.refuse(path || '.name', 'is not the name of a header');
-    elsif header ->> 'name' !~* lists then
-        perform postrider_intake.check_line(header ->> 'value', path || '.value', null);
-    elsif header ->> 'value' ~ '\S\s*[\r\n]\S' then
-        perform postrider_intake.refuse(path || '.value', 'has a line break');
     end if;
 end
 $$;
@@ -182,7 +178,7 @@ begin
     elsif coalesce(fields #> '{to,0}', fields #> '{cc,0}', fields #> '{bcc,0}') is null then
         perform postrider_intake.refuse(
             'email.to', 'is empty, and so are email.cc and email.bcc; at least one recipient is required');
-    elsif bytes = 0 then
+    elsif bytes = 0 and email #> '{attachments,0}' is null then
         perform postrider_intake.refuse('email.text', 'is empty, and so is email.html; at least one of them is required');
     end if;
     if jsonb_exists(fields, 'metadata') then
@@ -190,7 +186,7 @@ begin
             if jsonb_typeof(item) <> 'string' then
                 perform postrider_intake.refuse('email.metadata', 'has a value that is not a string');
             end if;
-            perform postrider_intake.check_line(name || (item #>> '{}'), 'email.metadata', null);
+            perform postrider_intake.check_key(name, 'email.metadata');
         end loop;
     end if;
     perform postrider_intake.check_mailbox(fields -> 'from', 'email.from');
@@ -207,7 +203,7 @@ create or replace function postrider_intake.read_time(value text, field text) re
 language plpgsql strict as $$
 begin
     begin
-        if value ~* '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+|)(Z|[+-]\d\d:\d\d)$' then
+        if value ~* '^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+|)( |)(Z|UTC|[+-]\d\d(:\d\d|\d\d|))$' then
             return value::timestamptz;
         end if;
     exception when data_exception then
@@ -265,7 +261,7 @@ begin
         perform postrider_intake.refuse('unknown_outcome_policy', 'is not one of RESEND, HOLD');
     end if;
     if jsonb_exists(fields, 'idempotency_key') then
-        perform postrider_intake.check_line(fields ->> 'idempotency_key', 'idempotency_key', null);
+        perform postrider_intake.check_key(fields ->> 'idempotency_key', 'idempotency_key');
     end if;
     if jsonb_exists_any(fields, '{send_at,expire_at}') then
         perform postrider_intake.check_times(fields);

@@ -28,8 +28,7 @@ const MAX_PER_GROUP: i64 = 10_000;
 /// How many clients have their refusals kept.
 const MAX_CLIENTS: i64 = 1_000;
 
-/// How many refusals [`RefusedEmails::newest`] returns for each client and reason, and in all.
-const MAX_NEWEST_PER_GROUP: usize = 50;
+/// How many refusals [`RefusedEmails::newest`] returns in all.
 const MAX_NEWEST: usize = 1_000;
 
 /// The refused emails. Clones share those that are not written yet.
@@ -68,6 +67,9 @@ pub(crate) struct RefusedEmail {
 }
 
 impl RefusedEmails {
+    /// How many refusals of each client and reason [`Self::newest`] returns.
+    pub(crate) const MAX_NEWEST_PER_GROUP: usize = 50;
+
     pub(super) fn new(database: Arc<Database>) -> Self {
         Self { database, unwritten: Arc::default() }
     }
@@ -153,7 +155,7 @@ impl RefusedEmails {
     /// Returns the newest refusals of each client and reason since a time. Runs one SQL statement.
     pub(crate) async fn newest(&self, since: OffsetDateTime) -> Result<Vec<RefusedEmail>, StoreError> {
         let query = ListQuery { filter: Filter { accepted_after: Some(since), ..Filter::default() }, search: None };
-        self.read(&query, None, MAX_NEWEST, MAX_NEWEST_PER_GROUP).await
+        self.read(&query, None, MAX_NEWEST, Self::MAX_NEWEST_PER_GROUP).await
     }
 
     async fn read(

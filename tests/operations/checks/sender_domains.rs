@@ -1,6 +1,6 @@
 //! Checks whose answer tells the state of the account's sender domains.
 
-use postrider::proto::v1::ProviderCondition::{Failing, Working};
+use postrider::proto::v1::ProviderCondition::{self, Failing, Unknown, Working};
 use serde_json::{Value, json};
 
 use super::{provider, test};
@@ -87,4 +87,47 @@ async fn a_domain_that_the_settings_do_not_name_fails_only_if_no_other_may_send(
         (first_page, None),
     ];
     assert_failing_domains(Setup::new(), "mailgun", &rows).await;
+}
+
+/// Checks a provider that gives these answers, with `shop.example` as the sender domain. Returns its condition, and
+/// the steps of the check.
+async fn check_once(kind: &str, answers: &[(u16, Value)]) -> (ProviderCondition, String) {
+    let answers: Vec<Behaviour> =
+        answers.iter().map(|(status, json)| Behaviour::Answer(response(*status, "", &json.to_string()))).collect();
+    let peer = HttpPeer::start(&answers).await.scripting_checks().scripting_further_checks();
+    let setup = Setup::new().set("policy.sender_domains", vec!["shop.example"]);
+    let app = TestApp::start(&setup.api("mail", kind, &peer.base())).await;
+    let tested = test(&app, "mail", "", "").await.unwrap().remove(0);
+    let condition = provider(&app, "mail").await.condition();
+    app.finish().await;
+    (condition, format!("{tested:?}"))
+}
+
+#[tokio::test]
+async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknown() {
+    let (scopes, account) = ((200, json!({"scopes": ["mail.send"]})), (200, json!({})));
+    let credits = |credits| vec![scopes.clone(), (200, credits)];
+    let senders = |email, active, domain| {
+        let domains = json!({"domains": [{"domain_name": "shop.example", "authenticated": domain}]});
+        vec![account.clone(), (200, json!({"senders": [{"email": email, "active": active}]})), (200, domains)]
+    };
+    for (kind, answers, expected, words) in [
+        ("mailgun", vec![(200, mailgun(&[("mg.shop.example", "active")]))], Failing, "the provider's setting `domain`"),
+        ("resend", vec![(200, resend(&[]))], Failing, "the account has no domain"),
+        ("resend", vec![(200, resend(&[("other.example", "verified")]))], Failing, "but other.example"),
+        ("resend", vec![(401, json!({"name": "restricted_api_key"}))], Unknown, "may not list"),
+        ("sendgrid", credits(json!({"remain": 0, "total": 0})), Failing, "has no credits"),
+        ("sendgrid", credits(json!({"remain": 0, "total": 100, "is_hard_limit": true})), Failing, "has no credits"),
+        ("sendgrid", credits(json!({"remain": 0, "total": 100, "overage": 7})), Working, "may send"),
+        ("sendgrid", credits(json!({"remain": 5, "total": 100})), Working, "may send"),
+        ("sendgrid", vec![scopes.clone(), (403, json!({}))], Unknown, "credits cannot be read"),
+        ("brevo", senders("me@mail.example", true, false), Failing, "but mail.example"),
+        ("brevo", senders("a@shop.example", false, false), Failing, "has no domain"),
+        ("brevo", senders("a@shop.example", true, false), Working, ""),
+        ("brevo", senders("me@mail.example", true, true), Working, ""),
+        ("brevo", vec![account.clone(), (403, json!({}))], Unknown, "may not list"),
+    ] {
+        let (condition, steps) = check_once(kind, &answers).await;
+        assert!(condition == expected && steps.contains(words), "{kind} {answers:?}: {condition:?} {steps}");
+    }
 }

@@ -359,3 +359,37 @@ fn mistakes_in_the_settings_are_named() {
         assert!(!line.contains("hunter2"), "{line}");
     }
 }
+
+#[tokio::test]
+async fn resends_format_is_posted_as_documented() {
+    let mut endpoint = HttpPeer::start(&[answer(200, "")]).await;
+    let setup = posting_to(&endpoint).set("events.webhook.format", "resend");
+    let app = TestApp::start(&setup.set("events.webhook.kinds", json!(["BOUNCED", "CANCELED"]))).await;
+    let id = message(app.url(), "default").await;
+    let mut events = delays(&id, 0..1);
+    let bounce = &mut events[0].event;
+    (bounce.kind, bounce.code, bounce.detail) = (DeliveryEventKind::Bounced, "550 5.1.1".into(), "no such user".into());
+    bounce.bounce = Some(Bounce { permanent: true, reason: BounceReason::NoSuchAddress });
+    record(&app.database, events).await;
+
+    let request = endpoint.request().await;
+    let documented = blocks("docs/resend-api.md", "json").into_iter().find(|block| block.contains("email.bounced"));
+    let mut expected: Value = serde_json::from_str(&documented.unwrap()).unwrap();
+    expected["created_at"] = json!("2020-01-01T12:00:00Z");
+    (expected["data"]["email_id"], expected["data"]["tags"]) = (json!(id), json!({}));
+    expected["data"]["created_at"] = json!(request.json()["data"]["created_at"].as_str().expect("a time"));
+    assert_eq!(request.json(), expected);
+    let [event, time, signature] =
+        ["svix-id", "svix-timestamp", "svix-signature"].map(|it| request.header(it).unwrap());
+    assert!(config::WebhookSecret::parse(SECRET).unwrap().verifies(
+        signature,
+        event,
+        time.parse().unwrap(),
+        &request.body
+    ));
+
+    app.cancel(&id).await;
+    let canceled = endpoint.request().await.json();
+    assert_eq!((&canceled["type"], &canceled["data"]["to"]), (&json!("email.canceled"), &json!(["anna@example.net"])));
+    app.finish().await;
+}

@@ -40,7 +40,7 @@ ids = send(notes, "notes")
 check.assertEqual(len(set(ids.values())), 2)
 check.assertEqual(send(notes, "notes"), ids)
 
-invalid = AnymailMessage("Note", "Hello", "shop@example.com", ["bob@example.org"], send_at="in 1 hour")
+invalid = AnymailMessage("Note", "Hello", "shop@example.com", ["bob@example.org"], send_at="tomorrow")
 with check.assertRaisesRegex(AnymailAPIError, "scheduled_at: is not a time") as refusal:
     invalid.send()
 check.assertEqual(refusal.exception.status_code, 422)

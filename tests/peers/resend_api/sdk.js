@@ -53,7 +53,7 @@ async function main() {
   assert.deepEqual([error.statusCode, error.name], [422, "validation_error"]);
   assert.match(error.message, /^emails\[1\]: .* to\[0\]: /);
   assert.equal(ok(await resend.batch.send([note("nobody")], { batchValidation: "permissive" })).errors[0].index, 0);
-  assert.equal((await resend.contacts.create({ email: "ada@example.org" })).error.name, "not_found");
+  assert.equal((await resend.contacts.create({ email: "ada@example.org" })).error.name, "not_implemented");
 
   const scheduledAt = new Date(Date.now() + 3_600_000).toISOString();
   const later = ok(await resend.emails.send({ ...notes[0], scheduledAt }));

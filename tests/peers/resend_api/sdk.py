@@ -40,7 +40,7 @@ check.assertEqual(resend.Emails.cancel(later["id"])["id"], later["id"])
 check.assertEqual(resend.Emails.get(later["id"])["last_event"], "canceled")
 
 with check.assertRaisesRegex(ValidationError, "scheduled_at: is not a time"):
-    resend.Batch.send([notes[0], {**notes[1], "scheduled_at": "in 1 hour"}])
+    resend.Batch.send([notes[0], {**notes[1], "scheduled_at": "tomorrow"}])
 resend.api_key = "unknown"
 with check.assertRaises(InvalidApiKeyError):
     resend.Emails.send(notes[0])

@@ -136,3 +136,17 @@ const JSON: &str = "content-type: application/json\r\n";
 fn take(json: &mut Value, field: &str) -> Value {
     json.as_object_mut().unwrap().remove(field).unwrap_or_default()
 }
+
+#[tokio::test]
+async fn tracking_is_turned_off_for_a_sensitive_email_and_for_no_other() {
+    for (subject, option) in [
+        (&sendgrid::SUBJECT, r#""click_tracking":{"enable":false,"enable_text":false}"#),
+        (&postmark::SUBJECT, r#""TrackLinks":"None""#),
+        (&mailgun::SUBJECT, "name=\"o:tracking-clicks\"\r\n\r\nno\r\n"),
+    ] {
+        for sensitive in [true, false] {
+            let (request, _) = sent(subject, Message { sensitive, ..to_one() }).await;
+            assert_eq!(String::from_utf8_lossy(&request.body).contains(option), sensitive, "{}", subject.kind);
+        }
+    }
+}

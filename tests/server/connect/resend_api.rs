@@ -8,9 +8,12 @@ use serde_json::{Value, json};
 use super::{KEY, admit, limits::gzip};
 use crate::support::{
     caller::until,
-    json_caller::{JsonAnswer, JsonCaller},
+    json_caller::{JsonAnswer, JsonCaller, client_builder},
+    postgres::Database,
+    process::Process,
     program::{NOBODY, Program},
     service::{Service, service_with},
+    setup::Setup,
 };
 
 /// A service, and a caller with the key of the client `billing`, which may also inspect messages.
@@ -126,7 +129,7 @@ async fn what_cannot_be_honored_is_refused_by_name() {
         (json!({"attachments": [{"path": "http://127.0.0.1:1/a.pdf"}]}), " attachments[0].path: is not supported"),
         (json!({"attachments": [{"filename": "a.txt", "content": [256]}]}), " attachments[0].content: is not base64"),
         (json!({"attachments": [{"filename": "a.txt", "content": [long]}]}), " attachments[0].content: is not base64"),
-        (json!({"scheduled_at": "in 1 hour"}), " scheduled_at: is not a time"),
+        (json!({"scheduled_at": "tomorrow at 9am"}), " scheduled_at: is not a time"),
         (json!({"scheduled_at": "2999-01-01T00:00:00Z"}), " scheduled_at: "),
         (json!({"send_at": 1}), "has the unknown field \"send_at\""),
         (json!({long.as_str(): 1}), "has the unknown field \"xxx"),
@@ -134,10 +137,10 @@ async fn what_cannot_be_honored_is_refused_by_name() {
         (json!({"cc": "a@example.net, B <b@example.net>"}), " cc: has several mailboxes"),
         (json!({"cc": "\"A\" <a@example.net>, \"B\" <b@example.net>"}), " cc: has several mailboxes"),
         (json!({"subject": 1}), " subject: is not a string"),
-        (json!({"headers": {"Message-ID": "<a@b>"}}), " headers: has \"Message-ID\""),
+        (json!({"headers": {"Bcc": "a@b.example"}}), " headers: has \"Bcc\""),
         (json!({"tags": long}), " tags: is not a list"),
         (json!({"tags": [tag, tag]}), " tags[1].name: is also"),
-        (json!({"tags": [{"name": "a", "value": "\n"}]}), " tags[\"a\"]: has a control"),
+        (json!({"tags": [{"name": "a", "value": "v".repeat(501)}]}), " tags[\"a\"]: has 501"),
     ];
     for (fields, text) in &cases {
         let answer = api.send(&email(fields.clone())).await;
@@ -153,7 +156,7 @@ async fn what_cannot_be_honored_is_refused_by_name() {
         (Method::PATCH, "/emails/1", "PATCH /emails/ID"),
         (Method::GET, "/emails/1/attachments", "GET /emails/ID/attachments"),
     ] {
-        assert_error(&api.call(method, path).await, 404, "not_found", &format!("{name} is not supported"));
+        assert_error(&api.call(method, path).await, 501, "not_implemented", &format!("{name} is not supported"));
     }
     assert_eq!(api.messages().await, 0);
 }
@@ -312,4 +315,58 @@ async fn refused_emails_are_recorded_and_accepted_ones_are_not() {
     until("the refusals are stored", async || program.database().count(recorded).await >= 4).await;
     assert_eq!(program.database().count("refused_email").await, 4);
     program.stop().await;
+}
+
+#[tokio::test]
+async fn what_resends_libraries_write_is_accepted() {
+    let api = Api::start(|_| {}).await;
+    let calendar = "BEGIN:VCALENDAR\r\nMETHOD:REQUEST\r\nEND:VCALENDAR\r\n";
+    let stored = api
+        .stored(&email(json!({
+            "headers": {
+                "Content-Transfer-Encoding": "7bit", "Message-ID": "<1@shop>", "X-Entity-Ref-ID": 4711,
+                "Reply-To": "Help <help@example.com>",
+            },
+            "tags": {"name": "order", "value": 4711},
+            "attachments": [
+                {"filename": "invite.ics", "content": calendar},
+                {"filename": false, "content": "JVBERi0xLjc=", "contentType": "application/pdf", "contentId": "a"},
+            ],
+        })))
+        .await;
+    assert_eq!(stored["headers"], json!([{"name": "X-Entity-Ref-ID", "value": "4711"}]));
+    assert_eq!(stored["replyTo"][0]["address"], "help@example.com");
+    assert_eq!(stored["metadata"], json!({"order": "4711"}));
+    assert_eq!(stored["attachments"][0]["content"], BASE64_STANDARD.encode(calendar));
+    assert_eq!(stored["attachments"][1]["filename"], "attachment.pdf");
+    assert_eq!(stored["attachments"][1]["contentId"], "a");
+}
+
+#[tokio::test]
+async fn a_delay_in_words_is_kept_and_its_retry_is_a_duplicate() {
+    let api = Api::start(|_| {}).await;
+    let delayed = email(json!({"scheduled_at": "in 5 min"}));
+    let send = || JsonAnswer::to(api.post("/emails", &delayed).header("idempotency-key", "a"));
+    assert_eq!(send().await.ok()["id"], send().await.ok()["id"]);
+    let is_delayed = "pending join message using (id) where due_at - message.accepted_at = '5 minutes'";
+    assert_eq!((api.service.database.count(is_delayed).await, api.messages().await), (1, 1));
+}
+
+#[tokio::test]
+async fn an_email_with_only_html_gets_a_text_unless_it_has_an_empty_one() {
+    let api = Api::start(|_| {}).await;
+    let html = r#"<p>Hello, <a href="https://shop.example/reset">reset it</a></p>"#;
+    let stored = api.stored(&email(json!({"text": null, "html": html}))).await;
+    assert_eq!(stored["text"].as_str().unwrap().trim(), "Hello, reset it <https://shop.example/reset>");
+    assert_eq!(api.stored(&email(json!({"text": "", "html": html}))).await["text"], "");
+}
+
+#[tokio::test]
+async fn the_log_names_a_route_that_is_not_supported() {
+    let database = Database::new().await;
+    let process = Process::start(&database, &Setup::new().set("process.roles", vec!["api"])).await;
+    let request = client_builder().build().unwrap().get(format!("{}/contacts/a@b.example", process.url()));
+    assert_eq!(JsonAnswer::to(request).await.status, 501);
+    until("it is logged", || async { process.log().contains("GET /contacts/ID") }).await;
+    process.finish().await;
 }

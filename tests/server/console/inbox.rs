@@ -43,3 +43,31 @@ async fn the_printed_link_signs_in_and_each_email_in_the_inbox_leads_to_its_mess
     browser.finish().await;
     assert!(terminate(&mut dev.process).await.success());
 }
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn the_link_of_a_password_reset_can_be_clicked() {
+    let mut dev = Dev::start().await;
+    let browser = Browser::start(Scripts::Off).await;
+    let link = format!("{}?recipient=reset&token=a", dev.inbox);
+    let html = format!(r#"<script>document.write("run")</script><a href="{}">Reset</a>"#, link.replace('&', "&amp;"));
+    // The first provider gets JSON, and the second MIME.
+    for (fault, html, name) in [("none", html.as_str(), "Reset"), ("status:503", &html, "Reset"), ("none", "", &link)] {
+        browser.open(&dev.inbox).await;
+        browser.press_near("Faults of primary", fault).await;
+        let mut request = email_to("ada@example.net");
+        (request.sensitive, request.idempotency_key) = (true, String::new());
+        let email = request.email.as_mut().unwrap();
+        (email.text, email.html) = (format!("Open <{link}>."), html.to_owned());
+        dev.caller.wait_for(&dev.caller.send(request).await, Status::SuccessSent).await;
+
+        browser.press("Inbox").await;
+        browser.press("Open").await;
+        browser.press(name).await;
+        assert_eq!(browser.url().await, link);
+        browser.open(&dev.inbox).await;
+        browser.press("Empty the inbox").await;
+    }
+    browser.finish().await;
+    assert!(terminate(&mut dev.process).await.success());
+}

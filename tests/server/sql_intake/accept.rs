@@ -36,7 +36,7 @@ pub(super) fn email(key: &str) -> Value {
     json!({"idempotencyKey": key, "email": {"from": from, "to": [to], "subject": "Invoice", "text": "Enclosed."}})
 }
 
-pub(super) fn called_now(json: impl ToString) -> SqlRequest {
+pub(in crate::server) fn called_now(json: impl ToString) -> SqlRequest {
     called_ago(Duration::ZERO, json)
 }
 
@@ -56,7 +56,7 @@ pub(super) async fn accept_with(database: &Database, settings: &Settings, reques
     requests.iter().map(|request| request.id.to_string()).collect()
 }
 
-pub(super) async fn accept(database: &Database, requests: &[SqlRequest]) -> Vec<String> {
+pub(in crate::server) async fn accept(database: &Database, requests: &[SqlRequest]) -> Vec<String> {
     accept_with(database, &Settings::default(), requests).await
 }
 

@@ -1,6 +1,6 @@
 //! Sending by SQL, inside a transaction of the caller.
 
-mod accept;
+pub(super) mod accept;
 mod function;
 mod publication;
 mod readers;

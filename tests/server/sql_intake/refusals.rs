@@ -43,7 +43,7 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
         (with("", "email.to", json!("Hemlig")), "email.to: is not a list"),
         (with("", "email.to", json!([{"address": "Hemlig"}])), "email.to[0].address: "),
         (with("", "email.a\0", json!(1)), "email.a\u{fffd}: is not a known field"),
-        (with("", "email.tags", json!(["\0"])), "email.tags[0]: "),
+        (with("", "email.tags", json!(["t".repeat(65)])), "email.tags[0]: "),
         (with("", "email.cc", json!(vec![json!({}); 60_000])), "request: has more than 50000 values"),
         (with("", "email.attachments", json!([{"path": "Cargo.toml"}])), "email.attachments[0]: path is not"),
         (with("", "sendAt", json!("Hemlig")), "send_at: is not a time"),

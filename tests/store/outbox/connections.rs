@@ -156,8 +156,10 @@ async fn a_read_only_connection_is_dropped_immediately() {
     let refused = Store::connect(&settings, &url.to_string().into()).await.err().expect("it takes no writes");
     assert_eq!(refused.database_fault(), Some(FaultKind::ReadOnly), "{refused}");
 
+    // The pool backs off before it connects again.
     set_read_only(&db, "off").await;
-    Draft::default().accept(&db.outbox, 1).await;
+    let is_accepted = || async { db.outbox.accept(&[Draft::default().new_message(&db.outbox)]).await.is_ok() };
+    until("it takes writes", is_accepted).await;
     let after: Vec<i32> = db.scalar(backends).await;
     assert!(after.iter().any(|pid| !before.contains(pid)), "{before:?}, then {after:?}");
 }

@@ -109,6 +109,7 @@ impl Draft {
             metadata: BTreeMap::new(),
             document_type: Some("INVOICE".into()),
             origin: Default::default(),
+            repairs: Vec::new(),
         };
         let message = Message {
             id: MessageId::new_at(accepted_at),

@@ -182,8 +182,8 @@ async fn no_command_leaves_state_in_the_pool_of_an_application() {
     let mut application = PgConnectOptions::from_str(url).unwrap().extra_float_digits(None).connect().await.unwrap();
     let request = r#"select postrider_intake.send_email('{"email": {"from": {"address": "shop@example.com"},
         "to": [{"address": "ada@example.org"}], "text": "Hello"}}') from orders"#;
-    for _ in 0..10 {
-        process.send(email_to("ada@example.org")).await;
+    for number in 0..10 {
+        process.send(email_to(&format!("ada{number}@example.org"))).await;
         sqlx::raw_sql(request).execute(&mut application).await.unwrap();
     }
     until("all are stored", || async { pooled.count("mail.outbox").await == 20 }).await;

@@ -79,7 +79,8 @@ fn headers_that_could_add_or_show_recipients_are_removed() {
         "Return-Path: <b@example.com>",
         "x-postrider-id: 1",
         "X-Postrider-Tags: a",
-        "X-SMTPAPI: {\"to\": [\"b@example.com\"]}",
+        "X-SMTPAPI: {\"to\": [], \"category\": [\"a\"]}",
+        "X-Mailgun-Drop-Message: no",
         "X-SES-CONFIGURATION-SET: a",
         "X-Mailgun-Recipient-Variables: {}",
         "X-PM-Message-Stream: a",
@@ -333,4 +334,31 @@ fn an_invalid_postrider_header_is_named() {
         let found = refusal(&config::Policy::default(), &to_ada(format!("X-Postrider-{name}: {value}\n\na")));
         assert_eq!(found, format!("X-Postrider-{name}: {expected}"));
     }
+}
+
+#[test]
+fn an_instruction_that_the_email_cannot_do_without_is_refused_by_name() {
+    for (name, value) in [
+        ("X-SMTPAPI", r#"{"category": ["a"],\n "to": ["b@example.com"]}"#.replace("\\n", "\n").as_str()),
+        ("x-smtpapi", r#"{"filters": {"templates": {"settings": {"enable": 1}}}}"#),
+        ("X-SMTPAPI", r#"{"send_at": 1798761600}"#),
+        ("X-Mailgun-Drop-Message", "yes"),
+        ("X-Mailgun-Deliver-By", "Thu, 24 Dec 2026 18:00:00 GMT"),
+        ("X-MC-Template", "welcome"),
+    ] {
+        let found = refusal(&config::Policy::default(), &to_ada(format!("{name}: {value}\n\na")));
+        assert_eq!(found, format!("{name}: {NOT_FOLLOWED}"));
+    }
+}
+
+#[test]
+fn resends_key_is_used_and_other_instructions_are_named() {
+    let headers = "Resend-Idempotency-Key: welcome/1\nX-PM-Message-Stream: a\nX-Mailgun-Track: no\nBcc: b@example.com";
+    let draft = accepted(&to_ada(format!("{headers}\n\na")));
+    assert_eq!(draft.request.idempotency_key, "welcome/1");
+    assert_eq!(draft.email.repairs, ["removed X-Mailgun-Track, X-PM-Message-Stream"]);
+
+    let draft = accepted(&to_ada("Resend-Idempotency-Key: a\nX-Postrider-Idempotency-Key: b\n\na"));
+    assert_eq!(draft.request.idempotency_key, "b");
+    assert_eq!(draft.email.repairs, ["removed Resend-Idempotency-Key"]);
 }

@@ -62,7 +62,7 @@ fn after_text(part: &str) -> String {
 fn some_parts_need_no_setting() {
     let amp = "Content-Type: text/x-amp-html\n\n<!doctype html><html amp4email>";
     assert_refusals(
-        &config::Policy { attachment_types: Vec::new(), ..Default::default() },
+        &config::Policy { attachment_types: Some(Vec::new()), ..Default::default() },
         [
             (multipart("alternative", &[TEXT, amp, "Content-Type: Text/HTML charset=utf-8\n\n<html>"]), ""),
             (after_text("Content-Disposition: inline\n\nRegards"), ""),
@@ -94,13 +94,19 @@ fn the_types_that_the_default_refuses_can_be_allowed() {
     let emails = files.map(|(essence, name, content)| {
         after_text(&encoded(&format!("Content-Type: {essence}; name={name}"), content))
     });
-    assert_refusals(&config::Policy::default(), emails.clone().map(|email| (email, "part 2: is detected as")));
-    assert_refusals(&config::Policy { extra_attachment_types, ..Default::default() }, emails.map(|email| (email, "")));
+    assert_refusals(
+        &config::Policy::with_listed_types(),
+        emails.clone().map(|email| (email, "part 2: is detected as")),
+    );
+    assert_refusals(
+        &config::Policy { extra_attachment_types, ..config::Policy::with_listed_types() },
+        emails.map(|email| (email, "")),
+    );
 }
 
 #[test]
 fn the_check_of_types_can_be_turned_off() {
-    let settings = config::Policy { attachment_types: vec!["*/*".to_owned()], ..Default::default() };
+    let settings = config::Policy { attachment_types: Some(vec!["*/*".to_owned()]), ..Default::default() };
     let parts = [
         PROGRAM.to_owned(),
         forwarded(&after_text(PROGRAM)),
@@ -116,7 +122,7 @@ fn encrypted_content_needs_its_type() {
     let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));
     let with_types = |types: &[&str]| config::Policy {
         extra_attachment_types: types.iter().map(|it| it.to_string()).collect(),
-        ..Default::default()
+        ..config::Policy::with_listed_types()
     };
     assert_refusals(&with_types(&[]), table(refused));
     assert_refusals(&with_types(&["application/*"]), table(refused));
@@ -132,7 +138,7 @@ fn every_part_that_can_be_sent_is_checked() {
     let named_page = "Content-Type: text/html; name=a.html\n\nHello";
     let file = |headers: &str, content: &str| after_text(&format!("Content-Type: {headers}\n\n{content}"));
     assert_refusals(
-        &config::Policy::default(),
+        &config::Policy::with_listed_types(),
         [
             (after_text(PDF), ""),
             (after_text(&forwarded(&multipart("related", &[TEXT, PDF]))), ""),
@@ -168,7 +174,7 @@ fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
     let zip = b"PK\x03\x04\x14\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x01\0\0\0a";
     let is_zip = "part 2: is detected as application/zip";
     assert_refusals(
-        &config::Policy::default(),
+        &config::Policy::with_listed_types(),
         [
             (multipart("alternative", &[TEXT, &encoded("Content-Type: text/x-amp-html", zip)]), is_zip),
             (after_text(&encoded("Content-Type: text/plain; name=a.txt", zip)), is_zip),
@@ -202,7 +208,10 @@ fn every_name_of_a_file_is_checked() {
         ("Content-Disposition: inline; filename*0=a.bat; filename*0=a.txt", ambiguous),
         ("Content-Disposition: inline; filename=\"a\u{202e}b.txt\"", "the file name of part 1: has a character"),
     ];
-    assert_refusals(&config::Policy::default(), table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)));
+    assert_refusals(
+        &config::Policy::with_listed_types(),
+        table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)),
+    );
 }
 
 #[test]
@@ -213,7 +222,7 @@ fn parts_that_mail_clients_read_differently_are_repaired_or_refused() {
     let hidden = "part 1: contains the boundary";
     let quoted = |part: &str| format!("Content-Transfer-Encoding: quoted-printable\n{}", after_text(part));
     assert_refusals(
-        &config::Policy::default(),
+        &config::Policy::with_listed_types(),
         [
             (format!("Content-Type: text/plain\n{TEXT}"), ""),
             (format!("Content-Type: text/html; charset=UTF-8\n{TEXT}"), ""),
@@ -268,7 +277,7 @@ fn a_part_that_cannot_be_decoded_is_refused() {
     };
     let (damaged, unknown) = ("part 2: cannot be decoded", "part 2: has a Content-Transfer-Encoding that");
     assert_refusals(
-        &config::Policy::default(),
+        &config::Policy::with_listed_types(),
         [
             (part("text/html", "BASE64", "SGVs\nbG8=\nIQ=="), ""),
             (part("text/csv", "quoted-printable", "a = b=\n=3D="), ""),

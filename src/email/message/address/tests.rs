@@ -106,9 +106,9 @@ fn lengths_are_counted_in_the_bytes_that_are_sent() {
     let parse = |local: String, domain: String| EmailAddress::parse(&format!("{local}@{domain}")).map(|_| ());
     let domain = |n: usize| format!("{}.com", vec!["d".repeat(n); 3].join("."));
     assert_eq!(parse("l".repeat(64), "example.com".into()), Ok(()));
-    assert_eq!(parse("l".repeat(65), "example.com".into()), Err(AddressError::LocalPartTooLong));
-    assert_eq!(parse("я".repeat(33), "example.com".into()), Err(AddressError::LocalPartTooLong));
-    assert_eq!(parse("l".repeat(1_000_000), "example.com".into()), Err(AddressError::LocalPartTooLong));
+    assert!(parse("l".repeat(242), "example.com".into()).is_ok());
+    assert_eq!(parse("я".repeat(122), "example.com".into()), Err(AddressError::TooLong));
+    assert_eq!(parse("l".repeat(1_000_000), "example.com".into()), Err(AddressError::TooLong));
     assert_eq!(parse("l".into(), domain(63)), Ok(()));
     assert_eq!(parse("l".into(), domain(64)), Err(AddressError::Domain));
     assert_eq!(parse("l".repeat(58), domain(63)), Ok(()));

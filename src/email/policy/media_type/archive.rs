@@ -1,7 +1,6 @@
 //! Recognizes zip files, and document formats that are based on zip.
 //!
-//! An archive that is damaged, or is not in a known format, counts as a plain zip file, which the default
-//! settings refuse.
+//! An archive that is damaged, or is not in a known format, counts as a plain zip file.
 
 use super::{
     office,

@@ -24,7 +24,10 @@ use self::{
     office::{DOCX, PPTX, XLSX},
     text::read,
 };
-use crate::email::message::{EMAIL_TYPE, MediaType};
+use crate::{
+    config,
+    email::message::{EMAIL_TYPE, MediaType},
+};
 
 /// Types that can contain a program, besides those in [`PROGRAM_EXTENSIONS`]. A wildcard does not cover them: they must
 /// be named.
@@ -57,6 +60,25 @@ const PROGRAM_TYPES: [&str; 26] = [
     "text/livescript",
 ];
 
+/// Documents and data among the types that can contain a program. People send them every day, so they are allowed
+/// unless the settings have a list. Macros in an Office file make it another type.
+const DOCUMENT_TYPES: [&str; 11] = [
+    "application/msword",
+    "application/postscript",
+    "application/rtf",
+    "application/vnd.ms-excel",
+    "application/vnd.ms-powerpoint",
+    "application/x-mso-xml",
+    "application/xhtml+xml",
+    "image/svg+xml",
+    "text/html",
+    OCTET_STREAM,
+    OLE_STORAGE,
+];
+
+/// The extensions of those types that stand for add-ins, macro sheets and queries, and not for documents.
+const ADD_IN_EXTENSIONS: [&str; 10] = ["dqy", "iqy", "oqy", "ppa", "rqy", "slk", "wiz", "xla", "xll", "xlm"];
+
 /// The media types that may be sent.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AllowedTypes {
@@ -64,9 +86,17 @@ pub(super) struct AllowedTypes {
     kinds: HashSet<String>,
     /// Whether `*/*` is set. Every type then counts as named, even those that can contain a program.
     all: bool,
+    /// Whether the settings have no list. Every type except those of programs, scripts and macros then counts as named.
+    all_but_programs: bool,
 }
 
 impl AllowedTypes {
+    pub(super) fn from_settings(settings: &config::Policy) -> Self {
+        let listed = settings.attachment_types.as_deref().unwrap_or_default();
+        let allowed = Self::new(&[listed, &settings.extra_attachment_types].concat());
+        Self { all_but_programs: settings.attachment_types.is_none(), ..allowed }
+    }
+
     /// Parses patterns such as `application/pdf` and `image/*`. Such a wildcard does not cover types that can contain a
     /// program; `*/*` allows everything. An invalid pattern matches nothing.
     pub(super) fn new(patterns: &[String]) -> Self {
@@ -94,6 +124,11 @@ impl AllowedTypes {
 
     /// Whether the settings allow this type by name or by `*/*`, and not merely by a wildcard such as `image/*`.
     pub(super) fn allows_by_name(&self, essence: &str) -> bool {
+        self.lists(essence) || (self.all_but_programs && (!is_executable(essence) || DOCUMENT_TYPES.contains(&essence)))
+    }
+
+    /// Whether the operator has written this type, or `*/*`.
+    fn lists(&self, essence: &str) -> bool {
         self.all || self.names.contains(essence)
     }
 
@@ -319,7 +354,7 @@ pub(super) struct MediaTypeCheck<'a> {
     pub(super) content_allowed: bool,
     /// The type that the settings must name for the content to pass.
     pub(super) needed: &'a str,
-    /// For an attached email, a description of its first part that may not be sent.
+    /// For an attached email or a ZIP archive, a description of its first part that may not be sent.
     pub(super) refused_part: Option<String>,
     /// The registered name of the declared type, unless that is generic.
     pub(super) declared: Option<&'a str>,
@@ -341,7 +376,7 @@ pub(super) fn check<'a>(
 ) -> MediaTypeCheck<'a> {
     let declared_type = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
     let sniffed = match detect(content) {
-        Detected::Known(markup::HTML) if !allowed.covers(markup::HTML) && is_markdown(content, filename) => {
+        Detected::Known(markup::HTML) if !allowed.lists(markup::HTML) && is_markdown(content, filename) => {
             Detected::Text
         }
         other => other,
@@ -360,6 +395,8 @@ pub(super) fn check<'a>(
         needed,
         refused_part: if detected == EMAIL_TYPE && !allowed.all {
             first_refused_part(content, allowed, depth)
+        } else if sniffed == Detected::Known(archive::ZIP) && allowed.all_but_programs && !allowed.lists(detected) {
+            first_program_in_archive(content, allowed)
         } else {
             None
         },
@@ -395,7 +432,15 @@ pub(super) fn refused_extension(filename: &str, content: &[u8], allowed: &Allowe
     let is_document = || filename.trim_matches(['.', ' ']).contains(' ') && begins_as_document(content);
     program_extensions(filename)
         .filter(|program| !(DOMAIN_EXTENSIONS.contains(&program.extension) && is_document()))
-        .find(|program| !allowed.covers(program.media_type))
+        .find(|ProgramExtension { extension, media_type }| {
+            if ADD_IN_EXTENSIONS.contains(extension) { !allowed.lists(media_type) } else { !allowed.covers(media_type) }
+        })
+}
+
+/// Describes the first file of a ZIP archive whose name is that of a program. Contents are not read.
+fn first_program_in_archive(archive: &[u8], allowed: &AllowedTypes) -> Option<String> {
+    let program = zip::entries(archive)?.iter().find_map(|entry| refused_extension(&entry.name, b"", allowed))?;
+    Some(format!("a file \".{}\"", program.extension))
 }
 
 fn begins_as_document(content: &[u8]) -> bool {

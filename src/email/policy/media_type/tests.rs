@@ -287,7 +287,7 @@ fn a_damaged_archive_does_not_panic() {
 /// Checks a file under the default settings, with `extra_type` allowed too. Returns the detected type, and whether the
 /// content, the declared type and the file name are refused.
 fn check_file(content: &[u8], filename: &str, declared: &str, extra_type: &str) -> (String, [bool; 3]) {
-    let mut patterns = config::Policy::default().attachment_types;
+    let mut patterns = config::Policy::with_listed_types().attachment_types.unwrap();
     patterns.push(extra_type.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
     let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
@@ -483,7 +483,7 @@ fn an_ole_file_without_a_type_has_the_one_that_it_is_declared_as_or_named_like()
 
 #[test]
 fn files_in_a_forwarded_email_are_checked() {
-    let allowed = AllowedTypes::new(&config::Policy::default().attachment_types);
+    let allowed = AllowedTypes::from_settings(&config::Policy::with_listed_types());
     let email = |part: &str| {
         format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n{part}\r\n--x--\r\n")
     };
@@ -533,8 +533,8 @@ fn files_in_a_forwarded_email_are_checked() {
 }
 
 #[test]
-fn no_default_type_and_no_wildcard_covers_a_program() {
-    let defaults = AllowedTypes::new(&config::Policy::default().attachment_types);
+fn no_listed_type_and_no_wildcard_covers_a_program() {
+    let defaults = AllowedTypes::from_settings(&config::Policy::with_listed_types());
     let everything = AllowedTypes::new(&["image/*".to_owned(), "application/*".to_owned(), "text/*".to_owned()]);
     let names =
         ["a.exe", "a.bat", "a.PS1", "a.docm", "a.xls", "a.html", "a.svg", "a.jar", "a.lnk", "a.reg", "a.sh", "a.iso"];
@@ -547,4 +547,48 @@ fn no_default_type_and_no_wildcard_covers_a_program() {
     }
     assert!(everything.covers("application/zip") && !everything.covers(OCTET_STREAM));
     assert!(!AllowedTypes::new(&["pdf".to_owned(), "*".to_owned(), String::new()]).covers("application/pdf"));
+}
+
+fn is_allowed(settings: &config::Policy, filename: &str, content: &[u8]) -> bool {
+    let checked = check(content, filename, None, &AllowedTypes::from_settings(settings), 0);
+    checked.content_allowed && checked.refused_part.is_none() && checked.refused_extension.is_none()
+}
+
+#[test]
+fn the_default_allows_everything_but_programs_scripts_and_macros() {
+    let ole = [b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1".as_slice(), &[0; 600]].concat();
+    let invoices = zip(&[("2026/0007.pdf", "%PDF-1.7"), ("shop.example.com/report.html", "<html>")]);
+    let everyday: [(&str, &[u8]); 9] = [
+        ("invoices.zip", &invoices),
+        ("rows.csv.gz", b"\x1f\x8b\x08\0\0\0\0\0"),
+        ("sales.xls", &ole),
+        ("letter.doc", &ole),
+        ("letter.rtf", b"{\\rtf1 a}"),
+        ("report.html", b"<!doctype html><p>a</p>"),
+        ("logo.svg", b"<svg/>"),
+        ("drawing.dwg", b"AC1032\0\0\x01\x02"),
+        ("invoice.xml.p7m", b"\x30\x82\x01\0\x06"),
+    ];
+    for (name, content) in everyday {
+        assert!(is_allowed(&config::Policy::default(), name, content), "{name}");
+        assert!(!is_allowed(&config::Policy::with_listed_types(), name, content), "{name}");
+    }
+
+    let with_program = zip(&[("a.pdf", "%PDF-1.7"), ("tools/Setup.EXE", "")]);
+    let programs: [(&str, &[u8]); 9] = [
+        ("invoice.pdf", &exe()),
+        ("invoice.js", b"a"),
+        ("notes.txt", b"#!/bin/sh\n"),
+        ("letter.docx", &zip(&[(TYPES, DOCM_TYPES)])),
+        ("sales.xls", &[&ole[..], &utf16("_VBA_PROJECT")[2..]].concat()),
+        ("sales.iqy", b"WEB"),
+        ("setup.msi", &ole),
+        ("letters.zip", &zip(&[("a.docm", "")])),
+        ("tools.zip", &with_program),
+    ];
+    for (name, content) in programs {
+        assert!(!is_allowed(&config::Policy::default(), name, content), "{name}");
+    }
+    let with_any_zip = config::Policy { extra_attachment_types: vec!["application/zip".into()], ..Default::default() };
+    assert!(is_allowed(&with_any_zip, "tools.zip", &with_program));
 }

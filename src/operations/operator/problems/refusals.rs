@@ -16,11 +16,12 @@ const MAX_AGE: Duration = Duration::DAY;
 /// Returns a problem for each such client.
 pub(super) async fn find(emails: &RefusedEmails, now: OffsetDateTime) -> Result<Vec<Problem>, StoreError> {
     let refusals = emails.newest(now - MAX_AGE).await?;
-    let mut latest = BTreeMap::new();
+    let mut by_client: BTreeMap<&str, Vec<&RefusedEmail>> = BTreeMap::new();
     for refusal in refusals.iter().filter(|refusal| may_be_lost(refusal)) {
-        latest.entry(&refusal.client).or_insert(refusal);
+        by_client.entry(&refusal.client).or_default().push(refusal);
     }
-    Ok(latest.into_values().map(problem).collect())
+    let is_complete = refusals.len() < RefusedEmails::MAX_NEWEST_PER_GROUP;
+    Ok(by_client.into_values().map(|lost| problem(lost[0], lost.len(), is_complete)).collect())
 }
 
 /// A temporary refusal without recipients is left out, because its retry could never be recognized. So is a
@@ -30,9 +31,15 @@ fn may_be_lost(refusal: &RefusedEmail) -> bool {
     refusal.accepted_as.is_none() && !is_unrecognizable && refusal.protocol != Protocol::Sql.as_str()
 }
 
-fn problem(refusal: &RefusedEmail) -> Problem {
-    let RefusedEmail { client, reason, .. } = refusal;
-    let summary = format!("An email of client {client} was refused in the last 24 hours, the last one as {reason}");
+/// `is_complete` says whether all refusals were read, so that `count` is exact.
+fn problem(latest: &RefusedEmail, count: usize, is_complete: bool) -> Problem {
+    let RefusedEmail { client, reason, .. } = latest;
+    let emails = match count {
+        1 => format!("An email of client {client} was"),
+        _ if is_complete => format!("{count} emails of client {client} were"),
+        _ => format!("At least {count} emails of client {client} were"),
+    };
+    let summary = format!("{emails} refused in the last 24 hours, the last one as {reason}");
     let next_step = format!(
         "See which with `postrider list --refused --of-client {client}`. Have those sent again that were not accepted \
          later, unless the application still retries them."

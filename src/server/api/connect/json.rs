@@ -50,10 +50,13 @@ pub(super) struct JsonRequest {
 impl JsonRequest {
     /// Fails if the body is not UTF-8, or has too many values. With `resend_call`, the JSON has the form of Resend's API.
     pub(super) fn new(
-        body: Vec<u8>,
+        mut body: Vec<u8>,
         message: MessageDescriptor,
         resend_call: Option<ResendCall>,
     ) -> Result<Self, Status> {
+        if [SEND_EMAIL, SEND_EMAIL_BATCH].contains(&message.full_name()) {
+            json_text::mark_broken_characters(&mut body);
+        }
         let text = String::from_utf8(body).map_err(|error| {
             let position = error.utf8_error().valid_up_to() + 1;
             errors::invalid_field("request", format!("is not UTF-8 at byte {position}"))

@@ -15,6 +15,7 @@ use crate::{
     config::Reloadable,
     email::message::ClientId,
     intake::{CallResults, Protocol, RefusalLog, RefusedCall},
+    monitoring::telemetry::log,
     server::{
         api::{connect::ResendRoute, connections::peer::Peer, context::client_id, errors, send_call::SendCall},
         clients::{ClientDirectory, Credential},
@@ -53,8 +54,14 @@ where
     }
 
     fn call(&mut self, mut request: Request<B>) -> Self::Future {
-        let sends_email = SENDING_CALLS.contains(&request.uri().path())
-            || ResendRoute::of(&request).is_some_and(|route| route.sends_email());
+        let route = ResendRoute::of(&request);
+        if let Some(ResendRoute::Unsupported(name)) = &route
+            && let Some(client) = client_of(&request, &self.clients.get())
+        {
+            log::warn!(%client, route = name, "a client has called a route of Resend's API that is not supported");
+        }
+        let sends_email =
+            SENDING_CALLS.contains(&request.uri().path()) || route.is_some_and(|route| route.sends_email());
         if !sends_email {
             return Either::Left(self.inner.call(request));
         }

@@ -53,7 +53,8 @@ pub(crate) async fn preview(context: &PageContext) -> Result<PageReply, PageErro
     let Email { html, attachments, .. } = message.email;
     // `memory` reserves the memory that the content takes. It moves into the blocking task, because that task keeps
     // running even if the page times out.
-    let rewrite = move || (preview::document(&html.unwrap_or_default(), &attachments), memory);
+    let rewrite =
+        move || (preview::document(&html.unwrap_or_default(), &attachments, preview::Links::Disabled), memory);
     let (document, memory) = tokio::task::spawn_blocking(rewrite).await.map_err(|_| PageError::Internal)?;
     Ok(PageReply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
 }

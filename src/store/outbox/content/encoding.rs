@@ -114,6 +114,7 @@ fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
         reply_to: from_mailboxes(&email.reply_to),
         subject: email.subject.clone(),
         tags: email.tags.clone(),
+        repairs: email.repairs.clone(),
         ..flags
     };
     let Some(original) = email.original() else { return head };
@@ -157,6 +158,7 @@ pub(super) fn into_email(mut content: stored::Content, document_type: Option<Str
         metadata: content.metadata.into_iter().collect(),
         document_type,
         origin,
+        repairs: content.repairs,
     })
 }
 

@@ -75,6 +75,7 @@ fn email() -> Email {
         metadata: [("order".to_owned(), "7".to_owned())].into(),
         document_type: Some("INVOICE".into()),
         origin: Default::default(),
+        repairs: Vec::new(),
     }
 }
 

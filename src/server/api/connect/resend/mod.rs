@@ -52,8 +52,8 @@ pub(in crate::server::api) enum Route {
 pub(in crate::server::api) struct ResendCall {
     /// Whether one invalid email refuses the whole batch.
     pub(in crate::server::api) is_strict: bool,
-    /// For each email, the faults that were found when its JSON was read.
-    unreadable: Arc<Mutex<Vec<Violations>>>,
+    /// For each email, the faults and the options that were found when its JSON was read.
+    readers: Arc<Mutex<Vec<resend_request::Reader>>>,
 }
 
 /// An extension of the response of `GetStatus`: the message waits for its `send_at`.
@@ -100,7 +100,7 @@ impl Route {
         }
         let method = descriptors::method(path).expect("EmailService has these methods");
         let call = Call { method, codec: Codec::Json, is_gzip: is_gzip(headers)?, timeout_ms: None };
-        let resend_call = ResendCall { is_strict: is_strict(headers)?, unreadable: Arc::default() };
+        let resend_call = ResendCall { is_strict: is_strict(headers)?, readers: Arc::default() };
 
         *request.method_mut() = http::Method::POST;
         *request.uri_mut() = Uri::from_static(path);
@@ -128,14 +128,14 @@ impl ResendCall {
         Ok(pb::SendEmailBatchRequest { requests: emails.into_iter().map(|email| self.read(email)).collect() })
     }
 
-    /// Takes the faults of each email, in the order of the requests.
-    pub(in crate::server::api) fn take_unreadable(&self) -> Vec<Violations> {
-        std::mem::take(&mut *self.unreadable.lock())
+    /// Takes the reader of each email, in the order of the requests.
+    pub(in crate::server::api) fn take_readers(&self) -> Vec<resend_request::Reader> {
+        std::mem::take(&mut *self.readers.lock())
     }
 
     fn read(&self, email: &RawValue) -> pb::SendEmailRequest {
-        let (request, violations) = resend_request::read(email);
-        self.unreadable.lock().push(violations);
+        let (request, reader) = resend_request::read(email);
+        self.readers.lock().push(reader);
         request
     }
 }

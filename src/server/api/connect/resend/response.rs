@@ -59,7 +59,9 @@ pub(in crate::server::api::connect) fn error_response(status: &Status) -> Respon
         (_, Code::InvalidArgument | Code::OutOfRange) => (StatusCode::UNPROCESSABLE_ENTITY, "validation_error"),
         (_, Code::PermissionDenied) => (StatusCode::FORBIDDEN, "validation_error"),
         (_, Code::AlreadyExists) => (StatusCode::CONFLICT, "invalid_idempotent_request"),
-        (_, Code::NotFound | Code::Unimplemented) => (StatusCode::NOT_FOUND, "not_found"),
+        (_, Code::NotFound) => (StatusCode::NOT_FOUND, "not_found"),
+        // An application would take a 404 for the answer that a contact does not exist.
+        (_, Code::Unimplemented) => (StatusCode::NOT_IMPLEMENTED, "not_implemented"),
         _ => (StatusCode::INTERNAL_SERVER_ERROR, "application_error"),
     };
     let json = json!({"statusCode": http_status.as_u16(), "name": name, "message": renamed(status.message())});

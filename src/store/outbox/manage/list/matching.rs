@@ -19,7 +19,7 @@ pub struct SearchMatch {
     pub address: Option<String>,
     /// The name of that recipient, if the name matches.
     pub name: Option<String>,
-    /// The idempotency key, correlation ID, metadata entry or file name that matches best.
+    /// The idempotency key, correlation ID, metadata entry, file name or sender that matches best.
     pub value: Option<String>,
 }
 

@@ -1,5 +1,5 @@
-//! Reads the texts that a search compares. The subject, the recipients' names and the file names are in the head of the
-//! content.
+//! Reads the texts that a search compares. The sender, the subject, the recipients' names and the file names are in the
+//! head of the content.
 
 use prost::{
     Message as _,
@@ -32,7 +32,7 @@ pub(super) struct MessageTexts {
     /// The texts that match as a whole: its tags, document type, idempotency key and correlation ID.
     pub labels: Vec<String>,
     /// The texts that match in parts too: the key and the correlation ID if the client chose them, the metadata as
-    /// `key: value`, and the file names.
+    /// `key: value`, the file names, and the sender.
     pub values: Vec<String>,
     /// `None` if the content is gone.
     pub subject: Option<String>,
@@ -114,6 +114,10 @@ impl TextsRow {
         let metadata = Metadata::decode(self.metadata.unwrap_or_default());
         values.extend(metadata.0.iter().map(|(key, value)| format!("{key}: {value}")));
         values.extend(head.filenames);
+        values.extend(head.from.map(|stored::Mailbox { address, name }| match name {
+            Some(name) => format!("{name} <{address}>"),
+            None => address,
+        }));
         MessageTexts {
             id: self.id,
             recipients: self.recipients,

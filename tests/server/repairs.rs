@@ -1,0 +1,90 @@
+//! Values from users' data get the same repairs on every way in, and the history names them.
+
+use postrider::{
+    app::sandbox::smtp::{SmtpOptions, SmtpServer},
+    proto::v1::Status,
+};
+use serde_json::json;
+
+use super::sql_intake::accept::{accept, called_now};
+use crate::support::{
+    app::TestApp,
+    json_caller::{JsonAnswer, client_builder},
+    setup::Setup,
+    smtp_client::SmtpClient,
+};
+
+async fn start() -> (TestApp, SmtpServer) {
+    let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+    (TestApp::start(&Setup::new().submission().smtp("relay", relay.address())).await, relay)
+}
+
+/// Waits until the message is sent. Returns the text of its history, and the email that the relay got.
+async fn sent(app: &TestApp, relay: &SmtpServer, id: &str) -> (String, String) {
+    let detail = app.wait_for(id, Status::SuccessSent).await.recipients[0].detail.clone();
+    let mail = relay.inbox().all().into_iter().find(|mail| mail.id() == id).expect("it has arrived");
+    (detail, String::from_utf8_lossy(mail.content.bytes().unwrap()).into_owned())
+}
+
+async fn post(app: &TestApp, path: &str, json: String) -> JsonAnswer {
+    let request = client_builder().build().unwrap().post(format!("{}{path}", app.url()));
+    JsonAnswer::to(request.header("content-type", "application/json").body(json)).await
+}
+
+#[tokio::test]
+async fn an_email_by_json_or_sql_is_repaired_and_sent() {
+    let (app, relay) = start().await;
+    let long = format!("reply+{}@example.org", "t".repeat(80));
+    let request = json!({"sendAt": "2020-01-01T10:00:00+0100", "email": {
+        "from": {"address": "shop@example.com", "name": "Shop\tInc"}, "to": [{"address": long}],
+        "replyTo": [{"address": long}], "subject": "Invoice\n7", "headers": [{"name": "Message-ID", "value": "<a@b>"}],
+        "attachments": [{"filename": "2026/0007.csv"}],
+    }});
+    let by_json = post(&app, "/postrider.v1.EmailService/SendEmail", request.to_string()).await;
+    let by_sql = accept(&app.database, &[called_now(&request)]).await;
+    for id in [by_json.ok()["messageId"].as_str().unwrap(), &by_sql[0]] {
+        let (history, mime) = sent(&app, &relay, id).await;
+        let repairs = "[repaired: line end added to an empty file; file renamed; control characters replaced by spaces; \
+                       empty text added; removed Message-ID]";
+        assert!(history.ends_with(repairs), "{history}");
+        for text in ["Subject: Invoice 7\r\n", "Shop Inc", "2026_0007.csv"] {
+            assert!(mime.contains(text), "{text}: {mime}");
+        }
+        assert_eq!(mime.matches(&long).count(), 2, "{mime}");
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn json_that_was_cut_inside_an_emoji_is_sent() {
+    let (app, relay) = start().await;
+    let resend = r#"{"from": "shop@example.com", "to": "ada@example.org", "subject": "a", "text": "Thanks \ud83d"}"#;
+    let own = r#"{"email": {"from": {"address": "shop@example.com"}, "to": [{"address": "ada@example.org"}],
+        "text": "Thanks \ud83d"}}"#;
+    for (path, json, field) in [("/emails", resend, "id"), ("/postrider.v1.EmailService/SendEmail", own, "messageId")] {
+        let answer = post(&app, path, json.to_owned()).await;
+        let (history, mime) = sent(&app, &relay, answer.ok()[field].as_str().unwrap()).await;
+        assert!(history.ends_with("[repaired: half of a character replaced]"), "{history}");
+        assert!(mime.contains("Thanks =EF=BF=BD"), "{mime}");
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn an_email_by_smtp_keeps_its_long_addresses_and_names_its_removed_instructions() {
+    let (app, relay) = start().await;
+    let mut client = SmtpClient::connect(app.submission_address()).await;
+    let long = format!("reply+{}@example.org", "t".repeat(80));
+    let email = |day: u8| {
+        format!(
+            "From: shop@example.com\r\nReply-To: {long}\r\nMessage-ID: <1@shop>\r\nDate: {day} Jan 2026 10:00:00 +0100\r\n\
+             Resend-Idempotency-Key: welcome/1\r\nX-SES-CONFIGURATION-SET: a\r\n\r\nHello.\r\n"
+        )
+    };
+    let id = client.send("shop@example.com", &[&long], email(1)).await;
+    assert_eq!(client.send("shop@example.com", &[&long], email(2)).await, id);
+    let (history, mime) = sent(&app, &relay, &id).await;
+    assert!(history.ends_with("[repaired: removed X-SES-CONFIGURATION-SET]"), "{history}");
+    assert!(mime.contains(&format!("Reply-To: {long}")), "{mime}");
+    app.finish().await;
+}
