@@ -47,6 +47,9 @@ const RESEND_INTERVAL: Duration = Duration::from_secs(10);
 const MIN_COMPACTION_DELAY: Duration = Duration::from_secs(5);
 const MAX_COMPACTION_DELAY: Duration = Duration::from_secs(60);
 
+/// An idle process decides on demotions at only one of so many intervals.
+const IDLE_DEMOTION_TICKS: u32 = 12;
+
 /// The name of the job in logs. The job runs only while partitions are missing.
 const CREATE_PARTITIONS: &str = "create tables for the coming days";
 
@@ -194,20 +197,27 @@ impl Maintenance {
     /// Demotes providers that accept emails but do not deliver them, and restores them when they recover.
     async fn demote_providers(&self) {
         let interval = DemotionSettings::decision_interval(self.events.slow_after);
-        loop {
+        let mut has_demotions = true;
+        for tick in (0..IDLE_DEMOTION_TICKS).cycle() {
             tokio::time::sleep(interval).await;
-            self.log_failure("decide which providers are demoted", self.decide_demotions(interval)).await;
+            // By then, each email has had its time to be reported.
+            let is_idle = self.outbox.database().activity.is_idle_for(2 * self.events.slow_after);
+            if tick == 0 || has_demotions || !is_idle {
+                let decided = self.log_failure("decide which providers are demoted", self.decide_demotions(interval));
+                has_demotions = decided.await.unwrap_or(true);
+            }
         }
     }
 
     /// Decides for each provider whether it is demoted. If that fails for one, the others are still examined.
-    async fn decide_demotions(&self, interval: Duration) -> Result<(), StoreError> {
+    /// Returns whether any has, or may have, a demotion.
+    async fn decide_demotions(&self, interval: Duration) -> Result<bool, StoreError> {
         let Events { slow_after, trial_interval, .. } = self.events;
         let settings = self.settings.get();
         // Also examine providers that are demoted already. Their demotion has to end even if the current settings would
         // not let them be demoted.
         let demoted = self.event_log.demoted_providers().await?;
-        let mut result = Ok(());
+        let mut result = Ok(!demoted.is_empty());
         for (name, provider) in settings.providers.iter() {
             let can_be_demoted = provider.events.is_some() && !slow_after.is_zero();
             if !can_be_demoted && !demoted.contains(name) {
@@ -221,7 +231,10 @@ impl Maintenance {
                 min_gap: interval / 2,
             };
             match check.run_once().await {
-                Ok(true) => self.notifier.provider_modes_changed(),
+                Ok(true) => {
+                    self.notifier.provider_modes_changed();
+                    result = result.and(Ok(true));
+                }
                 Ok(false) => {}
                 Err(error) => result = Err(error),
             }

@@ -74,6 +74,19 @@ pub(super) fn id_range(ids: &[Uuid]) -> (Uuid, Uuid) {
     (min_id, max_id)
 }
 
+/// The range of the ids of messages that were accepted since a time, for the same purpose. It leaves out the
+/// partitions of the coming days, but for an hour in case the clocks differ.
+pub(super) fn ids_since(since: OffsetDateTime, now: OffsetDateTime) -> (Uuid, Uuid) {
+    let below = Day::from_time(now + time::Duration::HOUR).plus(1).first_id();
+    (Day::from_time(since).first_id(), Uuid::from_u128(below.as_u128() - 1))
+}
+
+/// The same for messages that were sent since a time. It leaves out those that had waited for over a day, so it suits
+/// only a sample: the exact answer would take an index lookup in the partition of every day.
+pub(super) fn ids_sent_since(since: OffsetDateTime, now: OffsetDateTime) -> (Uuid, Uuid) {
+    ids_since(since - time::Duration::DAY, now)
+}
+
 #[cfg(test)]
 mod tests {
     use time::macros::datetime;

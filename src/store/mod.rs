@@ -4,6 +4,7 @@
 //!
 //! The docs of each call say how many statements or transactions it makes. All are committed when it returns.
 
+mod activity;
 mod address_pattern;
 mod audit;
 mod checks;
@@ -27,38 +28,38 @@ use secrecy::SecretString;
 
 use crate::config;
 
-pub(crate) use audit::AuditLog;
-pub use audit::remove::AuditRetention;
-pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource};
-pub(crate) use audit::{AuditKey, AuditTarget};
-pub use checks::ProviderRecord;
-pub use checks::test_emails::TestEmailAnswer;
+pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource, remove::AuditRetention};
+pub(crate) use audit::{AuditKey, AuditLog, AuditTarget};
 pub(crate) use checks::{CheckStore, FailedAttempt, RefusedLogins};
-pub(crate) use cluster::Dispatchers;
-pub(crate) use cluster::ReloadFailure;
-pub(crate) use cluster::RunningVersion;
-pub(crate) use cluster::alert_state::NoticeLease;
-pub(crate) use cluster::ended_demotions::EndedDemotion;
-pub(crate) use cluster::notifier::PeerEvents;
-pub use cluster::notifier::{DueWork, Notifier};
-pub use cluster::provider_state::ProviderTimes;
-pub use cluster::{Cluster, Member, Membership};
+pub use checks::{ProviderRecord, test_emails::TestEmailAnswer};
+pub use cluster::{
+    Cluster, Member, Membership,
+    notifier::{DueWork, Notifier},
+    provider_state::ProviderTimes,
+};
+pub(crate) use cluster::{
+    Dispatchers, ReloadFailure, RunningVersion, alert_state::NoticeLease, ended_demotions::EndedDemotion,
+    notifier::PeerEvents,
+};
 pub use database::Database;
 pub(crate) use database::{IS_DIRECT, Servers};
 pub(crate) use error::DatabaseFault;
 pub use error::{FaultKind, StoreError};
-pub(crate) use events::EventLog;
-pub(crate) use events::blocked::{BlockedMessage, ResendingClients};
-pub(crate) use events::bounces::RecentBounces;
-pub use events::client_event::EventBody;
-pub(crate) use events::client_event::{ClientEvent, EventId};
-pub use events::demotion_check::DemotionCheck;
-pub use events::record::EventRecorder;
-pub use events::remove::EventRetention;
-pub use events::stream::{StreamBounds, StreamPosition, StreamSelection};
-pub use events::unreported::ReportCheck;
-pub(crate) use intake_position::IntakePosition;
-pub(crate) use intake_position::IntakePositions;
+pub(crate) use events::{
+    EventLog,
+    blocked::{BlockedMessage, ResendingClients},
+    bounces::RecentBounces,
+    client_event::{ClientEvent, EventId},
+};
+pub use events::{
+    client_event::EventBody,
+    demotion_check::DemotionCheck,
+    record::EventRecorder,
+    remove::EventRetention,
+    stream::{StreamBounds, StreamPosition, StreamSelection},
+    unreported::ReportCheck,
+};
+pub(crate) use intake_position::{IntakePosition, IntakePositions};
 pub use outbox::*;
 pub(crate) use refused_emails::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails};
 pub(crate) use sessions::SessionStore;
@@ -67,12 +68,13 @@ pub(crate) use statistics::{
 };
 pub use statistics::{ClientCounts, DeliveryCounts, ProviderTotals, StatisticsWriter, UnfinishedCounts};
 pub use suppressions::SuppressionFilter;
-pub(crate) use suppressions::complaints::RecentComplaints;
-pub(crate) use suppressions::read_suppressed;
-pub(crate) use suppressions::{BounceBurst, SuppressionCursor, SuppressionList};
-pub(crate) use webhooks::manage::FailedWebhook;
-pub(crate) use webhooks::manage::FailedWebhookCount;
-pub(crate) use webhooks::{ClaimedWebhook, WebhookLease, WebhookQueue};
+pub(crate) use suppressions::{
+    BounceBurst, SuppressionCursor, SuppressionList, complaints::RecentComplaints, read_suppressed,
+};
+pub(crate) use webhooks::{
+    ClaimedWebhook, WebhookLease, WebhookQueue,
+    manage::{FailedWebhook, FailedWebhookCount},
+};
 pub use webhooks::{WebhookOutcome, WebhookSelection};
 
 /// All parts of the store, over one database.

@@ -19,6 +19,11 @@ pub async fn unrelated_server() -> Postgres {
     start_trusting(PostgresOptions { fsync: false, ..Default::default() }).await
 }
 
+/// The same with 25 connections, as small hosts have. That also limits how many tables can be locked.
+pub async fn small_server() -> Postgres {
+    start_trusting(PostgresOptions { settings: vec![("max_connections".into(), "25".into())], ..from_template() }).await
+}
+
 /// The options of a temporary cluster that is a copy of an empty one. All copies have the same system identifier.
 pub fn from_template() -> PostgresOptions {
     static TEMPLATE: LazyLock<Template> = LazyLock::new(|| run_shared(Template::create));

@@ -1,4 +1,4 @@
-//! The CPU time of processes on this machine, as Linux reports it in `/proc/PID/stat`. `None` on other systems.
+//! The CPU time and memory of processes on this machine, as Linux reports them in `/proc`. `None` on other systems.
 
 use std::fs;
 
@@ -13,12 +13,29 @@ struct Process {
 
 /// The seconds of CPU that a process and its children have used.
 pub(super) fn seconds(pid: u32) -> Option<f64> {
+    let children: f64 = children_of(pid)?.map(|(_, child)| child.seconds).sum();
+    Some(read(pid)?.seconds + children)
+}
+
+/// The memory that the children of a process do not share, such as the caches of Postgres's backends.
+pub(super) fn private_megabytes_of_children(pid: u32) -> Option<f64> {
+    Some(children_of(pid)?.filter_map(|(child, _)| megabytes(child, "RssAnon")).sum())
+}
+
+/// Reads a field of `/proc/PID/status`.
+pub(super) fn megabytes(pid: u32, field: &str) -> Option<f64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let value = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
+    let kibibytes: f64 = value.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kibibytes * 1024.0 / 1e6)
+}
+
+fn children_of(parent: u32) -> Option<impl Iterator<Item = (u32, Process)>> {
     let processes = fs::read_dir("/proc").ok()?.flatten().filter_map(|entry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
-        read(pid)
+        Some((pid, read(pid)?))
     });
-    let children: f64 = processes.filter(|process| process.parent == pid).map(|child| child.seconds).sum();
-    Some(read(pid)?.seconds + children)
+    Some(processes.filter(move |(_, process)| process.parent == parent))
 }
 
 /// Returns the CPU seconds per item as `[service, Postgres]`, given their totals before and after the work.

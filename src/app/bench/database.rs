@@ -49,9 +49,27 @@ impl Schema {
 
     /// Drops the schema with everything in it.
     pub(super) async fn remove(self) -> Result<(), StoreError> {
+        // One transaction could not lock the tables of a year.
+        let partitions = "select inhrelid::regclass::text from pg_inherits \
+                          where inhparent in ('message'::regclass, 'event'::regclass)";
+        for table in sqlx::query_scalar::<_, String>(partitions).fetch_all(&self.pool).await? {
+            self.execute(format!("drop table {table}")).await?;
+        }
         self.execute(format!("drop schema {} cascade", self.settings.schema)).await?;
         self.pool.close().await;
         self.outbox.database().close().await;
+        Ok(())
+    }
+
+    /// Creates empty partitions for so many days before today, on connections that are closed afterwards.
+    pub(super) async fn create_past_days(&self, days: u16) -> Result<(), StoreError> {
+        let url = self.settings.url.as_ref().expect("the schema was created with one");
+        let store = Store::connect(&self.settings, url).await?;
+        let today = store.outbox.clock().now().date();
+        for age in 1..=days {
+            store.outbox.create_partitions_of(today - time::Duration::days(age.into())).await?;
+        }
+        store.close().await;
         Ok(())
     }
 

@@ -78,7 +78,7 @@ pub struct Scale {
     pub retry_delay: Duration,
     /// The window over which the circuit breaker counts.
     pub breaker_window: Duration,
-    /// How long an idle process is observed.
+    /// How long an idle process is observed. The scenario `ordinary` measures each case for half as long.
     pub idle_duration: Duration,
     /// How many messages wait while a claim is timed (scenario `backlog`). The time is compared with that of a claim
     /// among at most 20,000 waiting messages.

@@ -2,7 +2,7 @@
 
 use std::{
     collections::HashMap,
-    env, fs,
+    env,
     net::SocketAddr,
     path::Path,
     process::Stdio,
@@ -32,7 +32,10 @@ use super::{
     with_context,
 };
 use crate::{
-    app::{App, sandbox::Inbox},
+    app::{
+        App,
+        sandbox::{Inbox, events::EventEndpoint},
+    },
     config::{DEFAULT_CHAIN, Settings},
     proto::v1::{ProviderMode, SetProviderModeRequest, operator_service_client::OperatorServiceClient},
 };
@@ -123,6 +126,14 @@ impl TestService {
         let mut client = client.map_err(with_context("no connection to gRPC"))?;
         let request = SetProviderModeRequest { provider: self.providers[0].0.to_owned(), mode: mode.into() };
         client.set_provider_mode(request).await.map(drop).map_err(with_context("a provider was not switched"))
+    }
+
+    /// Where the first provider posts its events to the first process.
+    pub(super) fn event_endpoint(&self, secret: &str) -> Result<EventEndpoint, BenchError> {
+        let listener = self.processes[0].events_address;
+        let listener =
+            listener.ok_or_else(|| BenchError::Other("the service does not listen for events".to_owned()))?;
+        Ok(EventEndpoint::new(listener, self.providers[0].0, secret)?)
     }
 
     /// The CPU time that the first process and Postgres have used. A value is NaN if it is unknown, for example if the
@@ -287,10 +298,7 @@ impl ServiceProcess {
     /// Reads the process's memory in megabytes from a field of `/proc/PID/status`: `VmRSS` is the current memory,
     /// `VmHWM` the peak. Returns `None` on systems other than Linux.
     pub(super) fn memory_megabytes(&self, field: &str) -> Option<f64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.pid()?)).ok()?;
-        let value = status.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'))?;
-        let kibibytes: f64 = value.trim().strip_suffix("kB")?.trim().parse().ok()?;
-        Some(kibibytes * 1024.0 / 1e6)
+        cpu::megabytes(self.pid()?, field)
     }
 }
 

@@ -48,6 +48,8 @@ pub struct AlertJob {
     tracker: Tracker,
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved_json: Option<String>,
+    /// When the problems were last read, if there were none.
+    listed_at: Option<Instant>,
     has_logged_failure: bool,
     /// Whether the next poll is the first of a process that has not reported a database outage itself.
     may_follow_outage: bool,
@@ -68,6 +70,7 @@ impl AlertJob {
             id: Uuid::now_v7(),
             tracker,
             saved_json: None,
+            listed_at: None,
             has_logged_failure: false,
             may_follow_outage: false,
             fault: None,
@@ -113,7 +116,9 @@ impl AlertJob {
             Ok(NoticeLease::Acquired { ledger, previous_end }) => {
                 self.load_ledger(ledger);
                 self.report_interruption(previous_end, timing);
-                Box::pin(self.send_due(timing)).await;
+                if !self.can_skip_list(timing) {
+                    Box::pin(self.send_due(timing)).await;
+                }
             }
             Ok(NoticeLease::HeldByAnother) => {
                 self.saved_json = None;
@@ -123,6 +128,15 @@ impl AlertJob {
         }
         self.published_fault.send_replace(self.fault.take());
         timing.poll_interval()
+    }
+
+    /// While nothing is wrong and nothing happens, one poll in a few reads the problems. An outage that concerns an email
+    /// begins with a change, so it is reported no later.
+    fn can_skip_list(&self, timing: Timing) -> bool {
+        let interval = timing.idle_list_interval();
+        self.tracker.ledger.is_empty()
+            && self.listed_at.is_some_and(|at| at.elapsed() < interval)
+            && self.operator.store.database.activity.is_idle_for(interval)
     }
 
     /// A process that stops during a database outage can neither report its end nor record that it was reported. It
@@ -166,6 +180,7 @@ impl AlertJob {
 
     async fn send_due(&mut self, timing: Timing) {
         let mut problems = self.operator.problems().await;
+        self.listed_at = problems.is_empty().then(Instant::now);
         let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
         // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();

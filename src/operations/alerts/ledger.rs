@@ -238,6 +238,11 @@ impl Ledger {
             .insert(problem.key(), EndedProblem { description, ended_at: millis(now), recurrences: 0, unreported });
     }
 
+    /// Whether no problem is being watched, and no end is still to be reported.
+    pub(super) fn is_empty(&self) -> bool {
+        self.open.is_empty() && self.ended.values().all(|ended| ended.unreported.is_empty())
+    }
+
     pub(super) fn has_confirmed_problem(&self) -> bool {
         self.open.values().any(|open| open.is_confirmed)
     }

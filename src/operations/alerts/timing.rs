@@ -21,6 +21,11 @@ impl Timing {
         (self.confirm_after / 20).clamp(Duration::from_secs(1), Duration::from_secs(15))
     }
 
+    /// The time between two lists of the problems while the cluster is idle and has none: a minute.
+    pub(super) fn idle_list_interval(self) -> Duration {
+        self.confirm_critical_after().min(4 * self.poll_interval())
+    }
+
     /// How long a critical problem must last before it is reported: a minute.
     pub(super) fn confirm_critical_after(self) -> Duration {
         self.confirm_after / 5

@@ -14,7 +14,7 @@ mod worker;
 use std::{iter::zip, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -27,8 +27,11 @@ use endpoint::WebhookEndpoint;
 pub(crate) use endpoint::post_once;
 use worker::Worker;
 
-/// How often the poller looks for events and due retries.
+/// The shortest time between two polls for events and due retries. While other processes run, it is the only one.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The longest time between two polls of a process that runs alone. Its own changes wake it sooner.
+const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The delay after a database statement has failed.
 const DATABASE_RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -134,7 +137,7 @@ impl Webhooks {
     pub(crate) async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_cutoff = async {
-            let polling = run_periodically(POLL_INTERVAL, || self.poll(self.workers.get()));
+            let polling = self.poll_when_needed();
             stop.run_until_cancelled(async { tokio::join!(polling, self.maintain_regularly(&gauges)) }).await;
             sleep(self.drain_limit).await;
         };
@@ -171,11 +174,28 @@ impl Webhooks {
         while running.next().await.is_some() {}
     }
 
-    /// Adds events to the queue, and wakes the workers that have something to post. If no webhook has pending work,
-    /// this runs only one SQL statement.
-    async fn poll(&self, workers: Arc<WebhookWorkers>) -> Result<(), StoreError> {
+    async fn poll_when_needed(&self) {
+        let activity = &self.queue.database().activity;
+        let mut changes = activity.changes();
+        loop {
+            changes.mark_unchanged();
+            let Ok(next_due_in) = self.poll(self.workers.get()).await.inspect_err(log_failure) else {
+                sleep(DATABASE_RETRY_DELAY).await;
+                continue;
+            };
+            sleep(POLL_INTERVAL).await;
+            if activity.is_alone() {
+                drop(timeout(next_due_in.saturating_sub(POLL_INTERVAL), changes.changed()).await);
+            }
+        }
+    }
+
+    /// Adds events to the queue, and wakes the workers that have something to post. Returns how long the next poll can
+    /// wait if nothing changes. If no webhook has pending work, this runs only one SQL statement.
+    async fn poll(&self, workers: Arc<WebhookWorkers>) -> Result<Duration, StoreError> {
+        let mut wait = IDLE_POLL_INTERVAL;
         if workers.0.is_empty() {
-            return Ok(());
+            return Ok(wait);
         }
         let webhooks: Vec<_> = workers.0.iter().map(|worker| (&worker.client, &*worker.settings.kinds)).collect();
         for (worker, work) in zip(&workers.0, self.queue.webhook_work(&webhooks).await?) {
@@ -185,8 +205,10 @@ impl Webhooks {
             if work.to_enqueue || work.to_claim {
                 worker.due.notify_one();
             }
+            // One statement may not have queued all events.
+            wait = if work.to_enqueue { Duration::ZERO } else { wait.min(work.next_due_in.unwrap_or(wait)) };
         }
-        Ok(())
+        Ok(wait)
     }
 
     /// Updates the gauges, and removes queued webhooks whose events are gone. Does this periodically, and also after

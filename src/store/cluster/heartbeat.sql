@@ -67,6 +67,7 @@ senders as (
 )
 select
     (select count(*) from others) as "others!",
+    not exists (select from dispatcher where id <> $1 and seen_at > now() - $7::interval) as "is_alone!",
     array(select total from senders order by ordinal) as "senders!",
     array(select before from senders order by ordinal) as "before!",
     (select coalesce(sum(version), 0)::bigint from provider_state) as "states!",

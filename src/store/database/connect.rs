@@ -83,6 +83,7 @@ impl Database {
             hot_path_pool,
             slow_query_pool,
             clock: Clock::default(),
+            activity: Default::default(),
             schema: settings.schema.as_str().into(),
         }
     }

@@ -73,6 +73,7 @@ pub struct Database {
     /// connections of `general_pool`, rounded up. Never use it while holding one of its connections.
     pub(super) slow_query_pool: Runner,
     pub(super) clock: Clock,
+    pub(crate) activity: super::activity::Activity,
     pub(super) schema: Arc<str>,
 }
 

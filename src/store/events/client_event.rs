@@ -1,6 +1,6 @@
 //! A delivery event or status event in the form in which streams and webhooks send it to a client.
 
-use std::fmt;
+use std::{collections::HashMap, fmt};
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::{EventLog, EventRow};
 use crate::{
     email::delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
-    store::{Metadata, StoreError, error::unreadable},
+    store::{Metadata, StoreError, day::id_range, error::unreadable},
 };
 
 /// Identifies an event. It is the same in streams and in every attempt of a webhook.
@@ -73,7 +73,7 @@ pub enum EventBody {
     Status(StatusEvent),
 }
 
-/// An event, with the columns of its message that clients use to identify it.
+/// A delivery event or a status event.
 pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) message_id: Uuid,
     pub(in crate::store) fingerprint: i64,
@@ -90,31 +90,61 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) detail: String,
     /// Set for a status event, whose columns from `kind` to `detail` are empty.
     pub(in crate::store) status: Option<String>,
-    pub(in crate::store) correlation_id: Option<String>,
-    pub(in crate::store) idempotency_key: Option<String>,
-    pub(in crate::store) copy_of: Option<Uuid>,
-    pub(in crate::store) tags: Option<Vec<String>>,
-    pub(in crate::store) metadata: Option<Vec<u8>>,
-    /// How many recipients a status event has; 0 if the row was read for a webhook.
-    pub(in crate::store) recipients: i32,
     /// The number of attempts of the webhook; 0 in a stream.
     pub(in crate::store) attempts: i32,
 }
 
+/// The columns of a message that clients use to identify its events.
+#[derive(Default)]
+pub(in crate::store) struct EventMessage {
+    id: Uuid,
+    correlation_id: String,
+    idempotency_key: Option<String>,
+    copy_of: Option<Uuid>,
+    tags: Vec<String>,
+    metadata: Vec<u8>,
+    /// How many recipients it has.
+    pub(super) recipients: i32,
+}
+
 impl EventLog {
+    /// The stored messages of these rows, by ID. Runs one SQL statement if there are rows.
+    pub(in crate::store) async fn messages_of(
+        &self,
+        rows: &[ClientEventRow],
+    ) -> Result<HashMap<Uuid, EventMessage>, StoreError> {
+        if rows.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let ids: Vec<Uuid> = rows.iter().map(|row| row.message_id).collect();
+        let (min_id, max_id) = id_range(&ids);
+        let statement = || {
+            sqlx::query_file_as!(EventMessage, "src/store/events/messages.sql", &ids, min_id, max_id)
+                .fetch_all(&self.database.general_pool)
+        };
+        let messages = self.database.general_pool.with_retries("event_recipients", statement).await?;
+        Ok(messages.into_iter().map(|message| (message.id, message)).collect())
+    }
+
     /// The events of these rows, in their order. Runs one SQL statement if there are status events among them.
     pub(in crate::store) async fn read_events(
         &self,
         rows: Vec<ClientEventRow>,
+        messages: &HashMap<Uuid, EventMessage>,
     ) -> Result<Vec<ClientEvent>, StoreError> {
-        let mut events = rows.into_iter().map(ClientEventRow::into_event).collect::<Result<Vec<_>, _>>()?;
+        let removed = EventMessage::default();
+        let mut events = Vec::with_capacity(rows.len());
+        for row in rows {
+            let message = messages.get(&row.message_id).unwrap_or(&removed);
+            events.push(row.into_event(message)?);
+        }
         self.add_recipients(&mut events).await?;
         Ok(events)
     }
 }
 
 impl ClientEventRow {
-    fn into_event(self) -> Result<ClientEvent, StoreError> {
+    fn into_event(self, message: &EventMessage) -> Result<ClientEvent, StoreError> {
         let Self { kind, bounce_reason, permanent, cause, occurred_at, recipient, provider, code, detail, .. } = self;
         let row = EventRow { kind, bounce_reason, permanent, cause, occurred_at, recipient, provider, code, detail };
         let event = match self.status {
@@ -126,11 +156,11 @@ impl ClientEventRow {
             position: self.position,
             event,
             received_at: self.received_at,
-            correlation_id: self.correlation_id.filter(|id| !id.is_empty()),
-            idempotency_key: self.idempotency_key,
-            copy_of: self.copy_of,
-            tags: self.tags.unwrap_or_default(),
-            metadata: self.metadata.map(Metadata::decode).unwrap_or_default(),
+            correlation_id: Some(message.correlation_id.clone()).filter(|id| !id.is_empty()),
+            idempotency_key: message.idempotency_key.clone(),
+            copy_of: message.copy_of,
+            tags: message.tags.clone(),
+            metadata: Metadata::decode(message.metadata.clone()),
         })
     }
 }

@@ -3,10 +3,12 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use uuid::Uuid;
+
 use super::EventLog;
 use crate::{
     email::{delivery::IncomingEvent, message::MessageId},
-    store::{StoreError, database::BY_INDEX},
+    store::{StoreError, database::BY_INDEX, day::ids_sent_since},
 };
 
 /// An event younger than this may have arrived before the outcome of its attempt was stored, and with it the provider's
@@ -19,16 +21,23 @@ const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(1);
 impl EventLog {
     /// Fills in our message id for events that lack it, if their message is found. Runs no statement if all have it.
     pub(super) async fn add_message_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
-        self.look_up_provider_ids(events).await?;
-        let recent_since = self.database.clock.now() - RECENT_EVENT_AGE;
+        // Most events are about recent messages, and a lookup in all days opens the partition of each.
+        let now = self.database.clock.now();
+        let recent_ids = ids_sent_since(now, now);
+        self.look_up_provider_ids(events, recent_ids).await?;
+        let recent_since = now - RECENT_EVENT_AGE;
         if events.iter().any(|incoming| id_to_look_up(incoming).is_some() && incoming.event.at > recent_since) {
             tokio::time::sleep(SECOND_LOOKUP_DELAY).await;
-            self.look_up_provider_ids(events).await?;
+            self.look_up_provider_ids(events, recent_ids).await?;
         }
-        Ok(())
+        self.look_up_provider_ids(events, (Uuid::nil(), recent_ids.0)).await
     }
 
-    async fn look_up_provider_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
+    async fn look_up_provider_ids(
+        &self,
+        events: &mut [IncomingEvent],
+        (min_id, max_id): (Uuid, Uuid),
+    ) -> Result<(), StoreError> {
         let wanted: Vec<&str> = events.iter().filter_map(id_to_look_up).collect();
         if wanted.is_empty() {
             return Ok(());
@@ -45,12 +54,16 @@ impl EventLog {
                 from event
                 where provider_message_id is not null
                     and provider is not null
+                    and message_id >= $2
+                    and message_id <= $3
                     and left(provider_message_id, 200) collate "C"
                         = any (array(select left(id, 200) from unnest($1::text[]) as id))
                 group by provider, provider_message_id
                 having count(distinct message_id) = 1
                 "#,
-                &wanted as _
+                &wanted as _,
+                min_id,
+                max_id
             )
             .fetch_all(&mut tx)
             .await?;

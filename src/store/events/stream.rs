@@ -126,7 +126,7 @@ impl EventLog {
     }
 
     /// Returns up to `limit` events after a position, or fewer if they have many recipients or much metadata. Returns
-    /// `None` if events after that position may be missing. Runs two SQL statements, and a third one for status events.
+    /// `None` if events after that position may be missing. Runs up to four SQL statements.
     pub async fn events_after(
         &self,
         stream: &StreamSelection,
@@ -149,15 +149,17 @@ impl EventLog {
         if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);
         }
+        let messages = self.messages_of(&rows).await?;
         let mut recipients = 0;
         let fitting = rows.iter().take_while(|row| {
-            recipients += row.recipients;
+            let message = messages.get(&row.message_id).filter(|_| row.status.is_some());
+            recipients += message.map_or(0, |message| message.recipients);
             recipients <= MAX_RECIPIENTS
         });
         rows.truncate(fitting.count().max(1));
 
         // Metadata is measured once it is decoded, because a row of an older version has it in its compressed body.
-        let mut events = self.read_events(rows).await?;
+        let mut events = self.read_events(rows, &messages).await?;
         let mut metadata_bytes = 0;
         let fitting = events.iter().take_while(|event| {
             metadata_bytes += event.metadata.size_bytes();

@@ -13,7 +13,7 @@ use crate::{
         delivery::Status,
         message::{ClientId, MessageId},
     },
-    store::{NewMessage, StoreError, error::unreadable},
+    store::{NewMessage, StoreError, day::id_range, error::unreadable},
 };
 
 impl Outbox {
@@ -80,10 +80,13 @@ impl Outbox {
                 .await
         };
         let rows = self.database.general_pool.with_retries("accept", statement).await?;
+        let finished: Vec<Uuid> = rows.iter().filter(|row| row.status.is_none()).map(|row| row.message_id).collect();
+        let final_statuses = self.final_statuses(&finished).await?;
         let mut owners = HashMap::new();
         for row in rows {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
-            let status = row.status.as_deref().and_then(Status::parse);
+            let status =
+                row.status.as_ref().or(final_statuses.get(&row.message_id)).and_then(|name| Status::parse(name));
             // A key with a lifetime also expires when its message ends unsent. Other keys never expire.
             let is_key_expired = row.is_past_expiry.is_some_and(|is_past| is_past || has_ended_unsent(status));
             let index = usize::try_from(row.position - 1).unwrap_or(usize::MAX);
@@ -92,6 +95,37 @@ impl Outbox {
             }
         }
         Ok(owners)
+    }
+
+    /// This is a statement of its own, so that it opens only the partitions of these messages.
+    async fn final_statuses(&self, ids: &[Uuid]) -> Result<HashMap<Uuid, String>, StoreError> {
+        if ids.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let (min_id, max_id) = id_range(ids);
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select wanted.id as "id!", final.status::text as "status!"
+                from unnest($1::uuid[]) as wanted (id)
+                cross join lateral (
+                    select status
+                    from event
+                    where event.message_id = wanted.id
+                        and event.message_id >= $2
+                        and event.message_id <= $3
+                        and event.status is not null
+                    limit 1
+                ) as final
+                "#,
+                ids,
+                min_id,
+                max_id
+            )
+            .fetch_all(&self.database.general_pool)
+        };
+        let rows = self.database.general_pool.with_retries("accept", statement).await?;
+        Ok(rows.into_iter().map(|row| (row.id, row.status)).collect())
     }
 
     /// Deletes the idempotency keys of these messages. A key that another message has taken meanwhile is kept.

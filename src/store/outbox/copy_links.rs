@@ -10,7 +10,11 @@ use super::Outbox;
 use crate::{
     email::message::{MessageId, RecipientIndex},
     monitoring::telemetry::log,
-    store::{NewMessage, StoreError, database::Tx},
+    store::{
+        NewMessage, StoreError,
+        database::Tx,
+        day::{Day, id_range, ids_since},
+    },
 };
 
 pub(crate) struct NewCopy {
@@ -169,8 +173,9 @@ impl Outbox {
         if first_ids.is_empty() {
             return Ok(());
         }
+        let (min_id, max_id) = ids_since(Day::from_id(id_range(first_ids).0).start(), self.database.clock.now());
         let statement = || {
-            sqlx::query_file_scalar!("src/store/outbox/needless_copies.sql", first_ids)
+            sqlx::query_file_scalar!("src/store/outbox/needless_copies.sql", first_ids, min_id, max_id)
                 .fetch_all(&self.database.general_pool)
         };
         let needless = self.database.general_pool.with_retries("cancel", statement).await?;

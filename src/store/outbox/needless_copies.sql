@@ -4,7 +4,8 @@
 -- A bulk or automatic resend (`is_exclusive`) makes a copy only for an email that has not arrived. Any other copy is
 -- sent on purpose if the delivery was known when it was made.
 --
---  $1  the first messages
+--  $1      the first messages
+--  $2, $3  the lowest and the highest id that a copy of them can have
 with recursive link (first_id, copy_id, is_exclusive) as (
     select id, id, false
     from unnest($1::uuid[]) as wanted (id)
@@ -33,6 +34,8 @@ reached as materialized (
         select accepted_at, recipients, cardinality(recipients) as recipient_count
         from message
         where message.id = link.copy_id
+            and message.id >= $2
+            and message.id <= $3
             and exists (select from pending where pending.id = link.copy_id)
         limit 1
     ) as copy

@@ -150,7 +150,7 @@ impl Outbox {
             join pg_class as day
                 on day.relnamespace = parent.relnamespace
                 and day.relkind = 'r'
-                and day.relname ~ ('^' || parent.relname || '_[0-9]{8}$')
+                and starts_with(day.relname, parent.relname || '_')
             left join pg_inherits
                 on pg_inherits.inhrelid = day.oid
                 and pg_inherits.inhparent = parent.oid

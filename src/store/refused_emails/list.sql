@@ -13,6 +13,7 @@
 --  $8      the maximum number of rows
 --  $9      the maximum number of rows for each client and reason
 --  $10     the loose spelling of each word of $7, which may be found in its place
+--  $11, $12  the lowest and the highest id of a message since $3, so that only the partitions between them are read
 with matching as (
     select id, row_number() over (partition by client, reason order by id desc) as position
     from refused_email
@@ -67,15 +68,14 @@ cross join lateral (
         end as subject
 ) as encoded
 left join lateral (
-    select message.id
+    select idempotency.message_id as id
     from idempotency
-    join message on message.id = idempotency.message_id
     where wanted.has_key
         and not wanted.is_key_reused
         and idempotency.client = refused.client
         and idempotency.key = refused.idempotency_key
         -- A temporary refusal may have met the retry of an email that was accepted before.
-        and (refused.is_temporary or message.accepted_at > wanted.since)
+        and (refused.is_temporary or idempotency.message_id >= encoded.min_id)
     limit 1
 ) as by_key on true
 left join lateral (
@@ -87,6 +87,8 @@ left join lateral (
         where not wanted.has_key
             and not wanted.is_key_reused
             and id >= encoded.min_id
+            and id >= $11
+            and id <= $12
             and (hashtext(lower(recipients[1])), id) >= (wanted.recipient_hash, encoded.min_id)
             and hashtext(lower(recipients[1])) <= wanted.recipient_hash
         order by hashtext(lower(recipients[1])), id

@@ -17,6 +17,7 @@ use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, ad
 use crate::{
     email::message::{ClientId, EmailAddress},
     monitoring::telemetry::log,
+    store::day::ids_since,
 };
 pub(crate) use queue::NewRefusal;
 use queue::Queue;
@@ -78,6 +79,7 @@ impl RefusedEmails {
     pub(crate) fn add(&self, refusal: NewRefusal) {
         self.unwritten.queue.lock().add(refusal, self.database.clock().now());
         self.unwritten.added.notify_one();
+        self.database.activity.record_change();
     }
 
     /// Waits until a refusal has been added since this last returned.
@@ -167,6 +169,8 @@ impl RefusedEmails {
     ) -> Result<Vec<RefusedEmail>, StoreError> {
         let recipient = filter.recipient.as_deref().map(|address| AddressPattern::new(address).exact());
         let (words, loose_words) = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
+        let since = filter.accepted_after.unwrap_or(OffsetDateTime::UNIX_EPOCH);
+        let (min_id, max_id) = ids_since(since.saturating_sub(time::Duration::MINUTE), self.database.clock().now());
         let statement = || {
             sqlx::query_file_as!(
                 RefusedEmail,
@@ -180,7 +184,9 @@ impl RefusedEmails {
                 &words,
                 i64::try_from(limit).unwrap_or(i64::MAX),
                 i64::try_from(limit_per_group).unwrap_or(i64::MAX),
-                &loose_words
+                &loose_words,
+                min_id,
+                max_id
             )
             .fetch_all(&self.database.general_pool)
         };

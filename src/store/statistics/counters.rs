@@ -99,6 +99,7 @@ impl StatisticsStore {
             counts.traffic.record_event(now);
             counts.deliveries.count_events(kind, with_message);
         });
+        self.database.activity.record_change();
     }
 
     /// Records that a post to the provider's event endpoint has just been refused. Anybody can cause that, so it is
@@ -113,6 +114,7 @@ impl StatisticsStore {
     pub(in crate::store) fn count_accepted(&self, messages: &[&Message]) {
         self.counters.update(minute_of(self.database.clock.now()), |minute| minute.accepted += messages.len() as u64);
         self.count_accepted_by_client(messages.iter().copied());
+        self.database.activity.record_change();
     }
 
     /// Reports how many messages have changed their status. Unless it is zero, the statistics writer recounts the
@@ -122,6 +124,7 @@ impl StatisticsStore {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.
             self.counters.update(minute_of(self.database.clock.now()), |_| {});
+            self.database.activity.record_change();
         }
     }
 }

@@ -1,9 +1,10 @@
 -- Returns the domains that have rejected many addresses as unknown in a short time, although emails had been delivered
 -- to those addresses. The period lasts from the first such entry to the last, in whole milliseconds.
 --
---  $1  how far to look back
---  $2  the minimum number of addresses that had a delivery
---  $3  the minimum share of suppressed recipients among the domain's emails of that time, in percent
+--  $1      how far to look back
+--  $2      the minimum number of addresses that had a delivery
+--  $3      the minimum share of suppressed recipients among the domain's emails of that time, in percent
+--  $4, $5  the lowest and the highest id of the messages that count, so that only those partitions are read
 with recent as materialized (
     select
         address, domain, created_at, message_id,
@@ -62,6 +63,8 @@ delivered as materialized (
         offset 0
     ) as report
     where exists (select from sample)
+        and message.id >= $4
+        and message.id <= $5
         and (
             hashtext(lower(recipients[1])) = any (array(select hashtext(address) from sample))
             or cardinality(recipients) > 1
@@ -104,6 +107,8 @@ where (
         from message
         where id >= burst.first_id
             and id <= burst.last_id
+            and id >= $4
+            and id <= $5
         order by id desc
         limit 2000
     ) as sent

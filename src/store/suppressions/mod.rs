@@ -12,9 +12,12 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
-use crate::email::{
-    delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
-    message::{ClientId, EmailAddress, Message, MessageId},
+use crate::{
+    email::{
+        delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
+        message::{ClientId, EmailAddress, Message, MessageId},
+    },
+    store::day::ids_since,
 };
 
 /// Which entries to list. All conditions must hold.
@@ -235,20 +238,37 @@ impl SuppressionList {
     }
 
     /// Finds bursts of the last `max_age` in which a domain rejected at least `min_percent` of its recipients, and at
-    /// least `min_delivered` addresses that had a delivery. Runs one SQL statement.
+    /// least `min_delivered` addresses that had a delivery in the month before. Runs one SQL statement, and a second one
+    /// after many bounces.
     pub(crate) async fn bounce_bursts(
         &self,
         max_age: Duration,
         min_delivered: u32,
         min_percent: u32,
     ) -> Result<Vec<BounceBurst>, StoreError> {
+        let database = &self.database.slow_query_pool;
+        let check = || {
+            sqlx::query_file_scalar!(
+                "src/store/suppressions/may_have_burst.sql",
+                interval(max_age),
+                i64::from(min_delivered)
+            )
+            .fetch_one(database)
+        };
+        if !database.with_retries("recent_bounces", check).await? {
+            return Ok(Vec::new());
+        }
+        let now = self.database.clock.now();
+        let (min_id, max_id) = ids_since(now - max_age - time::Duration::days(30), now);
         let statement = || {
             sqlx::query_file_as!(
                 BounceBurst,
                 "src/store/suppressions/bursts.sql",
                 interval(max_age),
                 i64::from(min_delivered),
-                i64::from(min_percent)
+                i64::from(min_percent),
+                min_id,
+                max_id
             )
             .fetch_all(&self.database.slow_query_pool)
         };

@@ -32,9 +32,6 @@ select
     stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",
     stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
     stored.detail as "detail!", stored.cause as "cause?", stored.status,
-    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?", sent.copy_of as "copy_of?",
-    sent.tags as "tags?", sent.metadata as "metadata?",
-    0 as "recipients!",
     claimed.attempts
 from claimed
 cross join lateral (
@@ -52,19 +49,4 @@ cross join lateral (
         and position = claimed.position
     limit 1
 ) as stored
--- The `limit` makes the planner look up each event's message in a single partition.
-left join lateral (
-    select
-        correlation_id, idempotency_key, tags,
-        stored_metadata(metadata, size_bytes, content) as metadata,
-        case when starts_with(message.idempotency_key, 'copy:') then (
-            select first_id
-            from copy_link
-            where copy_link.client = message.client
-                and copy_link.idempotency_key = message.idempotency_key
-        ) end as copy_of
-    from message
-    where message.id = stored.message_id
-    limit 1
-) as sent on true
 order by claimed.position

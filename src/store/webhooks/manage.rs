@@ -135,6 +135,7 @@ impl WebhookQueue {
                 .fetch_all(&self.database.general_pool)
             };
             let positions = self.database.general_pool.with_retries("webhook_retry", statement).await?;
+            self.database.activity.record_change();
             count += positions.len();
             let Some(last) = positions.into_iter().max() else { return Ok(count) };
             after = last;

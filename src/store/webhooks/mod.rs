@@ -4,6 +4,9 @@
 //! A status event says that a message has ended; a delivery event is a provider's report. A client's status events have
 //! their own cursor and queue rows, in which the column `client` holds the result of the SQL function
 //! `status_log(client)`. So an older version that does not know status events neither skips nor claims them.
+//!
+//! These statements run for each event, and take longer to plan than to run. So they use the pool with cached plans, and
+//! must not read `message` or `event`: a cached plan would open the partitions of all days.
 
 pub(super) mod manage;
 
@@ -27,6 +30,8 @@ pub struct WebhookWork {
     pub to_enqueue: bool,
     /// Whether a webhook in the client's queue is due.
     pub to_claim: bool,
+    /// The time until the next webhook in that queue is due.
+    pub next_due_in: Option<Duration>,
 }
 
 /// Which webhooks a claim may take.
@@ -82,15 +87,19 @@ enum Log {
 
 struct WorkRow {
     to_enqueue: bool,
-    to_claim: bool,
     to_subscribe: bool,
     to_publish: bool,
+    next_due_in_seconds: Option<f64>,
 }
 
 impl WebhookQueue {
     /// The database's clock, as last measured.
     pub fn clock(&self) -> &Clock {
         self.database.clock()
+    }
+
+    pub(crate) fn database(&self) -> &Database {
+        &self.database
     }
 
     /// Returns the pending work for each webhook, in input order. A webhook is given as a client and the event kinds
@@ -111,7 +120,14 @@ impl WebhookQueue {
             self.events.publish_status_events().await?;
             rows = self.read_work(webhooks).await?;
         }
-        Ok(rows.iter().map(|row| WebhookWork { to_enqueue: row.to_enqueue, to_claim: row.to_claim }).collect())
+        let work = rows.iter().map(|row| WebhookWork {
+            to_enqueue: row.to_enqueue,
+            to_claim: row.next_due_in_seconds.is_some_and(|seconds| seconds <= 0.0),
+            next_due_in: row
+                .next_due_in_seconds
+                .map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()),
+        });
+        Ok(work.collect())
     }
 
     async fn read_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WorkRow>, StoreError> {
@@ -120,9 +136,9 @@ impl WebhookQueue {
         let length = interval(self.events.subscription_length);
         let statement = || {
             sqlx::query_file_as!(WorkRow, "src/store/webhooks/work.sql", &clients as _, &kinds, length)
-                .fetch_all(&self.database.general_pool)
+                .fetch_all(&self.database.hot_path_pool)
         };
-        self.database.general_pool.with_retries("webhook_poll", statement).await
+        self.database.hot_path_pool.with_retries("webhook_poll", statement).await
     }
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
@@ -139,12 +155,12 @@ impl WebhookQueue {
         let is_status = log == Log::Status;
         let statement = || {
             sqlx::query_file!("src/store/webhooks/enqueue.sql", client.as_str(), kinds, ENQUEUE_BATCH, is_status)
-                .execute(&self.database.general_pool)
+                .execute(&self.database.hot_path_pool)
         };
-        self.database.general_pool.with_retries("webhook_enqueue", statement).await.map(drop)
+        self.database.hot_path_pool.with_retries("webhook_enqueue", statement).await.map(drop)
     }
 
-    /// Claims up to `limit` webhooks. Runs one SQL statement, and a second one for status events.
+    /// Claims up to `limit` webhooks. Runs one SQL statement, and up to two more to read their messages.
     pub async fn claim_webhooks(
         &self,
         client: &ClientId,
@@ -163,11 +179,12 @@ impl WebhookQueue {
                 interval(lease),
                 selection == WebhookSelection::FirstAttempts
             )
-            .fetch_all(&self.database.general_pool)
+            .fetch_all(&self.database.hot_path_pool)
         };
-        let rows = self.database.general_pool.with_retries("webhook_claim", statement).await?;
+        let rows = self.database.hot_path_pool.with_retries("webhook_claim", statement).await?;
         let attempts: Vec<u32> = rows.iter().map(|row| row.attempts.unsigned_abs()).collect();
-        let events = self.events.read_events(rows).await?;
+        let messages = self.events.messages_of(&rows).await?;
+        let events = self.events.read_events(rows, &messages).await?;
 
         let mut claimed = Vec::with_capacity(events.len());
         for (event, attempt) in zip(events, attempts) {
@@ -201,9 +218,14 @@ impl WebhookQueue {
                 &delays as _,
                 interval(retry_for)
             )
-            .execute(&self.database.general_pool)
+            .execute(&self.database.hot_path_pool)
         };
-        self.database.general_pool.with_retries("webhook_settle", statement).await.map(drop)
+        self.database.hot_path_pool.with_retries("webhook_settle", statement).await?;
+        if outcomes.iter().any(|outcome| outcome.error.is_some()) {
+            // The poller has to learn when the retry is due.
+            self.database.activity.record_change();
+        }
+        Ok(())
     }
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. Runs one SQL

@@ -18,14 +18,16 @@ use time::OffsetDateTime;
 use tokio::process::Command;
 
 use super::server::connect;
+use crate::server::console::visitor::Visitor;
 use crate::support::{
-    caller::{email_to, until},
+    caller::{email_to, emails, until},
     documents::blocks,
     intake_source::{ORDER, Shop, reports},
-    own_server::{own_server, program_of, unrelated_server},
+    own_server::{own_server, program_of, small_server, unrelated_server},
     process::Process,
     program::{CommandOutput, postrider, run},
     setup::Setup,
+    web::WebPort,
 };
 
 /// An outbox, a second server for its backup, a source with the log reader, and a provider.
@@ -39,7 +41,12 @@ struct Site {
 
 impl Site {
     async fn new() -> Self {
-        let (first, second, mut shop) = tokio::join!(own_server(), unrelated_server(), Shop::new("log"));
+        let (first, second) = tokio::join!(own_server(), unrelated_server());
+        Self::on(first, second).await
+    }
+
+    async fn on(first: Postgres, second: Postgres) -> Self {
+        let mut shop = Shop::new("log").await;
         let gateway = HttpServer::start(HttpOptions::default()).await.unwrap();
         shop.setup = shop.setup.set("providers.nobody.url", gateway.url()).unset("process.roles");
         Self { first, second, shop, gateway, folder: tempfile::tempdir().unwrap() }
@@ -189,5 +196,39 @@ async fn a_move_loses_nothing_and_duplicates_nothing() {
     report(&site.second, &ids[0], "after").await;
     let output = events(&process, &["--cursor", &cursor]).await;
     assert!(output.expect_success().contains("\"after\"") && !output.out.contains("\"before\""), "{output:?}");
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_year_of_tables_works_on_a_server_with_25_connections() {
+    let (first, second) = tokio::join!(small_server(), small_server());
+    let mut site = Site::on(first, second).await;
+    site.shop.setup = site.setup().set("retention.finished", "400days").set("web.listen", "127.0.0.1:0");
+    site.shop.setup = site.setup().set("console.keys", vec![config::KeyHash::from_key(b"k3y").to_string()]);
+    let process = site.serve(&site.first).await;
+    let store = store_on(&site.first).await;
+    for age in 1..=365 {
+        store.outbox.create_partitions_of(OffsetDateTime::now_utc().date() - time::Duration::days(age)).await.unwrap();
+    }
+    store.close().await;
+
+    let ids = process.send_all(emails("customer", 20)).await;
+    process.wait_for_all(&ids, Status::SuccessSent).await;
+    report(&site.first, &ids[0], "before").await;
+    site.follow("pg_dump", &site.first, &[]).await;
+    process.finish().await;
+    site.follow("pg_restore", &site.second, &[]).await;
+
+    let process = site.serve(&site.second).await;
+    process.wait_for(&process.send(email_to("ada@example.org")).await, Status::SuccessSent).await;
+    assert!(events(&process, &[]).await.expect_success().contains("before"));
+    let found = run(postrider(["list", "--search", "customer", "--address", process.url()])).await;
+    assert!(found.expect_success().contains(&ids[0]), "{found:?}");
+    let console =
+        Visitor::of_console(format!("{}/console/", WebPort::of(&process).await.url)).await.sign_in("k3y").await;
+    for page in ["", "messages?search=ada%40example.org", "refused", &format!("message?id={}", ids[0])] {
+        console.get(page).await.assert(200, "Sign out");
+    }
     process.finish().await;
 }

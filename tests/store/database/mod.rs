@@ -4,6 +4,7 @@ mod backup;
 mod encoding;
 mod limits;
 mod login;
+mod old_days;
 mod requirements;
 mod server;
 mod tls;

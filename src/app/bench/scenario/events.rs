@@ -16,7 +16,7 @@ use crate::{
             service::{TestService, milliseconds},
             testbed::Testbed,
         },
-        sandbox::events::{EventEndpoint, random_secret},
+        sandbox::events::random_secret,
     },
     proto::v1::ProviderMode,
 };
@@ -43,9 +43,7 @@ pub(super) async fn events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         ("POSTRIDER_PROVIDERS__SMTP__EVENTS__SECRET", secret.clone()),
     ];
     service.start_processes(testbed.program, 1, testbed.scale.callers, &environment).await?;
-    let listener = service.processes[0].events_address;
-    let listener = listener.ok_or_else(|| BenchError::Other("the service does not listen for events".to_owned()))?;
-    let endpoint = EventEndpoint::new(listener, Protocol::Smtp.as_str(), &secret)?;
+    let endpoint = service.event_endpoint(&secret)?;
     let mut load = EventLoad::new(testbed, service.schema.clone(), messages, endpoint);
 
     let alone = alone(testbed, &service, &mut load).await?;

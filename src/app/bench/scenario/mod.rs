@@ -4,6 +4,7 @@ mod database;
 mod events;
 mod failover;
 mod latency;
+mod ordinary;
 mod process;
 mod search;
 mod sizes;
@@ -24,7 +25,7 @@ pub struct Scenario {
 }
 
 /// Every scenario, in the order in which they run.
-pub static SCENARIOS: [Scenario; 20] = [
+pub static SCENARIOS: [Scenario; 21] = [
     Scenario {
         name: "floors",
         about: "the most commits, records and rows per second that the database does",
@@ -94,6 +95,11 @@ pub static SCENARIOS: [Scenario; 20] = [
         name: "status-events",
         about: "messages per second and CPU per message with status events, by stream and by webhook",
         run: |testbed| Box::pin(status_events::status_events(testbed)),
+    },
+    Scenario {
+        name: "ordinary",
+        about: "Postgres's CPU and memory for a few emails with events and webhooks, as the days of tables grow",
+        run: |testbed| Box::pin(ordinary::ordinary(testbed)),
     },
     Scenario {
         name: "search",

@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// How many events a client has received.
-type Received = watch::Sender<u64>;
+pub(super) type Received = watch::Sender<u64>;
 
 /// Measures messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived.
 /// Compares three services: one without status events, one that streams them, and one that posts them to a webhook.
@@ -36,7 +36,7 @@ pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow
     let streamed = Received::default();
     let posted = Received::default();
     let mut clients = JoinSet::new();
-    let webhook = start_endpoint(posted.clone(), &mut clients).await?;
+    let webhook = start_endpoint("SENT", posted.clone(), &mut clients).await?;
     let mut services = Vec::new();
     for environment in [&[][..], &[], &webhook] {
         let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
@@ -80,8 +80,12 @@ async fn measure(service: &TestService, messages: u64, received: Option<&Receive
 }
 
 /// Starts an endpoint that accepts every request, and returns the environment variables that configure it as the
-/// service's webhook.
-async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&'static str, String); 4], BenchError> {
+/// service's webhook for these kinds of events.
+pub(super) async fn start_endpoint(
+    kinds: &str,
+    posted: Received,
+    tasks: &mut JoinSet<()>,
+) -> Result<[(&'static str, String); 4], BenchError> {
     let listener = TcpListener::bind("127.0.0.1:0").await.map_err(with_context("no port for a webhook"))?;
     let address = listener.local_addr().map_err(with_context("no port for a webhook"))?;
     let count = move |_: Bytes| {
@@ -92,7 +96,7 @@ async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&
     Ok([
         ("POSTRIDER_EVENTS__WEBHOOK__URL", format!("http://{address}/")),
         ("POSTRIDER_EVENTS__WEBHOOK__SECRET", format!("whsec_{}", "A".repeat(44))),
-        ("POSTRIDER_EVENTS__WEBHOOK__KINDS", "SENT".to_owned()),
+        ("POSTRIDER_EVENTS__WEBHOOK__KINDS", kinds.to_owned()),
         ("POSTRIDER_EVENTS__WEBHOOK__ALLOW_PRIVATE_ADDRESSES", "true".to_owned()),
     ])
 }

@@ -11,6 +11,7 @@ use crate::{
     email::message::{MessageId, RecipientIndex},
     store::{
         StoreError,
+        day::{Day, ids_since},
         error::{interval, unreadable},
     },
 };
@@ -100,13 +101,21 @@ impl EventLog {
         Ok(())
     }
 
-    /// The recipients that have waited longest at each domain. Runs one SQL statement.
+    /// The recipients that have waited longest at each domain. Runs two SQL statements, or one if none waits.
     pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
+        let mut blocked = BlockedRecipients::default();
+        let oldest = || {
+            sqlx::query_scalar!("select message_id from blocked_recipient where copy_id is null order by 1 limit 1")
+                .fetch_optional(&self.database.slow_query_pool)
+        };
+        let Some(oldest) = self.database.slow_query_pool.with_retries("resend_blocked", oldest).await? else {
+            return Ok(blocked);
+        };
+        let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.database.clock.now());
         let statement = || {
-            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS)
+            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS, min_id, max_id)
                 .fetch_all(&self.database.slow_query_pool)
         };
-        let mut blocked = BlockedRecipients::default();
         for row in self.database.slow_query_pool.with_retries("resend_blocked", statement).await? {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
             blocked.unrefused_copies.insert(row.domain.clone(), row.unrefused_copies.unsigned_abs());

@@ -6,6 +6,7 @@
 --  $4      the maximum number of messages, and of test emails
 --  $5      how many messages of all providers to scan for them
 --  $6, $7  for each trial its ID and its recipient domain, with subdomains; null for all domains
+--  $8, $9  the lowest and the highest id, so that only the partitions between them are read
 --
 -- `offered` holds the zero-based indexes of the recipients that were offered to the provider; null means all of them.
 -- `last_provider` and `last_class` describe the last attempt, if the row that finished the message is not an attempt
@@ -17,6 +18,8 @@ with last_messages as (
         from event
         where finished_at > $2
             and finished_at <= $3
+            and message_id >= $8
+            and message_id <= $9
         order by finished_at desc
         limit $5
     ) as finished
@@ -40,6 +43,8 @@ messages as (
         select coalesce(finished_at, at) as sent_at, offered
         from event
         where event.message_id = trials.id
+            and event.message_id >= $8
+            and event.message_id <= $9
             and event.provider = $1
             and event.class = 'ACCEPTED'
         limit 1
@@ -67,6 +72,8 @@ emails as materialized (
         select accepted_at, sender, recipients
         from message
         where message.id = messages.id
+            and message.id >= $8
+            and message.id <= $9
         limit 1
     ) as stored
     union all

@@ -25,6 +25,7 @@ use crate::{
         ERASED_ADDRESS, StoreError,
         cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
         database::{BY_INDEX, Tx},
+        day::{Day, ids_sent_since, ids_since},
         error::interval,
     },
 };
@@ -192,13 +193,24 @@ impl DemotionCheck {
     }
 
     async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<ReportedEvent>> {
+        let oldest = sqlx::query_file_scalar!(
+            "src/store/events/demotion_check/oldest_reported.sql",
+            self.provider,
+            after,
+            last,
+            MAX_REPORTS as i64
+        );
+        let Some(oldest) = oldest.fetch_optional(&mut *tx).await? else { return Ok(Vec::new()) };
+        let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.events.database.clock.now());
         let statement = sqlx::query_file!(
             "src/store/events/demotion_check/reports.sql",
             self.provider,
             after,
             last,
             MAX_REPORTS as i64,
-            ERASED_ADDRESS
+            ERASED_ADDRESS,
+            min_id,
+            max_id
         );
         let reports = statement.fetch_all(tx).await?.into_iter().filter_map(|row| {
             Some(ReportedEvent {
@@ -227,6 +239,8 @@ impl DemotionCheck {
                 trial_domains.push(demotion.scope.recipient_domain.as_deref());
             }
         }
+        let (min_id, max_id) = ids_sent_since(now - MAX_EVIDENCE_AGE, now);
+        let min_id = trial_ids.iter().copied().fold(min_id, Ord::min);
         let statement = sqlx::query_file!(
             "src/store/events/demotion_check/emails.sql",
             self.provider,
@@ -235,7 +249,9 @@ impl DemotionCheck {
             MAX_EMAILS as i64,
             MAX_SCANNED_MESSAGES,
             &trial_ids,
-            &trial_domains as _
+            &trial_domains as _,
+            min_id,
+            max_id
         );
         let (mut emails, mut trials) = (Vec::new(), Vec::new());
         for row in statement.fetch_all(tx).await?.into_iter().filter(|row| row.recipient != ERASED_ADDRESS) {

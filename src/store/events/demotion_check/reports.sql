@@ -4,6 +4,7 @@
 --  $2, $3  the range of positions; the start is exclusive
 --  $4      the maximum number of events to read, of all providers
 --  $5      the replacement for an erased address
+--  $6, $7  the lowest and the highest id of their messages, so that only the partitions between them are read
 --
 -- The index is on (client, position), so events are read per client. Every client that has sent has a row in `lane`.
 with newest as materialized (
@@ -38,12 +39,16 @@ cross join lateral (
     select sender, accepted_at
     from message
     where message.id = newest.message_id
+        and message.id >= $6
+        and message.id <= $7
     limit 1
 ) as stored
 left join lateral (
     select finished_at
     from event
     where event.message_id = newest.message_id
+        and event.message_id >= $6
+        and event.message_id <= $7
         and event.status is not null
     limit 1
 ) as final on true

@@ -59,9 +59,9 @@ impl EventLog {
                 MAX_BATCH_EVENTS,
                 transaction::EVENT_POSITIONS_LOCK
             )
-            .fetch_one(&self.database.general_pool)
+            .fetch_one(&self.database.hot_path_pool)
         };
-        while self.database.general_pool.with_retries("publish_events", statement).await? == MAX_BATCH_EVENTS {}
+        while self.database.hot_path_pool.with_retries("publish_events", statement).await? == MAX_BATCH_EVENTS {}
         Ok(())
     }
 

@@ -1,15 +1,18 @@
 -- Reads the next batch of messages whose report timeout has passed. A message is added to `unreported` if the provider
 -- accepted it and it has no delivery event. Returns whether there may be more to read.
 --
---  $1  the provider
---  $2  the provider's cursor over sent messages (`sent_until`)
---  $3  the timeout
---  $4  the size of a batch; messages that finished at the same time as the last one are included too
+--  $1      the provider
+--  $2      the provider's cursor over sent messages (`sent_until`)
+--  $3      the timeout
+--  $4      the size of a batch; messages that finished at the same time as the last one are included too
+--  $5, $6  the lowest and the highest id, so that only the partitions between them are read
 with last_of_batch as materialized (
     select finished_at
     from event
     where finished_at > $2
         and finished_at <= now() - $3::interval
+        and message_id >= $5
+        and message_id <= $6
     order by finished_at
     offset $4::bigint - 1
     limit 1
@@ -30,6 +33,8 @@ added as (
     ) as reported on true
     where event.finished_at > $2
         and event.finished_at <= (select ends_at from batch)
+        and event.message_id >= $5
+        and event.message_id <= $6
         and event.status = 'SUCCESS_SENT'
         and coalesce(event.last_provider, event.provider) = $1
         and coalesce(event.last_class, event.class) = 'ACCEPTED'

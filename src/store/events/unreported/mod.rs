@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::EventLog;
 use crate::{
     monitoring::telemetry::UnreportedMessages,
-    store::{StoreError, database::BY_INDEX, error::interval},
+    store::{StoreError, database::BY_INDEX, day::ids_sent_since, error::interval},
 };
 
 /// How long a message still counts as unreported after `ReportCheck::timeout` has passed.
@@ -85,8 +85,16 @@ impl ReportCheck {
             batch
         );
         let more_to_remove = remove.fetch_one(&mut tx).await?;
-        let add =
-            sqlx::query_file_scalar!("src/store/events/unreported/add.sql", provider, check.sent_until, timeout, batch);
+        let (min_id, max_id) = ids_sent_since(check.sent_until, self.events.database.clock.now());
+        let add = sqlx::query_file_scalar!(
+            "src/store/events/unreported/add.sql",
+            provider,
+            check.sent_until,
+            timeout,
+            batch,
+            min_id,
+            max_id
+        );
         let more_to_add = add.fetch_one(&mut tx).await?;
         tx.commit().await?;
         Ok(more_to_remove || more_to_add)
