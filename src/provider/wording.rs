@@ -1,4 +1,4 @@
-//! Reads the text of a provider's refusal: finds phrases as whole words, and leaves out what the provider only quotes.
+//! Leaves out of a provider's refusal what the provider only quotes.
 //!
 //! Anybody can choose a recipient's address, a name or the reply of a receiving server. So such text must not decide
 //! about our account, quota or sender domain. The adapters read a refusal again without it, and believe the reading
@@ -11,33 +11,9 @@ use crate::email::delivery::ProviderSignal;
 /// What stands for a quotation. It has the form of an address, which no phrase matches.
 const PLACEHOLDER: &str = "quoted@text.invalid";
 
-/// The endings with which a word is still the same word.
-const INFLECTIONS: [&str; 6] = ["", "s", "es", "d", "ed", "ing"];
-
 /// The phrases with which Postfix, qmail, Exim and Exchange introduce the reply of a receiving server.
 const BEFORE_RECEIVER_REPLY: [&str; 5] =
     [" said:", "undeliverable address:", "unverified address:", "callout verification failed", "server returned"];
-
-/// Whether a lowercase text has the words of a phrase, or inflections of them. In a phrase, `*` matches any text, `_`
-/// one optional word, and `~` any ending of a word.
-pub(super) fn contains_words(text: &str, phrase: &str) -> bool {
-    if let Some((before, last_word)) = phrase.split_once(" _ ") {
-        let mut next_words = texts_after(text, before).flat_map(|rest| rest.split_whitespace().take(2));
-        return next_words.any(|word| contains_words(word, last_word));
-    }
-    phrase.split('*').try_fold(text, |rest, part| texts_after(rest, part).next()).is_some()
-}
-
-/// The rest of the text after each occurrence of the words.
-fn texts_after<'a>(text: &'a str, words: &'a str) -> impl Iterator<Item = &'a str> {
-    text.match_indices(words.trim_end_matches('~')).filter_map(move |(start, found)| {
-        let after = &text[start + found.len()..];
-        let rest = after.trim_start_matches(char::is_alphanumeric);
-        let ending = &after[..after.len() - rest.len()];
-        let starts_word = !text[..start].ends_with(char::is_alphanumeric);
-        (starts_word && (words.ends_with('~') || INFLECTIONS.contains(&ending))).then_some(rest)
-    })
-}
 
 /// The end of the text, from where it repeats the reply of a receiving server; `None` if it does not.
 pub(super) fn receiver_reply(text: &str) -> Option<&str> {

@@ -1,5 +1,7 @@
 //! Recognizes deferrals that say nothing about the provider, because they are about one mailbox or are routine.
 
+use crate::primitives::phrase::Fit;
+
 /// Enhanced status codes without their class: unknown mailbox, unknown domain, null MX, full mailbox (RFC 3463 and RFC
 /// 7505), and Exchange Online's limits for what one recipient receives in an hour.
 const STATUS_CODES: [&str; 6] = ["1.1", "1.2", "1.10", "2.2", "2.121", "2.122"];
@@ -67,19 +69,18 @@ pub(crate) fn is_mailbox_deferral(code: &str, detail: &str) -> bool {
         return true;
     }
 
-    let words = spaced_words(detail);
-    let has_phrase = |phrase: &&str| words.contains(&format!(" {phrase} "));
-    let is_greylisting = words.contains(" greylist") || words.contains(" graylist");
-    PHRASES.iter().any(has_phrase) && (is_greylisting || !ABOUT_SENDER.iter().any(has_phrase))
+    let words = plain_words(detail);
+    let is_greylisting = Fit::Words.contains(&words, "greylist~|graylist~");
+    Fit::Words.contains_any(&words, PHRASES) && (is_greylisting || !Fit::Words.contains_any(&words, &ABOUT_SENDER))
 }
 
-/// The words of a text in lowercase, each between spaces. Addresses, links and host names are left out, since they may
+/// The words of a text in lowercase, separated by spaces. Addresses, links and host names are left out, since they may
 /// contain any word, and so are numbers, since each line of a reply repeats its codes.
-fn spaced_words(text: &str) -> String {
+fn plain_words(text: &str) -> String {
     let text = text.to_lowercase();
     let tokens = text.split_whitespace().filter(|token| !is_name(token));
     let words = tokens.flat_map(|token| token.split(|c: char| !c.is_alphabetic())).filter(|word| !word.is_empty());
-    format!(" {} ", words.collect::<Vec<_>>().join(" "))
+    words.collect::<Vec<_>>().join(" ")
 }
 
 fn is_name(token: &str) -> bool {

@@ -30,10 +30,8 @@ use crate::{
         },
         message::EmailAddress,
     },
-    provider::smtp::{
-        refusal_reason::{RefusalReason, contains_phrase},
-        reply::Reply,
-    },
+    primitives::phrase::Fit,
+    provider::smtp::{refusal_reason::RefusalReason, reply::Reply},
 };
 
 /// Classifies a bounce for which the provider gives no category.
@@ -132,9 +130,8 @@ impl Evidence {
 
     /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
-        let names_no_mailbox = self.named_address == NamedAddress::Unknown && contains_phrase(&self.reply, "exist");
-        let mentions_domain =
-            contains_any_phrase(&self.text, UNKNOWN_DOMAIN) || contains_any_phrase(&self.reply, &["domain", "host"]);
+        let names_no_mailbox = self.named_address == NamedAddress::Unknown && self.reply.contains("exist");
+        let mentions_domain = self.mentions(UNKNOWN_DOMAIN) || Fit::Anywhere.contains(&self.reply, "domain|host");
         (mentions_domain || names_no_mailbox || self.code == Some((1, 2)))
             && !self.states(UNKNOWN_MAILBOX)
             && !self.states(UNROUTABLE)
@@ -142,42 +139,24 @@ impl Evidence {
 
     /// Whether the text has one of these phrases.
     fn mentions(&self, phrases: &[&str]) -> bool {
-        contains_any_phrase(&self.text, phrases)
+        Fit::Anywhere.contains_any(&self.text, phrases)
     }
 
     /// Like `mentions`, but stricter. A phrase does not count if a word inside it or after it changes its meaning, as
     /// in "invalid mailbox format".
     fn states(&self, phrases: &[&str]) -> bool {
-        phrases.iter().any(|phrase| self.states_phrase(phrase))
-    }
-
-    /// In a phrase, `*` stands for any text, and `_` for one optional word that `skip_filler` accepts.
-    fn states_phrase(&self, phrase: &str) -> bool {
-        if phrase.contains('*') {
-            return contains_phrase(&self.text, phrase);
-        }
-
-        let (first, last) = phrase.split_once(" _ ").unwrap_or((phrase, ""));
-        self.text.match_indices(first).any(|(at, _)| {
-            let rest = &self.text[at + first.len()..];
-            if last.is_empty() {
-                return ends_phrase(phrase, rest);
-            }
-
-            let rest = rest.trim_start();
-            [Some(rest), self.skip_filler(rest)]
-                .into_iter()
-                .filter_map(|rest| rest?.strip_prefix(last))
-                .any(|rest| ends_phrase(phrase, rest))
+        phrases.iter().any(|phrase| {
+            Fit::Anywhere.occurrences(&self.text, phrase).any(|found| {
+                phrase.contains('*')
+                    || (found.optional_word.is_none_or(|word| self.is_filler(word)) && ends_phrase(phrase, found.rest))
+            })
         })
     }
 
-    /// Returns the text after its first word, if that word is one of `FILLERS` or a mailbox name.
-    fn skip_filler<'a>(&self, text: &'a str) -> Option<&'a str> {
-        let (word, rest) = text.split_once(' ')?;
+    /// Whether the word is one of `FILLERS` or a mailbox name.
+    fn is_filler(&self, word: &str) -> bool {
         let unquoted = word.trim_matches(['\'', '"', '(', ')']);
-        let is_filler = is_among(word, FILLERS) || self.mailboxes.iter().any(|name| name == unquoted);
-        is_filler.then_some(rest)
+        is_among(word, FILLERS) || self.mailboxes.iter().any(|name| name == unquoted)
     }
 
     /// Finds the bounce reason. The first matching rule wins. The text outranks the code, since some servers give 5.1.1
@@ -211,7 +190,7 @@ impl Evidence {
             // The next three arms match how IronPort, Outlook.com and Amazon SES report an unknown address.
             Some((1, 0)) if self.has_only_phrase("address rejected") => Some(NoSuchAddress),
             Some((5, 0)) if self.has_only_phrase("mailbox unavailable") => Some(NoSuchAddress),
-            Some((4, 4)) if contains_phrase(&self.text, "invalid domain") => Some(NoSuchAddress),
+            Some((4, 4)) if self.text.contains("invalid domain") => Some(NoSuchAddress),
             Some((2 | 3, _)) => Some(Other),
             // "<anna@example.org> does not exist".
             _ if self.named_address == NamedAddress::Recipient
@@ -235,12 +214,13 @@ impl Evidence {
     /// Exchange Online may look up the recipients only after it has received the content. Its reply then rejects all of
     /// them without naming any.
     fn rejects_all_recipients(&self) -> bool {
-        contains_phrase(&self.reply, "all recipient addresses rejected*access denied")
+        Fit::Anywhere.contains(&self.reply, "all recipient addresses rejected*access denied")
             && self.has_only_words(&[GENERAL_WORDS, "all addresses access denied end data"])
     }
 
     fn gives_no_reason(&self) -> bool {
-        self.reply.is_empty() || (contains_any_phrase(&self.reply, AMBIGUOUS) && self.has_only_words(&[GENERAL_WORDS]))
+        self.reply.is_empty()
+            || (Fit::Anywhere.contains_any(&self.reply, AMBIGUOUS) && self.has_only_words(&[GENERAL_WORDS]))
     }
 
     /// Whether the reply has this phrase, and no other word that may give a reason.
@@ -315,10 +295,6 @@ fn is_among(word: &str, list: &str) -> bool {
 
 fn is_in_any(word: &str, lists: &[&str]) -> bool {
     lists.iter().any(|list| is_among(word, list))
-}
-
-fn contains_any_phrase(text: &str, phrases: &[&str]) -> bool {
-    phrases.iter().any(|phrase| contains_phrase(text, phrase))
 }
 
 #[cfg(test)]

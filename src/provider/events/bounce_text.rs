@@ -11,7 +11,7 @@ use super::{
     reply_text::{RefusedStep, addresses, beginning, code_position, gives_advice, in_one_line},
     report_email::MAX_RECIPIENTS,
 };
-use crate::provider::smtp::refusal_reason::contains_phrase;
+use crate::primitives::phrase::Fit;
 
 /// Phrases that mark a delay warning, which means that the server keeps trying.
 const DELAY_PHRASES: [&str; 11] = [
@@ -219,7 +219,7 @@ impl<'a> BounceText<'a> {
 
     fn mentions(&self, phrases: &[&str]) -> bool {
         let text = in_one_line(beginning(&join_paragraphs(&self.paragraphs))).to_lowercase();
-        phrases.iter().any(|phrase| contains_phrase(&text, phrase))
+        Fit::Anywhere.contains_any(&text, phrases)
     }
 }
 

@@ -14,12 +14,9 @@ use super::{
     reply_text::{SmtpStatus, addresses},
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
 };
-use crate::{
-    email::{
-        delivery::{Bounce, BounceReason},
-        message::{EmailAddress, MessageId},
-    },
-    provider::smtp::refusal_reason::contains_phrase,
+use crate::email::{
+    delivery::{Bounce, BounceReason},
+    message::{EmailAddress, MessageId},
 };
 
 /// Substrings of a From header that identify an email as written by a mail server.
@@ -75,8 +72,8 @@ fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
 fn complaint_event(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
     const OUTLOOK_RECIPIENT: &str = "x-hmxmroriginalrecipient";
     let is_outlook = email.returned.get(OUTLOOK_RECIPIENT).is_some()
-        && (contains_phrase(&lowercase_header(email, "subject"), "complaint about")
-            || contains_phrase(&lowercase_header(email, "from"), "staff@hotmail.com"));
+        && (lowercase_header(email, "subject").contains("complaint about")
+            || lowercase_header(email, "from").contains("staff@hotmail.com"));
     let (feedback_type, mut named) = match email.feedback.keyword("feedback-type") {
         Some(word) if word == "abuse" || word == "fraud" => (word, email.feedback.all("original-rcpt-to")),
         None if is_outlook => ("abuse".to_owned(), email.returned.all(OUTLOOK_RECIPIENT)),

@@ -4,7 +4,7 @@
 //! otherwise means a problem of the message.
 
 use super::request_context::RequestContext;
-use crate::provider::wording::contains_words;
+use crate::primitives::phrase::Fit;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AccountFault {
@@ -78,7 +78,7 @@ fn separate_words(text: &str) -> String {
 /// (`context.lines`: the subject, names, headers) does not count, since the refusal may quote it: a subject may say
 /// that an account is suspended.
 fn mentions(context: &RequestContext<'_>, text: &str, phrases: &[&str]) -> bool {
-    let mut in_text = phrases.iter().copied().filter(|phrase| contains_words(text, phrase));
+    let mut in_text = phrases.iter().copied().filter(|phrase| Fit::Inflected.contains(text, phrase));
     in_text.any(|phrase| !context.lines.iter().any(|line| line.to_lowercase().contains(phrase)))
 }
 

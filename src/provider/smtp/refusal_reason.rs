@@ -8,7 +8,7 @@ mod rules;
 
 use self::rules::{ACCOUNT_MAY_NOT_SEND, KNOWN_NAMES, POSTFIX_PREFIXES, RULES, Rule};
 use super::reply::{Reply, SYSTEM_SUBJECT};
-use crate::{email::delivery::HealthCause, provider::wording::contains_words};
+use crate::{email::delivery::HealthCause, primitives::phrase::Fit};
 
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,26 +117,8 @@ impl Rule {
         {
             return true;
         }
-        self.phrases.iter().any(|phrase| contains_words(text, phrase))
+        Fit::Inflected.contains_any(text, self.phrases)
     }
-}
-
-/// Whether the text contains the phrase, also inside a word. In a phrase, `*` matches any text, and `_` one
-/// optional word. The rules for replies use [`contains_words`] instead.
-pub(in crate::provider) fn contains_phrase(text: &str, phrase: &str) -> bool {
-    if let Some((before, after)) = phrase.split_once(" _ ") {
-        return text.match_indices(before).any(|(at, _)| {
-            let rest = text[at + before.len()..].trim_start();
-            rest.starts_with(after) || rest.split_once(' ').is_some_and(|(_, rest)| rest.starts_with(after))
-        });
-    }
-
-    let mut rest = text;
-    for part in phrase.split('*') {
-        let Some((_, after)) = rest.split_once(part) else { return false };
-        rest = after;
-    }
-    true
 }
 
 /// The text that RFC 5321 (section 4.2.3) gives for 550. Some servers write it before the reason of every refusal.

@@ -11,19 +11,20 @@ mod reply_words;
 mod tables;
 
 use self::{
-    reply_words::{ReplyWords, has_phrase, phrase_position},
+    reply_words::ReplyWords,
     tables::{
         ACCOUNT_LIMITS, ADVICE, AUTHENTICATION_FAILURES, AUTHENTICATION_HOSTS, BLAMES_IP, BLAMES_MESSAGE,
         BLOCK_LIST_HOSTS, BLOCK_LISTS, BLOCKS, CLIENT, GREETING_INTRODUCTIONS, MECHANISMS, NO_FAILURE,
         NOT_THE_PROVIDER, OTHER_SUBJECTS, RECEIVER_CODES, REFUSALS, REVERSE_DNS, UNAUTHENTICATED, UNREACHABLE,
     },
 };
-use super::{Evidence, contains_any_phrase, is_among, phrases::UNKNOWN_MAILBOX};
+use super::{Evidence, is_among, phrases::UNKNOWN_MAILBOX};
 use crate::{
     email::{
         delivery::{BounceReason, EventCause},
         message::EmailAddress,
     },
+    primitives::phrase::Fit,
     provider::events::reply_text::{SmtpStatus, beginning},
 };
 
@@ -92,7 +93,7 @@ fn refuses_client(reply: &str, words: &ReplyWords) -> bool {
     if !is_from_receiver && words.has(UNREACHABLE) {
         return false;
     }
-    let names_client = words.has(CLIENT) || contains_any_phrase(beginning(reply), GREETING_INTRODUCTIONS);
+    let names_client = words.has(CLIENT) || Fit::Anywhere.contains_any(beginning(reply), GREETING_INTRODUCTIONS);
     let refuses = words.has(BLOCKS) || (is_from_receiver && words.has(REFUSALS) && !words.has(OTHER_SUBJECTS));
     words.has(REVERSE_DNS) || (names_client && refuses)
 }
@@ -105,13 +106,13 @@ fn fails_authentication(words: &ReplyWords) -> bool {
 
 /// Whether a sentence says that SPF, DKIM or DMARC has failed. Advice ("please set up SPF") does not count, and neither
 /// does a result such as "spf=pass".
-fn reports_failed_mechanism(sentence: &[String]) -> bool {
-    let statement = &sentence[..phrase_position(sentence, ADVICE).unwrap_or(sentence.len())];
-    let names_mechanism = statement.iter().enumerate().any(|(index, word)| {
-        let is_no_failure = statement.get(index + 1).is_some_and(|result| is_among(result, NO_FAILURE));
-        is_among(word, MECHANISMS) && !is_no_failure
-    });
-    names_mechanism && has_phrase(statement, AUTHENTICATION_FAILURES)
+fn reports_failed_mechanism(sentence: &str) -> bool {
+    let advice = ADVICE.iter().flat_map(|phrase| Fit::Words.occurrences(sentence, phrase));
+    let statement = &sentence[..advice.map(|found| found.start).min().unwrap_or(sentence.len())];
+    let names_mechanism = Fit::Words
+        .occurrences(statement, MECHANISMS)
+        .any(|found| !found.rest.split_whitespace().next().is_some_and(|result| is_among(result, NO_FAILURE)));
+    names_mechanism && Fit::Words.contains_any(statement, AUTHENTICATION_FAILURES)
 }
 
 #[cfg(test)]

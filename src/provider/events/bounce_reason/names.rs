@@ -4,11 +4,12 @@
 use std::net::Ipv4Addr;
 
 use super::{
-    contains_any_phrase, is_among, is_in_any,
+    is_among, is_in_any,
     phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, HOST_CONTEXT_WORDS, NAMES_WITH_A_REASON},
 };
 use crate::{
     email::message::EmailAddress,
+    primitives::phrase::Fit,
     provider::events::reply_text::{addresses, words},
 };
 
@@ -123,7 +124,7 @@ fn is_ordinary_word(word: &str) -> bool {
     is_short
         || !word.contains(char::is_alphabetic)
         || word.contains('@')
-        || contains_any_phrase(word, NAMES_WITH_A_REASON)
+        || Fit::Anywhere.contains_any(word, NAMES_WITH_A_REASON)
         || is_in_any(word, &[HOST_CONTEXT_WORDS, DOMAIN_WORDS, GENERAL_WORDS, "does"])
 }
 
@@ -141,7 +142,7 @@ fn has_form_of_host(word: &str) -> bool {
     let is_tld = (tld.len() > 1 && tld.chars().all(char::is_alphabetic)) || tld.starts_with("xn--");
     is_tld
         && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
-        && !contains_any_phrase(word, NAMES_WITH_A_REASON)
+        && !Fit::Anywhere.contains_any(word, NAMES_WITH_A_REASON)
 }
 
 /// The local part without a "+tag", and the domain.

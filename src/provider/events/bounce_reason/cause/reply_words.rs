@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use crate::{
     email::message::EmailAddress,
+    primitives::phrase::Fit,
     provider::events::{bounce_reason::names, reply_text::quoted_reply},
 };
 
@@ -17,6 +18,8 @@ const FULL_STOP: &str = ".";
 #[derive(Default)]
 pub(super) struct ReplyWords {
     words: Vec<String>,
+    /// The same, separated by spaces.
+    text: String,
     /// The host names in the reply and in its links, except those in the recipient's domain.
     hosts: Vec<String>,
 }
@@ -39,6 +42,7 @@ impl ReplyWords {
 
         // "IP 192.0.2.1" becomes one word.
         reply.words.dedup();
+        reply.text = reply.words.join(" ");
         if let Some(domain) = recipient.map(names::domain) {
             reply.hosts.retain(|host| !is_in_domain(host, &domain));
         }
@@ -46,15 +50,15 @@ impl ReplyWords {
     }
 
     pub(super) fn has(&self, phrases: &[&str]) -> bool {
-        has_phrase(&self.words, phrases)
+        Fit::Words.contains_any(&self.text, phrases)
     }
 
     pub(super) fn names_host_in(&self, domains: &[&str]) -> bool {
         self.hosts.iter().any(|host| domains.iter().any(|domain| is_in_domain(host, domain)))
     }
 
-    pub(super) fn sentences(&self) -> impl Iterator<Item = &[String]> {
-        self.words.split(|word| word == FULL_STOP)
+    pub(super) fn sentences(&self) -> impl Iterator<Item = &str> {
+        self.text.split(FULL_STOP)
     }
 
     /// Takes the host of a link, the IP address that it looks up, and the fragment, where Comcast has its error code.
@@ -97,33 +101,10 @@ impl ReplyWords {
     }
 }
 
-pub(super) fn has_phrase(words: &[String], phrases: &[&str]) -> bool {
-    phrase_position(words, phrases).is_some()
-}
-
-/// The index of the first word at which one of the phrases starts. See [`tables`](super::tables) for their syntax.
-pub(super) fn phrase_position(words: &[String], phrases: &[&str]) -> Option<usize> {
-    (0..words.len()).find(|&start| phrases.iter().any(|phrase| starts_with_phrase(&words[start..], phrase)))
-}
-
-fn starts_with_phrase(words: &[String], phrase: &str) -> bool {
-    let mut words = words.iter();
-    phrase.split(' ').all(|choices| {
-        let Some(word) = words.next() else { return false };
-        choices.split('|').any(|pattern| matches_word(pattern, word))
-    })
-}
-
-fn matches_word(pattern: &str, word: &str) -> bool {
-    let mut pairs = pattern.bytes().zip(word.bytes());
-    pattern.len() == word.len()
-        && pairs.all(|(wanted, found)| wanted == found || (wanted == b'#' && found.is_ascii_digit()))
-}
-
 /// Removes the code from the first word of a line, such as "550-blocked".
 fn without_basic_code(piece: &str) -> &str {
     match piece.split_once('-') {
-        Some((code, rest)) if matches_word("###", code) => rest,
+        Some((code, rest)) if code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_digit()) => rest,
         _ => piece,
     }
 }

@@ -1,7 +1,7 @@
 //! The phrases that give a reply a cause, or rule one out.
 //!
-//! A phrase is a sequence of whole words in lowercase. `|` separates the choices for one word, and `#` stands for a
-//! digit. The word "ip" also matches an IP address. Punctuation separates words, so "didn't" is "didn t".
+//! They are [phrases](crate::primitives::phrase) of whole words. The word "ip" also matches an IP address. Punctuation
+//! separates words, so "didn't" is "didn t".
 
 /// If a reply has one of these phrases, another provider would fail too, whatever else it says.
 pub(super) const NOT_THE_PROVIDER: &[&str] = &[
@@ -47,7 +47,7 @@ pub(super) const BLAMES_MESSAGE: &[&str] = &[
     "message|mail|email is|looks likely|like|spam",
 ];
 
-pub(super) const MECHANISMS: &str = "spf dkim dmarc";
+pub(super) const MECHANISMS: &str = "spf|dkim|dmarc";
 
 /// After the name of a mechanism, these results show that it is not the reason.
 pub(super) const NO_FAILURE: &str = "pass passed ok none neutral";
