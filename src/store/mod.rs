@@ -47,7 +47,7 @@ pub(crate) use error::DatabaseFault;
 pub use error::{FaultKind, StoreError};
 pub(crate) use events::{
     EventLog,
-    blocked::{BlockedMessage, ResendingClients},
+    blocked::{BlockedMessage, BlockedRecipients, ResendingClients},
     bounces::RecentBounces,
     client_event::{ClientEvent, EventId},
 };

@@ -110,11 +110,9 @@ async fn a_blocked_recipient_gets_one_copy_whose_events_name_the_first_message()
             as 'begin insert into removals default values; return null; end';
         create trigger count_removal after delete on resend_cursor execute function count_removal()";
     app.database.execute(count_removals).await;
-    // If two runs have overlapped, the one that found the copy made may have dropped a recipient's row.
-    let rows = app.database.count("blocked_recipient").await;
     let without = TestApp::start_on(app.database.clone(), &setup.set("policy.resend_blocked", false)).await;
     until("it has looked at the queue", || async { app.database.count("removals").await > 0 }).await;
-    assert_eq!((app.database.count("resend_cursor").await, app.database.count("blocked_recipient").await), (1, rows));
+    assert_eq!((app.database.count("resend_cursor").await, app.database.count("blocked_recipient").await), (1, 2));
     app.database.execute("update resend_cursor set due_at = now() - interval '11 minutes'").await;
     until("the cursor is removed", || async { app.database.count("resend_cursor").await == 0 }).await;
     assert_eq!(app.database.count("blocked_recipient").await, 0);
@@ -233,8 +231,8 @@ async fn a_dropped_email_gets_one_copy_through_its_only_provider_once_that_sends
         database.execute(hold).await;
         record(database, dropped(&id)).await;
         until("it is queued", || async { database.count("blocked_recipient").await == 1 }).await;
-        let due_at: String = database.scalar("select due_at::text from resend_cursor").await;
-        let later_run = format!("resend_cursor where due_at > '{due_at}'");
+        let queued_at: String = database.scalar("select now()::text").await;
+        let later_run = format!("resend_cursor where due_at - interval '100 ms' between '{queued_at}' and now()");
         until("that run has ended", || async { database.count(&later_run).await == 1 }).await;
         assert_eq!(database.count("blocked_recipient where copy_id is null").await, 1, "{hold}");
 
@@ -270,6 +268,28 @@ async fn the_policy_of_a_client_replaces_the_general_one() {
         assert_eq!(app.database.scalar::<Vec<String>>("select array(select client from copy_link)").await, [copied]);
         app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn no_run_begins_while_another_sends_copies() {
+    let gateway = accepting_peer().await;
+    let setup = resending(&gateway);
+    let app = TestApp::start(&setup).await;
+    let other = TestApp::start_on(app.database.clone(), &setup).await;
+    let id = app.send(email_to("anna@example.net")).await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    // The run takes many periods between making the copy and recording it.
+    let delay_the_record = "
+        create function wait() returns trigger language plpgsql as 'begin perform pg_sleep(1); return null; end';
+        create trigger wait before update on blocked_recipient execute function wait()";
+    app.database.execute(delay_the_record).await;
+
+    report(&app.database, vec![blocked(&id)]).await;
+
+    assert_eq!(app.database.count("blocked_recipient where copy_id is not null").await, 1);
+    assert_eq!(app.status(&id).await.copies.len(), 1);
+    other.finish().await;
+    app.finish().await;
 }
 
 #[tokio::test]

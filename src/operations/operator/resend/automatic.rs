@@ -11,6 +11,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use time::OffsetDateTime;
+use tokio::time::Instant;
 
 use super::exclusive::{Avoid, ResendSkip};
 use crate::{
@@ -27,7 +28,7 @@ use crate::{
         status,
     },
     provider::health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory},
-    store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
+    store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError},
 };
 
 /// The base allowance: how many copies a recipient domain may get in one run. Each recent copy to that domain raises
@@ -42,6 +43,9 @@ const MAX_AGE: Duration = Duration::from_hours(24);
 
 /// If no delivery shows that a provider sends again, an email that it has dropped gets its copy at this age.
 const LAST_CHANCE_AGE: Duration = Duration::from_hours(23);
+
+/// How long a run that sends copies keeps other runs away. It starts no copy in the second half of this time.
+const LEASE: Duration = Duration::from_secs(30);
 
 /// How a recipient gets its copy.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -74,30 +78,39 @@ pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
 }
 
 impl Operator {
-    /// Sends the copies that are due, unless a process has begun a run within the last `period`. Runs that overlap send
-    /// no copy twice.
+    /// Sends the copies that are due, unless a process has begun a run within the last `period`, or is still in one.
     pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
         let events = &self.store.events;
-        let clients = resending_clients(settings);
-        if !events.claim_resend_run(period).await? {
-            return Ok(());
-        }
+        let Some(next_run_at) = events.claim_resend_run(period).await? else { return Ok(()) };
+        let stop_at = Instant::now() + LEASE / 2;
         // Add the recipients of new bounces to a queue in the database, then read those that have waited longest. Here,
         // a `BlockedMessage` is a message with such recipients.
-        events.queue_blocked(&clients).await?;
+        events.queue_blocked(&resending_clients(settings)).await?;
         let blocked = events.blocked_recipients().await?;
-        if blocked.messages.is_empty() {
+        let lease_end = next_run_at + LEASE;
+        if blocked.messages.is_empty() || !events.move_resend_run(next_run_at, lease_end).await? {
             return Ok(());
         }
+        let result = self.resend_waiting(settings, blocked, stop_at).await;
+        events.move_resend_run(lease_end, next_run_at).await?;
+        result
+    }
 
+    async fn resend_waiting(
+        &self,
+        settings: &Settings,
+        blocked: BlockedRecipients,
+        stop_at: Instant,
+    ) -> Result<(), StoreError> {
+        let clients = resending_clients(settings);
         let providers = self.store.cluster.provider_states().await?;
-        let histories = events.delivery_histories().await?;
+        let histories = self.store.events.delivery_histories().await?;
         // `unrefused_copies` has, for each domain, the number of copies since the domain last refused one.
         let allowances =
             blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, BASE_COPIES_PER_RUN + copies));
         let now = self.store.outbox.clock().now();
         let mut run = Run { settings, clients, providers, histories, now, allowances: allowances.collect() };
-        for (id, mut message) in blocked.messages {
+        for (id, mut message) in blocked.messages.into_iter().take_while(|_| Instant::now() < stop_at) {
             message.recipients.retain(|(_, domain)| run.allowances.get(domain).is_some_and(|left| *left > 0));
             if !message.recipients.is_empty() {
                 self.resend_blocked_message(&mut run, id, &message).await?;

@@ -6,6 +6,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use time::OffsetDateTime;
+
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
     email::message::{MessageId, RecipientIndex},
@@ -64,9 +66,9 @@ impl ResendingClients<'_> {
 }
 
 impl EventLog {
-    /// Claims the job's next run, which is due once per `period`, and returns whether this process got it. The very
-    /// first run starts after the newest event. Runs one SQL statement.
-    pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<bool, StoreError> {
+    /// Claims the job's next run, which is due once per `period`. If this process got it, returns when the run after it
+    /// is due. The very first run starts after the newest event. Runs one SQL statement.
+    pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<Option<OffsetDateTime>, StoreError> {
         let statement = || {
             query_with_newest_position!(
                 "
@@ -76,10 +78,21 @@ impl EventLog {
                 on conflict (is_only) do update
                 set due_at = excluded.due_at
                 where known.due_at <= now()
+                returning due_at
                 ",
                 interval(period)
             )
-            .execute(&self.database.slow_query_pool)
+            .fetch_optional(&self.database.slow_query_pool)
+        };
+        Ok(self.database.slow_query_pool.with_retries("resend_blocked", statement).await?.map(|row| row.due_at))
+    }
+
+    /// Moves the job's next run to another time. Returns `false`, and changes nothing, if another process has claimed a
+    /// run since it was due at `from`. Runs one SQL statement.
+    pub(crate) async fn move_resend_run(&self, from: OffsetDateTime, to: OffsetDateTime) -> Result<bool, StoreError> {
+        let statement = || {
+            sqlx::query!("update resend_cursor set due_at = $2 where due_at in ($1, $2)", from, to)
+                .execute(&self.database.slow_query_pool)
         };
         Ok(self.database.slow_query_pool.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
     }
