@@ -1,11 +1,12 @@
-# For each pull request, each push to main, and once a week: the three parts of .ci/run side by side, and a check of the
-# dependencies for security advisories.
+# For each pull request, each push to main, each release, and once a week: the three parts of .ci/run side by side, the
+# tests on macOS, a build with the oldest Rust, and a check of the dependencies for security advisories.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
   # Advisories also appear while nothing is pushed.
   schedule:
     - cron: "17 5 * * 1"
@@ -59,6 +60,32 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: make ${{ matrix.target }}
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    env:
+      CARGO_PROFILE_DEV_DEBUG: "false"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup default 1.95
+      - run: brew install postgresql@17
+      - uses: Swatinem/rust-cache@v2
+        with:
+          save-if: ${{ github.ref == 'refs/heads/main' }}
+      - run: make test
+
+  oldest-rust:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Compile with the Rust that Cargo.toml names
+        run: rustup run --install "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)" cargo check --locked
 
   # Not part of .ci/run, because its result depends on the day: it fetches the RustSec advisory database.
   advisories:

@@ -1,4 +1,5 @@
-# For a tag such as v0.4.0: a release with the files of `make dist`, and two images, each for amd64 and arm64.
+# For a tag such as v0.6.0, once the tests have passed: a release with the files of `make dist` and two images, each for
+# amd64 and arm64, and a program for macOS on Apple's processors.
 name: Release
 
 on:
@@ -13,13 +14,17 @@ defaults:
     shell: bash
 
 jobs:
+  tests:
+    uses: ./.github/workflows/ci.yml
+
   packages:
+    needs: tests
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     # The packages need the C library of this Debian release, or a later one.
-    container: docker.io/library/rust:1.94-bookworm
+    container: docker.io/library/rust:1.95-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
@@ -40,8 +45,26 @@ jobs:
           name: ${{ matrix.runner }}
           path: target/dist/postrider*
 
+  macos:
+    needs: tests
+    runs-on: macos-15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup default 1.95
+      - run: brew install postgresql@17
+      - run: cargo build --release --locked
+      - run: target/release/postrider demo
+      - name: Pack the program
+        run: tar -czf "postrider-${GITHUB_REF_NAME#v}-macos-arm64.tar.gz" LICENSE-* -C target/release postrider
+      - uses: actions/upload-artifact@v4
+        with:
+          name: macos
+          path: postrider-*.tar.gz
+
   images:
-    needs: packages
+    needs: [packages, macos]
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -87,6 +110,11 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
           docker buildx imagetools create --tag "$image-dev" "$image-dev-amd64" "$image-dev-arm64"
+          # Not for a prerelease, such as v0.7.0-rc.1.
+          if [[ $GITHUB_REF_NAME != *-* ]]; then
+            docker buildx imagetools create --tag "${image%:*}:latest" "$image"
+            docker buildx imagetools create --tag "${image%:*}:latest-dev" "$image-dev"
+          fi
       - name: Publish the packages
         run: |
           sha256sum postrider* >SHA256SUMS

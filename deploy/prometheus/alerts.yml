@@ -472,6 +472,31 @@ groups:
           max by (job, status) (postrider_outbox_messages{status=~"FAILED_.*"})
           - min by (job, status) (min_over_time(postrider_outbox_messages{status=~"FAILED_.*"}[1h]))
 
+      # For charts: the growth of refused messages, without those to suppressed addresses, which no provider has seen.
+      # Their range is longer, since the number of messages is measured with a delay.
+      - record: job_status:postrider_outbox_messages:refused1h
+        expr: |
+          job_status:postrider_outbox_messages:growth1h{status="FAILED_NOT_RETRYABLE"}
+          - on (job) group_left
+          ceil(sum by (job) (increase(postrider_suppression_failed_messages_total[65m])))
+          or job_status:postrider_outbox_messages:growth1h{status="FAILED_NOT_RETRYABLE"}
+
+      # For charts: the emails that were refused at intake in the last hour. A series begins with its first refusal,
+      # which `increase` does not see. The second part finds such series, and the third those of a process that has
+      # started within the hour.
+      - record: job_client:postrider_intake_refusals_total:increase1h
+        expr: |
+          sum by (job, client, protocol, reason) (
+            increase(postrider_intake_refusals_total[1h]) > 0
+            or
+            (
+              (postrider_intake_refusals_total unless postrider_intake_refusals_total offset 1h)
+              and on (job, instance) process_uptime_seconds offset 1h
+            )
+            or
+            (postrider_intake_refusals_total and on (job, instance) process_uptime_seconds < 3600)
+          )
+
       # A few full mailboxes are normal. Ten failed messages within an hour probably have a common cause.
       - alert: PostriderRetriesExhausted
         expr: job_status:postrider_outbox_messages:growth1h{status="FAILED_RETRIES_EXHAUSTED"} >= 10

@@ -23,7 +23,7 @@ use crate::support::{
     certificates::TestCa,
     documents::{blocks, read},
     installed::installed,
-    own_server::{own_server, program_of},
+    own_server::own_server,
     program::{CommandOutput, run},
 };
 
@@ -76,7 +76,7 @@ impl Machine {
     /// Runs blocks of the page in one shell, which stops at the first command that fails.
     async fn follow(&self, blocks: &[String]) -> CommandOutput {
         let script = self.localized(&format!("{}\n{}", include_str!("production.sh"), blocks.join("\n")));
-        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), program_of(&self.postgres, "psql")];
+        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), self.postgres.program("psql")];
         let folders = programs.map(|program| program.with_file_name(""));
         let path = env::join_paths(folders.into_iter().chain(["/usr/bin".into(), "/bin".into()])).unwrap();
         let administrator: url::Url = self.postgres.url("postgres").parse().unwrap();

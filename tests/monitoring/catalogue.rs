@@ -78,6 +78,7 @@ async fn after_traffic() -> (Traffic, Metrics) {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn every_metric_that_is_relied_on_exists_and_no_other() {
     let (traffic, metrics) = after_traffic().await;
 
@@ -156,6 +157,7 @@ async fn metrics_match_what_happened() {
     until("nothing is being sent", || async { sends().await == 0.0 }).await;
     assert!(metrics.0.contains("postrider_dispatch_claim_size_bucket{le=\"0\"}"), "claims that found nothing");
     assert!(value("postrider_outbox_days_ahead", &[]) >= 1.0);
+    #[cfg(target_os = "linux")]
     assert!(value("process_memory_usage_bytes", &[]) > 1e6);
     let connections = |state| value("postrider_database_connections", &[("pool", "hot"), ("state", state)]);
     assert!(connections("idle") + connections("used") > 0.0);

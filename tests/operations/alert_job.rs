@@ -171,6 +171,7 @@ async fn start_waiting(url: &str, setup: &Setup, arguments: &[&str]) -> Process 
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end() {
     let database = Database::new().await;
     for arguments in [&["serve", "--migrate"][..], &["serve"]] {

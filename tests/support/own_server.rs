@@ -58,8 +58,3 @@ async fn start_trusting(options: PostgresOptions) -> Postgres {
     admin.close().await.expect("it closes");
     postgres
 }
-
-/// A program of that server, such as `psql`.
-pub fn program_of(postgres: &Postgres, name: &str) -> PathBuf {
-    fs::read_link(format!("/proc/{}/exe", postgres.pid().unwrap())).unwrap().with_file_name(name)
-}

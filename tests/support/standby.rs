@@ -21,9 +21,8 @@ use tokio::time::sleep;
 pub async fn standby_of(primary: &Postgres, folder: &Path) -> Postgres {
     fs::set_permissions(folder, Permissions::from_mode(0o777)).expect("the folder is ours");
     let pid = primary.pid().expect("the primary runs");
-    let postgres = fs::read_link(format!("/proc/{pid}/exe")).expect("its program");
     let url = primary.url("postgres");
-    let mut copy = Command::new(postgres.with_file_name("pg_basebackup"));
+    let mut copy = Command::new(primary.program("pg_basebackup"));
     copy.args(["--checkpoint=fast", "--wal-method=stream", "--write-recovery-conf", "--no-sync", "--dbname", &url]);
     copy.arg("--pgdata").arg(folder.join("data")).current_dir("/");
     let account = fs::metadata(format!("/proc/{pid}")).expect("the primary runs");

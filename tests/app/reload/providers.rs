@@ -19,6 +19,7 @@ async fn listed(server: &Server, expected: &[&str]) {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn an_unchanged_provider_keeps_its_connection_and_its_circuit() {
     let inbox = Inbox::default();
     let (down, relay) = (gateway("down", &inbox).await, relay("relay", &inbox, None).await);
@@ -89,6 +90,7 @@ async fn the_sends_of_a_changed_provider_finish_and_count_against_its_limit() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn a_removed_provider_finishes_its_send_closes_its_connections_and_leaves_metrics_and_lists() {
     let inbox = Inbox::default();
     let (slow, stays) = (gateway("slow", &inbox).await, gateway("stays", &inbox).await);

@@ -78,6 +78,7 @@ async fn committed_data_survives_both_ways_to_stop_on_the_same_port() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn a_given_folder_keeps_the_data_and_is_used_by_one_server_at_a_time() {
     let place = tempfile::tempdir().expect("a folder");
     set_mode(place.path(), 0o755);
@@ -103,6 +104,7 @@ async fn a_given_folder_keeps_the_data_and_is_used_by_one_server_at_a_time() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn a_temporary_cluster_leaves_nothing_behind() {
     let postgres = Postgres::start(quick(None)).await.expect("Postgres starts");
     let pid = postgres.pid().expect("it runs");
@@ -132,6 +134,7 @@ async fn a_folder_that_the_account_cannot_enter_is_named() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn postgres_ends_with_a_killed_program_and_the_next_program_uses_its_data() {
     let place = tempfile::tempdir().expect("a folder");
     set_mode(place.path(), 0o755);

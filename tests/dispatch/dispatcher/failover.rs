@@ -74,6 +74,7 @@ async fn send_until(stop: CancellationToken, service: Caller, caller: usize) -> 
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn a_primary_that_is_killed_is_replaced() {
     fail_over(async |primary| primary.stop(Mode::Immediate).await.unwrap()).await;
 }

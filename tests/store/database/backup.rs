@@ -23,7 +23,7 @@ use crate::support::{
     caller::{email_to, emails, until},
     documents::blocks,
     intake_source::{ORDER, Shop, reports},
-    own_server::{own_server, program_of, small_server, unrelated_server},
+    own_server::{own_server, small_server, unrelated_server},
     process::Process,
     program::{CommandOutput, postrider, run},
     setup::Setup,
@@ -71,7 +71,7 @@ impl Site {
     async fn run(&self, commands: &str, server: &Postgres, variables: &[(&str, &str)]) -> CommandOutput {
         let (folder, url) = (self.folder.path(), server.url("postrider"));
         self.setup().write(&url, &folder.join("postrider.toml"));
-        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), program_of(server, "psql")];
+        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), server.program("psql")];
         let path = env::join_paths(programs.map(|program| program.with_file_name(""))).unwrap();
         let mut shell = Command::new("/bin/sh");
         shell.args(["-ec", commands]).current_dir(folder).env_clear().env("PATH", path).env("HOME", folder);

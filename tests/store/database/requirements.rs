@@ -129,3 +129,21 @@ async fn a_server_that_is_too_old_is_named() {
 async fn the_statements_of_the_manual_work_on_the_newest_server() {
     follow_the_manual_without_a_superuser(OtherVersion::start("conda-postgres-new").await.port).await;
 }
+
+#[tokio::test]
+#[ignore = "needs the newest PostgreSQL"]
+async fn the_demo_runs_on_the_newest_server() {
+    // As root, the demo runs PostgreSQL as another user, who may not be allowed to enter the repository.
+    let folder = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
+    fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    let mut copy = Command::new("cp");
+    copy.args(["--archive", "--reflink=auto"]).arg(installed("target/peers/conda-postgres-new").join("."));
+    assert!(copy.arg(folder.path()).status().await.unwrap().success());
+    let mut demo = postrider(["demo", "--emails=20"]);
+    demo.env("PATH", format!("{}/bin:/usr/bin:/bin", folder.path().display()));
+
+    let output = demo.output().await.unwrap();
+
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{report}{}", String::from_utf8_lossy(&output.stderr));
+}

@@ -17,11 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection, postgres::PgConnectOpti
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::support::{
-    certificates::Pair,
-    own_server::{from_template, program_of},
-    program::run,
-};
+use crate::support::{certificates::Pair, own_server::from_template, program::run};
 
 /// A server with the role and the database `shop`.
 pub struct Server {
@@ -88,7 +84,7 @@ impl Server {
     }
 
     pub async fn psql_connects(&self, url: &str) -> bool {
-        let mut psql = Command::new(program_of(&self.postgres, "psql"));
+        let mut psql = Command::new(self.postgres.program("psql"));
         psql.args([url, "--no-password", "--command=select"]).env_clear().env("HOME", self.home.path());
         psql.stdout(Stdio::piped()).stderr(Stdio::piped());
         run(psql).await.code == 0

@@ -38,6 +38,7 @@ async fn a_connection_that_was_given_up_is_closed() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn another_process_cannot_use_the_socket() {
     let (listener, url) = silent_server().await;
     let settings = tempfile::NamedTempFile::new().unwrap();

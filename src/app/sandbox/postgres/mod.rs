@@ -85,6 +85,11 @@ impl Postgres {
         self.server.pid()
     }
 
+    /// The path of a program of this version of PostgreSQL, such as `psql`.
+    pub fn program(&self, name: &str) -> PathBuf {
+        self.server.binaries.path(name)
+    }
+
     /// Creates the database if it does not exist.
     pub async fn create_database(&self, name: &str) -> Result<(), SandboxError> {
         let (server, name) = (self.server.clone(), name.to_owned());

@@ -35,7 +35,7 @@ const PORT_TRIES: usize = 3;
 
 /// A cluster and its server, which may be stopped.
 pub(super) struct Server {
-    binaries: Binaries,
+    pub(super) binaries: Binaries,
     account: Option<Account>,
     pub(super) password: String,
     settings: Vec<(String, String)>,

@@ -59,6 +59,7 @@ async fn too_many_recipients_get_no_452_but_554_for_the_whole_email() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
 async fn data_counts_against_the_memory_of_grpc_as_it_arrives() {
     let setup = accepting().set("server.max_inflight_bytes", 2 * MIB).set("server.max_request_bytes", MIB);
     let app = TestApp::start(&setup.set("policy.max_message_bytes", MIB)).await;
@@ -95,6 +96,7 @@ async fn data_counts_against_the_memory_of_grpc_as_it_arrives() {
 }
 
 /// Whether no bytes wait in any connection of that port. See `proc_net(5)`.
+#[cfg(target_os = "linux")]
 fn all_is_read(port: u16) -> bool {
     let table = std::fs::read_to_string("/proc/self/net/tcp").unwrap();
     let mut sockets = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
