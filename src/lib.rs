@@ -71,6 +71,48 @@
 //! | [`email::message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`config`] | the settings: structs with defaults, reading and validation | |
 //! | [`primitives`] | small building blocks that know nothing about email: backoff, byte budgets, hashes, times, plurals | |
+//!
+//! # Glossary
+//!
+//! `docs/delivery.md` defines the basic terms, such as client, message, chain, attempt, round and lane. The code also
+//! uses these:
+//!
+//! - **submission:** the SMTP server through which clients send.
+//! - **refusal:** a "no": from Postrider to a request, or from a provider to a call. A refused request makes no
+//!   message, except that one by SQL is stored as failed. Its summary is kept as a refused email.
+//! - **MIME email:** an email submitted by SMTP.
+//! - **original, converted form:** a MIME email as it is stored, and the same email read into fields for providers that
+//!   cannot take it as it is. The original's *requirement* is the MIME support that a provider needs to send it
+//!   unchanged.
+//! - **repair:** a change that makes such an email deliverable. The history lists each.
+//! - **draft:** an email, or a part of one, that is not validated yet.
+//! - **head, body:** the two parts of stored content. The head has all that statements search. A *packed* body is
+//!   compressed or in the content store.
+//! - **alias:** a further ID of a message: that of a duplicate request by SQL.
+//! - **claim:** to take due messages from the outbox for sending, under a lease.
+//! - **lease:** the exclusive right to send one message, or to do one job, for a limited time. Its holder renews it.
+//! - **release:** to give up the lease of a message without calling a provider, so that the message waits again.
+//! - **settle:** to write the result of a round to the outbox, which ends the lease. A result is *late* if the lease
+//!   was lost before.
+//! - **reclaim:** to decide about a due message that cannot simply be claimed: its lease has expired, its time is over,
+//!   or it was canceled.
+//! - **send slot:** one of the messages that a process may send concurrently.
+//! - **express path:** storing a message already claimed, and sending it from memory.
+//! - **offer:** to give a message to its chain, or recipients to a provider.
+//! - **open recipient:** a recipient that is neither accepted nor finally rejected.
+//! - **outcome:** the result of one attempt: a verdict for each recipient, and a signal.
+//! - **verdict:** the outcome for one recipient, with its class. `Declined` is the class `UNFIT_HERE`.
+//! - **signal:** what an attempt says about the provider's health. It drives the circuit breaker and cooldowns.
+//! - **block reason:** why no provider that could send a message is available, or which demotions keep it from them.
+//!   *Blocked messages* with the same reason wait together.
+//! - **blocked recipient:** one whose email bounced because the receiver blocks the provider, and not because of the
+//!   address.
+//! - **check:** a test of a provider that sends no email, or a test of the content store.
+//! - **witness:** a receiver whose failed emails count against a provider: a registrable domain, or a public mailbox
+//!   provider.
+//! - **known domain:** a recipient domain that has taken an email in time.
+//! - **copy, first message:** a separate message that sends a stored email again, and the message that it is made from.
+//! - **tally:** the number of messages in each status, kept as rows of changes that are added up in the background.
 
 // An unused dependency costs build time. Tests have their own dependencies, so they are excluded.
 #![cfg_attr(not(test), warn(unused_crate_dependencies))]

@@ -1,4 +1,23 @@
 //! Provider adapters: the trait [`Provider`], the capabilities of a provider, and the input of a send.
+//!
+//! # Add a kind of provider
+//!
+//! [`brevo`] is a short example of a provider with an HTTP API.
+//!
+//! 1. Add a folder with `mod.rs` for requests and the meaning of each response, and `events.rs` for delivery events.
+//! 2. In [`registry`], add one line for sending and one for events.
+//! 3. In `config/providers/`, add a row to `KINDS` (`kinds.rs`) and a variant to `ApiService` (`api.rs`).
+//! 4. In `tests/provider/http_api/KIND.rs`, define its `SUBJECT` and `EVENTS`. To run the tests that every adapter must
+//!    pass, list them in `subject.rs` beside it, and in `mod.rs` and `conformance.rs` of
+//!    `tests/operations/events/receive`.
+//! 5. Add its rows to `configuration.md`, `providers.md` and `events.md` in `docs/`.
+//!
+//! Any other kind implements [`Provider`], and calls `SendRequest::choose_form` before it reads the email. An adapter
+//! returns an `Outcome`, never an error. Retries, failover and limits are not its job.
+//!
+//! A check sends no email, shows no secret, and must not fail for a key that may only send. For an HTTP API,
+//! `check_request` names the cheapest authenticated request. Its response is classified like that of a send, with the
+//! exceptions in `classify_check`.
 
 mod adapt;
 mod brevo;

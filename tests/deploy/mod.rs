@@ -20,6 +20,7 @@ use postrider::{
     config::{KeyHash, Settings},
 };
 use secrecy::ExposeSecret;
+use tokio::signal::unix::{SignalKind, signal};
 
 use crate::support::{
     documents::{blocks, commands, files, is_understood, read},
@@ -197,22 +198,27 @@ fn the_program_is_built_on_the_debian_release_that_it_runs_on() {
 }
 
 #[test]
-fn images_are_built_with_the_rust_of_the_tests_and_packages_with_the_oldest_supported() {
+fn images_and_packages_are_built_with_the_rust_of_the_tests() {
     let version_after = |file: &str, prefix: &str| {
         let text = read(file);
         text.split_once(prefix).expect(prefix).1.split(['-', '\n']).next().unwrap().to_owned()
     };
     let tested = version_after(".github/workflows/ci.yml", "library/rust:");
     assert_eq!(version_after("deploy/Dockerfile", "ARG RUST="), tested);
-    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), env!("CARGO_PKG_RUST_VERSION"));
+    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), tested);
+    for workflow in ["ci", "release"] {
+        assert_eq!(version_after(&format!(".github/workflows/{workflow}.yml"), "rustup default "), tested);
+    }
 }
 
 /// A minimal Debian has no procps, and so no program `kill`.
-#[test]
-fn the_systemd_service_is_reloaded_with_only_a_shell() {
+#[tokio::test]
+async fn the_systemd_service_is_reloaded_with_only_a_shell() {
     let unit = read("deploy/systemd/postrider.service");
     let reload = unit.lines().find_map(|line| line.strip_prefix("ExecReload=")).expect("a command");
     assert!(reload.starts_with("/bin/sh "), "{reload}");
+    // Under `nohup`, children would inherit that the signal is ignored. With a handler here, they get the default.
+    let _handler = signal(SignalKind::hangup()).unwrap();
     let mut service = std::process::Command::new("sleep").arg("60").spawn().unwrap();
     let mut shell = std::process::Command::new("/bin/sh");
     shell.args(["-c", reload]).env("PATH", "/nonexistent").env("MAINPID", service.id().to_string());
@@ -291,9 +297,14 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
 fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
-    for (file, min) in
-        [("docs/production.md", 10), ("docs/cli.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/deployment.md", 5)]
-    {
+    for (file, min) in [
+        ("docs/production.md", 10),
+        ("docs/cli.md", 25),
+        (RUNBOOK, 30),
+        (COMPOSE, 1),
+        ("docs/deployment.md", 3),
+        ("docs/upgrade.md", 3),
+    ] {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
         assert!(commands.len() >= min, "{file}: {commands:#?}");
     }

@@ -63,9 +63,10 @@ async fn check(client: impl Fn() -> Command) {
 }
 
 #[test]
-fn the_page_shows_each_example_whole() {
+fn the_page_shows_each_example_whole_or_links_to_it() {
+    let page = read("docs/http.md");
     for (_, example) in EXAMPLES {
-        assert!(read("docs/http.md").contains(&read(example)), "{example}");
+        assert!(page.contains(&read(example)) || page.contains(&format!("(../{example})")), "{example}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The receivers of webhooks in `docs/events.md`.
+//! The receivers of webhooks that `docs/events.md` links to.
 
 use postrider::config::WebhookSecret;
 use serde_json::Value;
@@ -24,16 +24,16 @@ use crate::{
 const PAGE: &str = "docs/events.md";
 const HEADERS: [&str; 3] = ["webhook-id", "webhook-timestamp", "webhook-signature"];
 
-/// The language of each receiver, the command that runs its text, and the file in which it is linted.
+/// The language of each receiver, the command that runs its text, and its file.
 const RECEIVERS: [(&str, [&str; 3], &str); 2] = [
     ("javascript", ["node", "--input-type=module", "--eval"], "deploy/examples/node/receive-webhook.js"),
     ("python", [PYTHON, "-I", "-c"], "deploy/examples/python/receive_webhook.py"),
 ];
 
 #[test]
-fn the_page_shows_each_receiver_whole() {
-    for (language, _, file) in RECEIVERS {
-        assert_eq!(blocks(PAGE, language), [read(file).trim_end()]);
+fn the_page_links_to_each_receiver() {
+    for (_, _, file) in RECEIVERS {
+        assert!(read(PAGE).contains(&format!("(../{file})")), "{file}");
     }
 }
 
@@ -42,10 +42,10 @@ pub(super) async fn check(secret: &str, real: &Received) {
     let key = WebhookSecret::parse(secret).expect("a secret");
     let headers = HEADERS.map(|name| real.header(name).expect(name).to_owned());
     let real = Request { headers, body: String::from_utf8(real.body.clone()).expect("UTF-8") };
-    for (language, words, _) in RECEIVERS {
+    for (language, words, file) in RECEIVERS {
         let command = |secret: &str| {
             let mut command = foreign(words[0]);
-            command.args(&words[1..]).arg(&blocks(PAGE, language)[0]).env("PORT", "0").env("WEBHOOK_SECRET", secret);
+            command.args(&words[1..]).arg(read(file)).env("PORT", "0").env("WEBHOOK_SECRET", secret);
             command
         };
         let without_secret = run(command("")).await;
