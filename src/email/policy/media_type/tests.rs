@@ -566,7 +566,7 @@ fn the_default_allows_everything_but_programs_scripts_and_macros() {
         ("letter.rtf", b"{\\rtf1 a}"),
         ("report.html", b"<!doctype html><p>a</p>"),
         ("logo.svg", b"<svg/>"),
-        ("drawing.dwg", b"AC1032\0\0\x01\x02"),
+        ("photos.7z", b"7z\xbc\xaf\x27\x1c\0\x04"),
         ("invoice.xml.p7m", b"\x30\x82\x01\0\x06"),
     ];
     for (name, content) in everyday {
