@@ -155,14 +155,12 @@ fn the_architecture_names_every_table_and_view() {
 
 #[test]
 fn every_snippet_is_part_of_an_example() {
-    for (language, folder) in [("javascript", "deploy/examples/node"), ("python", "deploy/examples/python")] {
-        let mut sources: Vec<Vec<String>> = files(Path::new(folder)).iter().map(|file| code(&read(file))).collect();
-        sources.push(code(&read("src/provider/mod.rs")));
-        for (page, block) in blocks_of_all(language) {
-            let snippet = code(&block);
-            let found = sources.iter().any(|source| source.windows(snippet.len()).any(|part| part == snippet));
-            assert!(found, "{}: no example has this:\n{block}", page.display());
-        }
+    let sources: Vec<Vec<String>> =
+        files(Path::new("deploy/examples/python")).iter().map(|file| code(&read(file))).collect();
+    for (page, block) in blocks_of_all("python") {
+        let snippet = code(&block);
+        let found = sources.iter().any(|source| source.windows(snippet.len()).any(|part| part == snippet));
+        assert!(found, "{}: no example has this:\n{block}", page.display());
     }
 }
 

@@ -25,6 +25,9 @@ pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
 /// Message-ID and Date.
 const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
+/// How long Resend remembers a key. Applications that were written for it may use the key again afterwards.
+const RESEND_KEY_LIFETIME: Duration = Duration::from_hours(24);
+
 /// A MIME email after parsing and validation.
 struct ParsedMime {
     request: ParsedRequest,
@@ -106,7 +109,7 @@ fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
         key: client_key.to_owned(),
         fingerprint: parts_fingerprint(draft),
         redacted_fingerprint: redacted_parts_fingerprint(draft),
-        lifetime: None,
+        lifetime: draft.has_resend_key.then_some(RESEND_KEY_LIFETIME),
     })
 }
 

@@ -57,7 +57,7 @@ pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, ClientResults>);
 pub(crate) struct RefusedCall<'a> {
     /// `None` if the caller is not authenticated.
     pub(crate) client: Option<&'a ClientId>,
-    /// The caller's IP address.
+    /// The caller's IP address; `None` by SQL, and behind the proxy of `server.public_url`.
     pub(crate) from: Option<IpAddr>,
     pub(crate) protocol: Protocol,
     pub(crate) reason: &'static str,
@@ -149,10 +149,9 @@ impl RefusedCall<'_> {
             || self.reason.ends_with("_UNAVAILABLE")
     }
 
-    /// Whether the caller may be a scanner: a bot that tries logins and relaying on any SMTP port that it can reach.
-    /// Only SMTP counts, because scanners do not call the API.
+    /// Whether the caller may be a scanner: a bot that tries logins on any SMTP port and any public URL that it finds.
     fn may_be_a_scanner(&self) -> bool {
-        self.client.is_none() && self.protocol == Protocol::Smtp && !self.from.is_some_and(is_private)
+        self.client.is_none() && self.from.is_none_or(|from| self.protocol == Protocol::Smtp && !is_private(from))
     }
 }
 
@@ -351,6 +350,7 @@ mod tests {
             (None, "10.0.0.7", Protocol::Smtp, "CREDENTIALS_UNKNOWN", true),
             (None, "::ffff:192.168.0.7", Protocol::Smtp, "CREDENTIALS_MISSING", true),
             (None, "203.0.113.7", Protocol::Smtp, "CREDENTIALS_UNKNOWN", false),
+            (None, "behind the proxy", Protocol::Http, "CREDENTIALS_UNKNOWN", false),
             (None, "2001:db8::7", Protocol::Smtp, "CREDENTIALS_MISSING", false),
             (Some(&shop), "203.0.113.7", Protocol::Smtp, "QUOTA_USED_UP", true),
             (Some(&shop), "10.0.0.7", Protocol::Grpc, "RATE_LIMITED", false),

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use crate::{email::delivery::Status, primitives::plural};
 
 /// The fields that a search covers, as told to the user when nothing is found.
-pub(crate) const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, attachments' file names, \
+pub(crate) const SEARCHED_FIELDS: &str = "subjects, senders, recipients, attachments' file names, \
     metadata, tags, document types, keys and IDs";
 
 /// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".

@@ -7,7 +7,7 @@
 //! | `\|` | a choice for one word | `grey\|gray list` |
 //! | `#` | a digit | `ts0#` |
 //! | `~` | any ending of a word | `throttl~` |
-//! | `_` | one word or none; with none, the words around it may be joined | `box _ full` |
+//! | `_` | one word or none | `box _ full` |
 //! | `*` | any text | `daily*limit` |
 
 /// The endings with which a word is still the same word.
@@ -75,7 +75,9 @@ impl Fit {
             match later_words.map(|later| (later, later.strip_prefix("_ "))) {
                 None => Some(Occurrence { start: 0, optional_word: None, rest: self.after_ending(rest)? }),
                 Some((later, None)) => self.at_start(rest.strip_prefix(' ')?, later),
-                Some((_, Some(after_optional))) => self.after_optional_word(rest.trim_start(), after_optional),
+                Some((_, Some(after_optional))) => {
+                    self.after_optional_word(self.after_ending(rest)?.trim_start(), after_optional)
+                }
             }
         })
     }
@@ -87,8 +89,7 @@ impl Fit {
         })
     }
 
-    /// Takes the text after the last word of a phrase. Returns it without the ending of that word, if a phrase may end
-    /// there.
+    /// Takes the text after a word of a phrase. Returns it without the ending of that word, if the word may end there.
     fn after_ending(self, text: &str) -> Option<&str> {
         let rest = text.trim_start_matches(char::is_alphanumeric);
         let ending = &text[..text.len() - rest.len()];
@@ -120,7 +121,7 @@ mod tests {
             ("ts0#", "deferred (ts03)", "ts0x ts031"),
             ("throttl~", "we are throttling you", "unthrottled"),
             ("user _ unknown", "user anna unknown", "user anna is unknown"),
-            ("mailbox _ full", "mailboxfull", "mailbox"),
+            ("your _ account", "your account", "yourhost.com account"),
             ("daily*limit", "limit: the daily sending limit", "the limit is daily"),
         ];
         for (phrase, with, without) in cases {
@@ -137,6 +138,7 @@ mod tests {
         assert_eq!(fits("all quotas"), [false, true, true]);
         assert_eq!(fits("a quotation"), [false, false, true]);
         assert_eq!(fits("überquota"), [false, false, true]);
+        assert!(Fit::Anywhere.contains("mailboxfull", "box _ full"));
     }
 
     #[test]

@@ -296,11 +296,28 @@ async fn status_events_are_measured_by_stream_and_by_webhook() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn an_ordinary_email_is_measured_for_each_age_and_rate() {
+    let report = run(&Database::new().await, &["ordinary"], PROGRAM).await.to_json();
+    let cases = [7, 90, 365].map(|days| [2, 50].map(|rate| format!("{days} days, {rate} a second")));
+    for (index, case) in cases.as_flattened().iter().enumerate() {
+        let row = &report["scenarios"][index];
+        assert_eq!(row["case"], *case, "{row:#}");
+        assert!(
+            ["postgres_cpu_ms", "postgres_memory_mb"].iter().all(|name| row["figures"][name].is_number()),
+            "{row:#}"
+        );
+    }
+}
+
 #[test]
 fn every_scenario_is_tested() {
     let expected = OF_RATES.iter().chain(&OF_TIMES).chain(&OF_CLIENTS).chain(&OF_PROCESSES);
-    let tried: BTreeSet<&str> =
-        expected.map(|expected| expected.scenario).chain(["sql-intake", "sizes", "events", "status-events"]).collect();
+    let tried: BTreeSet<&str> = expected
+        .map(|expected| expected.scenario)
+        .chain(["sql-intake", "sizes", "events", "status-events", "ordinary"])
+        .collect();
     let all: BTreeSet<&str> = SCENARIOS.iter().map(|scenario| scenario.name).collect();
     assert_eq!(tried, all);
 }

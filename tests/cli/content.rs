@@ -52,7 +52,7 @@ async fn the_type_of_a_file_follows_from_its_content() {
         assert_eq!(files(&mail), [(name.to_owned(), expected.to_owned(), content)]);
     }
     for (name, content, expected) in [
-        ("page.txt", "<html><script>alert(1)</script></html>", "is detected as text/html"),
+        ("notes.txt", "#!/bin/sh\nrm -r data\n", "is detected as text/x-shellscript"),
         ("batch.txt", "@echo off\r\ndel *.*\r\n", "is detected as application/x-bat"),
         ("report.csv.exe", "a;b\r\n", "ends in \".exe\""),
     ] {

@@ -184,7 +184,8 @@ async fn the_setting_that_a_refusal_names_adds_attachment_types() {
     let key = |client: &str| format!("keys = [\"{}\"]\n", KeyHash::from_key(client.as_bytes()));
     let (shop, scanner, export, relay) = (key("shop"), key("scanner"), key("export"), key("relay"));
     let settings = format!(
-        "{NOBODY}[policy]\nextra_attachment_types = [\"image/svg+xml\"]\n[clients.shop]\n{shop}\
+        "{NOBODY}[policy]\nattachment_types = [\"application/pdf\"]\n\
+         extra_attachment_types = [\"image/svg+xml\"]\n[clients.shop]\n{shop}\
          [clients.scanner]\n{scanner}policy.attachment_types = [\"application/pdf\"]\n\
          [clients.export]\n{export}policy.extra_attachment_types = [\"text/html\"]\n\
          [clients.relay]\n{relay}policy.attachment_types = [\"*/*\"]\n"
@@ -249,7 +250,8 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
 #[tokio::test]
 async fn an_error_names_the_wrong_fields() {
     let (_gateway, program) = service().await;
-    let output = program.run(["send", "--from", "billing@shop.example", "--to", "nobody", "--subject", "a\nb"]).await;
+    let subject = "s".repeat(999);
+    let output = program.run(["send", "--from", "billing@shop.example", "--to", "nobody", "--subject", &subject]).await;
     assert_eq!((output.code, output.out.as_str()), (5, ""));
     for line in ["\n  email.to[0].address: ", "\n  email.subject: ", "\n  email.text: "] {
         assert!(output.err.contains(line), "{line:?} is not in {}", output.err);

@@ -146,15 +146,20 @@ async fn refused_emails_are_told_by_a_process_that_cannot_reach_a_provider() {
         .set("providers.primary.port", closed.address.port())
         .set("providers.backup.port", closed.address.port());
     let processes = [site.start(&sender).await, site.start(&api).await];
-    for process in processes.iter().cycle().take(6) {
-        process.try_send(email_to("no address")).await.unwrap_err();
+    for (index, process) in processes.iter().cycle().take(6).enumerate() {
+        process.try_send(with_key(index % 2, email_to("no address"))).await.unwrap_err();
     }
     site.chat.expect_notices(&notices[..1]).await;
-    for (process, email) in processes.iter().zip(emails("corrected", 2)) {
-        process.send(email).await;
+    for (index, (process, email)) in processes.iter().zip(emails("corrected", 2)).enumerate() {
+        process.send(with_key(index, email)).await;
     }
     site.expect_emails().await;
     site.finish(processes, &notices).await;
+}
+
+/// An email that is accepted under the key of a refused one counts as its correction.
+fn with_key(number: usize, email: SendEmailRequest) -> SendEmailRequest {
+    SendEmailRequest { idempotency_key: format!("order-{number}"), ..email }
 }
 
 #[tokio::test]
@@ -178,7 +183,8 @@ async fn ordinary_traffic_with_restarts_and_reloads_gives_no_notice() {
         (older, newer) = (newer, site.start(&setup).await);
         newer.reload("concurrency = 200", "concurrency = 100");
         newer.wrote("settings reloaded").await;
-        newer.try_send(email_to("a typing error")).await.unwrap_err();
+        newer.try_send(with_key(round, email_to("a typing error"))).await.unwrap_err();
+        newer.send(with_key(round, email_to("corrected@example.net"))).await;
         for (email, process) in emails(&format!("round-{round}"), 10).into_iter().zip([&older, &newer].repeat(5)) {
             process.wait_for(&process.send(email).await, Status::SuccessSent).await;
             // The traffic has to last longer than `alerts.after`.

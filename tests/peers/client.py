@@ -49,7 +49,7 @@ def refusal(stub):
     """What a client reads of a refusal: the code, the reason, the fields."""
     bad = request("refused")
     bad.email.to[0].address = "nobody"
-    bad.email.subject = "one\r\nBcc: two@example.com"
+    bad.email.subject = "s" * 999
     try:
         stub.SendEmail(bad, timeout=deadline)
     except grpc.RpcError as error:

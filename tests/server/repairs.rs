@@ -38,7 +38,7 @@ async fn an_email_by_json_or_sql_is_repaired_and_sent() {
     let request = json!({"sendAt": "2020-01-01T10:00:00+0100", "email": {
         "from": {"address": "shop@example.com", "name": "Shop\tInc"}, "to": [{"address": long}],
         "replyTo": [{"address": long}], "subject": "Invoice\n7", "headers": [{"name": "Message-ID", "value": "<a@b>"}],
-        "attachments": [{"filename": "2026/0007.csv"}],
+        "attachments": [{"filename": "2026/\u{2068}0007\u{2069}.csv"}],
     }});
     let by_json = post(&app, "/postrider.v1.EmailService/SendEmail", request.to_string()).await;
     let by_sql = accept(&app.database, &[called_now(&request)]).await;
@@ -83,6 +83,8 @@ async fn an_email_by_smtp_keeps_its_long_addresses_and_names_its_removed_instruc
     };
     let id = client.send("shop@example.com", &[&long], email(1)).await;
     assert_eq!(client.send("shop@example.com", &[&long], email(2)).await, id);
+    let with_instruction = format!("X-Mailgun-Recipient-Variables: {{}}\r\n{}", email(3));
+    assert_eq!(client.send("shop@example.com", &[&long], with_instruction).await, id, "a duplicate is not refused");
     let (history, mime) = sent(&app, &relay, &id).await;
     assert!(history.ends_with("[repaired: removed X-SES-CONFIGURATION-SET]"), "{history}");
     assert!(mime.contains(&format!("Reply-To: {long}")), "{mime}");

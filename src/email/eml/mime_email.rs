@@ -33,8 +33,8 @@ use crate::email::{
         Requirement, header_section, mime, parser::Unreadable, quoted, removed_headers,
     },
     policy::{
-        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, NOT_FOLLOWED,
-        Policy, Violation, Violations, is_essential_instruction, is_provider_instruction, non_empty, own_headers,
+        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, Policy, Violation,
+        Violations, is_essential_instruction, is_provider_instruction, non_empty, own_headers,
         request::is_idempotency_key,
     },
 };
@@ -121,7 +121,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let (from, is_from_kept) = sender(&section, &mail_from, &decoder)?;
     let mut email = Email::new(from, Vec::new());
     let mut options = read_postrider_headers(&section, &decoder, &mut email);
-    let has_resend_key = read_instructions(&section, &decoder, &mut options, &mut email);
+    let (has_resend_key, essential_instructions) = read_instructions(&section, &decoder, &mut options, &mut email);
     // An empty line inside a header value moves the following headers into the body, so look for the header that marks
     // a sensitive email at the start of the body too.
     options.sensitive |=
@@ -157,7 +157,8 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let filenames = filenames.map(|name| name[..name.floor_char_boundary(MAX_FILENAME_BYTES)].to_owned()).collect();
     email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses, filenames }));
     let has_id_and_date = has_value(&section, "Message-ID") && has_value(&section, "Date");
-    Ok(MimeDraft { email, request: options, senders: other_senders(&section), parts, has_id_and_date, has_resend_key })
+    let senders = other_senders(&section);
+    Ok(MimeDraft { email, request: options, senders, parts, has_id_and_date, has_resend_key, essential_instructions })
 }
 
 /// Reads the parts of the original, and returns them with their reader, which keeps counting against the same limits
@@ -306,29 +307,28 @@ fn read_postrider_headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, em
     request
 }
 
-/// Reads the instructions to providers, which are removed. One that the email cannot do without is added to the
-/// request's `unreadable` violations, and the others are named in the history. Returns whether Resend's header has
-/// become the idempotency key.
+/// Reads the instructions to providers, which are removed and named in the history. Returns whether Resend's header has
+/// become the idempotency key, and the instructions that the email cannot do without.
 fn read_instructions(
     section: &HeaderSection<'_>,
     decoder: &Decoder<'_>,
     request: &mut EmailRequest,
     email: &mut Email,
-) -> bool {
-    let (mut removed, mut has_resend_key) = (Vec::new(), false);
+) -> (bool, Vec<String>) {
+    let (mut removed, mut essential, mut has_resend_key) = (Vec::new(), Vec::new(), false);
     for field in section.fields.iter().filter(|field| is_provider_instruction(field.name)) {
         let value = decoder.text(field.value);
         if field.is(RESEND_KEY_HEADER) && request.idempotency_key.is_empty() && is_idempotency_key(&value) {
             request.idempotency_key = value;
             has_resend_key = true;
         } else if is_essential_instruction(field.name, &value) {
-            request.unreadable.add(field.name, NOT_FOLLOWED);
+            essential.push(field.name.to_owned());
         } else {
             removed.push(field.name);
         }
     }
     email.repairs.extend(removed_headers(removed.into_iter()));
-    has_resend_key
+    (has_resend_key, essential)
 }
 
 fn is_postrider_header(field: &Field<'_>) -> bool {

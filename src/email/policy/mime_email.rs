@@ -55,12 +55,17 @@ pub struct MimeDraft {
     pub has_id_and_date: bool,
     /// Whether the idempotency key is that of Resend's header.
     pub has_resend_key: bool,
+    /// The instructions to providers that the email cannot do without. It is refused for them, unless it is a duplicate.
+    pub essential_instructions: Vec<String>,
 }
 
 impl Policy {
     /// Checks a MIME email, and returns all violations; `now` is the database's time.
     pub fn check_mime(&self, draft: &MimeDraft, now: OffsetDateTime) -> Result<(), Violations> {
         let mut violations = draft.request.unreadable.clone();
+        for name in &draft.essential_instructions {
+            violations.add(name.as_str(), super::NOT_FOLLOWED);
+        }
         self.check_addresses(draft, &mut violations);
         self.check_parts(&draft.parts, &mut violations);
 

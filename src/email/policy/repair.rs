@@ -65,6 +65,12 @@ fn repair_characters(text: &mut String, repairs: &mut Repairs) {
     }
 }
 
+/// Whether this is one of the invisible marks that translation libraries and address books put around a name or a number.
+/// The two that reverse the following letters are not among them: they can disguise an extension, and are refused.
+fn is_direction_mark(c: char) -> bool {
+    matches!(c, '\u{202a}'..='\u{202c}' | '\u{2066}'..='\u{2069}')
+}
+
 /// `content_ids` has those of the files before this one. An empty file is repaired after its type is checked.
 fn repair_file(file: &mut DraftAttachment, content_ids: &mut HashSet<String>, repairs: &mut Repairs) {
     if !file.content_type.is_empty() && attachments::parse_content_type(&file.content_type).is_err() {
@@ -77,7 +83,7 @@ fn repair_file(file: &mut DraftAttachment, content_ids: &mut HashSet<String>, re
 
     repair_line(&mut file.filename, repairs);
     if file.filename.len() <= MAX_LINE_BYTES {
-        let mut name = file_name(&file.filename);
+        let mut name = file_name(&file.filename.replace(is_direction_mark, ""));
         if matches!(name.as_str(), "" | "." | "..") {
             name = default_name(&file.content_type);
         }

@@ -174,8 +174,8 @@ fn is_mailbox(address: &str) -> bool {
     let is_quoted = local.len() > 2 && local.starts_with('"') && local.ends_with('"');
     let is_valid_local = is_quoted || (is_plain(local) && !local.contains([' ', '"', '@', ',', ';', ':']));
     let is_valid_domain = is_plain(domain) && !domain.contains([' ', '"', ',', ';']);
-    // 64 and 255 octets: RFC 5321, section 4.5.3.1.
-    is_valid_local && is_valid_domain && local.len() <= 64 && domain.len() <= 255
+    // RFC 5321 (section 4.5.3.1) limits a path to 256 octets, and lets a server take local parts of over 64.
+    is_valid_local && is_valid_domain && address.len() <= 254
 }
 
 /// Whether the text is not empty, and has neither control characters nor angle brackets.

@@ -61,7 +61,10 @@ fn missing(domains: &SenderDomains, named: &BTreeSet<String>, needs_all: bool) -
     let needed = missing.iter().find(|name| needs_all && !name.starts_with('*'));
     let domain = needed.or(missing.first().filter(|_| missing.len() == named.len()));
     match (domain, domains.usable.as_slice()) {
-        (_, []) => Some((domain.map(ToString::to_string).unwrap_or_default(), "the account has no domain".to_owned())),
+        (_, []) => Some((
+            domain.map(ToString::to_string).unwrap_or_default(),
+            "the account has no domain that may send".to_owned(),
+        )),
         (Some(domain), usable) => {
             let shown = usable[..usable.len().min(MAX_SHOWN_DOMAINS)].join(", ");
             Some((domain.to_string(), format!("the account does not have it, but {shown}{}", domains.advice)))

@@ -111,7 +111,10 @@ impl Worker {
         }
         let ids = Vec::from_iter(MessageId::from_uuid(event.id.message_id));
         let mut contents = Box::pin(self.outbox.contents(&ids)).await?;
-        let message = contents.pop().and_then(|(_, message)| message.ok());
+        let message = match contents.pop() {
+            Some((_, Err(error @ StoreError::ContentStoreUnavailable(_)))) => return Err(error),
+            other => other.and_then(|(_, message)| message.ok()),
+        };
         Ok(resend_payload::payload(event, message.as_ref().map(|message| &message.email)).to_string())
     }
 

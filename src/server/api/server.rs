@@ -128,6 +128,7 @@ impl Api {
                 clients: clients.clone(),
                 log: refusals.clone(),
                 calls: calls.clone(),
+                is_public: server.public_url.is_some(),
             })
             // Outside the remaining layers, so that they see only gRPC.
             .layer_fn(|inner| Connect { inner, translator: translator.clone() })

@@ -77,7 +77,7 @@ async fn check_the_error_of_resends_api(dev: &Dev) {
     let email = json!({"from": "shop@example.com", "to": "ada@example.org", "subject": 1, "text": "Hi"});
     let request = client_builder().build().unwrap().post(format!("{}/emails", dev.caller.url()));
     let response = request.bearer_auth("any").json(&email).send().await.expect("answered");
-    let shown: Value = serde_json::from_str(&blocks("docs/resend-api.md", "json")[0]).expect("JSON");
+    let shown: Value = serde_json::from_str(&blocks("docs/resend-api.md", "json")[1]).expect("JSON");
     assert_eq!(response.json::<Value>().await.expect("JSON"), shown);
 }
 

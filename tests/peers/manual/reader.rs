@@ -8,13 +8,7 @@ use tempfile::TempDir;
 use super::{assert_shows, word_after};
 use crate::{
     peers::foreign,
-    support::{
-        caller::until,
-        dev::Dev,
-        installed::{PYTHON, installed},
-        json_caller::client_builder,
-        program::run_with_input,
-    },
+    support::{caller::until, dev::Dev, installed::installed, json_caller::client_builder, program::run_with_input},
 };
 
 /// What a reader of the manual has at hand.
@@ -48,8 +42,6 @@ impl<'a> Reader<'a> {
                 return;
             }
             "sh" if block.contains("curl ") => "sh -e".to_owned(),
-            "python" if block.contains("/SendEmail") => PYTHON.to_owned(),
-            "javascript" if block.contains("/SendEmail") => "node --input-type=module".to_owned(),
             "text" if block.contains("send_email(") => {
                 format!("psql --no-psqlrc --set ON_ERROR_STOP=1 {}", word_after("psql ", &self.dev.printed))
             }

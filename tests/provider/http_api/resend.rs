@@ -103,15 +103,14 @@ async fn an_email_is_sent_as_the_api_documents_it() {
 }
 
 #[tokio::test]
-async fn no_text_is_generated_and_empty_fields_are_left_out() {
+async fn empty_fields_are_left_out_so_that_resend_makes_the_text() {
     let mut message = to_one();
     message.email.reply_to.clear();
     message.email.headers.clear();
     message.email.text = None;
     let json = sent(&SUBJECT, message).await.0.json();
-    assert_eq!(json["text"], "");
     let fields: Vec<&String> = json.as_object().unwrap().keys().collect();
-    assert_eq!(fields, ["from", "html", "subject", "tags", "text", "to"]);
+    assert_eq!(fields, ["from", "html", "subject", "tags", "to"]);
 }
 
 #[tokio::test]

@@ -24,10 +24,17 @@ REFLECTED: dict[tuple[pathlib.Path, str, str], list[descriptor_pb2.FileDescripto
 SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600, "day": 86_400, "month": 2_630_016, "year": 31_557_600}
 DURATION = r"(\d+)(day|month|year|ms|s|m|h)(?:s(?![a-z]))?"
 
+CONFIGURATION = pathlib.Path(__file__).resolve().parents[3] / "docs/configuration.md"
+
 # Defaults that were recorded, and that depend on the situation in later versions. These print no value unless one is set.
 FORMER_DEFAULTS = {
     "pause": "1m", "command_timeout": "5m", "data_timeout": "10m", "throttle_rest": "10s", "account_rest": "5m",
-    "slow_call": "20s", "open_longest": "5m",
+    "slow_call": "20s", "open_longest": "5m", "max_inflight_bytes": 268435456, "waiting_bytes": 67108864,
+    "content_bytes": 67108864, "pooling": "session",
+    # The manual has the former list, for pasting.
+    "attachment_types": tomllib.loads(re.search(r"(?s)attachment_types = \[.*?\]", CONFIGURATION.read_text())[0])[
+        "attachment_types"
+    ],
 }
 
 

@@ -97,6 +97,21 @@ class StoredMessages:
             yield id, {"status": now.get("status"), "recipients": recipients}
 
 
+def corrected(call: dict) -> dict:
+    """The recorded answer of a call, with the two wrong results that version 0.6.0 has corrected."""
+    answer = copy.deepcopy(call["answer"])
+    # The subject of these requests has a line break, which is repaired.
+    if call["what"] == "a wrong email" and "email.subject" in answer["refused"]["fields"]:
+        answer["refused"]["fields"].remove("email.subject")
+    if call["what"] == "a batch" and "error" in answer["results"][0]:
+        violations = answer["results"][0]["error"]["fieldViolations"]
+        violations[:] = [violation for violation in violations if violation["field"] != "email.subject"]
+    # Applications took a 404 of an unsupported route for "no such contact".
+    if call["what"] == "another route":
+        answer = {"status": 501, "body": answer["body"] | {"name": "not_implemented", "statusCode": 501}}
+    return answer
+
+
 def broken_answers(stored, expected, clients):
     """What is answered of the messages before anything is sent: by calls, by the view and by commands."""
     for id, answers in stored.answers(clients):
@@ -108,7 +123,7 @@ def broken_answers(stored, expected, clients):
     yield from compare("expected.json", expected["overall"], stored.overall())
     for call in expected["calls"]:
         answer = stored.call(call["client"], call["method"], call["request"])
-        yield from compare(f"{call['what']}: {call['method']}", call["answer"], answer)
+        yield from compare(f"{call['what']}: {call['method']}", corrected(call), answer)
 
 
 def broken_sending(stored, stage, expected, clients, since):

@@ -22,10 +22,10 @@ EMAILS: dict[str, Json] = {
     "a long address": {"cc": [{"address": "reply-" + "a" * 70 + "@example.com"}]},
 }
 
-# A request to Resend's API, with the key in the header of its Ruby library.
+# A request to Resend's API.
 ONLY_HTML = {
     "route": "POST /emails",
-    "headers": {"Resend-Idempotency-Key": "only-html"},
+    "headers": {"Idempotency-Key": "only-html"},
     "body": PLAIN | {"text": None, "html": "<p>Hello</p>"},
 }
 

@@ -14,7 +14,7 @@ async fn all_wrong_fields_are_named_together() {
     let mut request = request();
     let email = request.email.as_mut().expect("an email");
     email.to.push(mailbox("nobody", ""));
-    email.subject = "one\r\nBcc: two@example.com".into();
+    email.subject = "two@example.com ".repeat(100);
     request.expire_at = Some(Timestamp { seconds: 1, nanos: 0 });
     request.priority = 77;
     request.correlation_id = "line\nbreak".into();

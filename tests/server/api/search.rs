@@ -145,7 +145,7 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
         (&short, &[third]),
         (&first[28..], &[first]),
         ("Enclosed", &[]),
-        ("billing@example.com", &[]),
+        ("billing@example.com", &[third, second, first]),
     ];
     assert_finds(&service, cases).await;
     let filter = Some(MessageFilter { correlation_id: "ab".repeat(16), ..Default::default() });
@@ -184,7 +184,7 @@ async fn words_match_subjects_addresses_and_names_and_the_last_page_says_how_far
         ("somerville", &[named]),
         ("4711 (ada@example.net)", &[plain]),
         ("Ada invoice 4712", &[]),
-        ("Accounts", &[]),
+        ("Accounts", &[named]),
     ];
     assert_finds(&service, cases).await;
 

@@ -155,35 +155,14 @@ fn recipients(count: usize) -> Vec<Mailbox> {
 }
 
 #[tokio::test]
-async fn line_ends_and_other_control_characters_are_refused() {
+async fn control_characters_in_keys_and_names_of_fields_are_refused() {
     let ends = ["\r\nBcc: mallory@evil.example", "\n", "\r", "\0", "\t", "\u{85}", "\u{2028}", "\u{7f}"];
     let cases = ends.iter().flat_map(|end| {
         let bad = format!("one{end}two");
         let what = format!("{end:?}");
         [
-            case(format!("{what} in the sender's name"), &["email.from.name"], |_, e| e.from = Some(named(&bad))),
-            case(format!("{what} in a name"), &["email.to[0].name"], |_, e| e.to = vec![named(&bad)]),
-            case(format!("{what} in a reply name"), &["email.reply_to[0].name"], |_, e| e.reply_to = vec![named(&bad)]),
-            case(format!("{what} in the subject"), &["email.subject"], |_, e| e.subject = bad.clone()),
-            case(format!("{what} in a header"), &["email.headers[0].value"], |_, e| {
-                e.headers = vec![header("X-Order", &bad)];
-            }),
             case(format!("{what} in a header's name"), &["email.headers[0].name"], |_, e| {
                 e.headers = vec![header(&bad, "4711")];
-            }),
-            case(format!("{what} in a file name"), &["email.attachments[0].filename"], |_, e| {
-                e.attachments = vec![file(&format!("{bad}.txt"), b"text")];
-            }),
-            case(format!("{what} in a content id"), &["email.attachments[0].content_id"], |_, e| {
-                e.attachments = vec![Attachment { content_id: bad.clone(), ..file("a.txt", b"text") }];
-            }),
-            case(format!("{what} in a content type"), &["email.attachments[0].content_type"], |_, e| {
-                let content_type = format!("text/plain; name=\"{bad}\"");
-                e.attachments = vec![Attachment { content_type, ..file("a.txt", b"text") }];
-            }),
-            case(format!("{what} in a tag"), &["email.tags[0]"], |_, e| e.tags = vec![bad.clone()]),
-            case(format!("{what} in metadata"), &["email.metadata[\"order\"]"], |_, e| {
-                e.metadata.insert("order".into(), bad.clone());
             }),
             case(format!("{what} in a metadata key"), &["email.metadata"], |_, e| {
                 e.metadata.insert(bad.clone(), "4711".into());
@@ -227,7 +206,7 @@ async fn values_beyond_their_limits_and_unknown_ones_are_refused() {
         case("a negative priority", &["priority"], |r, _| r.priority = i32::MIN),
         case("a policy nobody knows", &["unknown_outcome_policy"], |r, _| r.unknown_outcome_policy = 3),
         case("only to be checked", &["email.subject"], |r, e| {
-            (r.validate_only, e.subject) = (true, "\n".into());
+            (r.validate_only, e.subject) = (true, long.clone());
         }),
     ])
     .await;
@@ -259,12 +238,12 @@ async fn all_wrong_fields_are_named_together() {
         r.expire_at = Some(Timestamp { seconds: 1, nanos: 0 });
         (r.priority, r.unknown_outcome_policy) = (77, 77);
         e.from = None;
-        e.to = vec![named("\r\n")];
+        e.to = vec![named(&"n".repeat(257))];
         e.bcc = vec![mailbox("nobody")];
         e.subject = "s".repeat(10_000);
-        e.headers = vec![header("Bcc", "x"), header("X-Order", "\r\n")];
-        e.tags = vec!["\0".into()];
-        e.attachments = vec![file("invoice.pdf", attachments::WINDOWS_PROGRAM), file("a\nb.txt", b"text")];
+        e.headers = vec![header("Bcc", "x"), header("X-Order", &"v".repeat(2_001))];
+        e.tags = vec!["t".repeat(65)];
+        e.attachments = vec![file("invoice.pdf", attachments::WINDOWS_PROGRAM), file("a.exe", b"text")];
     });
     refuse(vec![everything]).await;
 }

@@ -87,24 +87,14 @@ async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value()
         ("email.from", json!("secret@example.com")),
         ("email.to", json!([])),
         ("email.to.0", Value::Null),
-        ("email.to.0.name", json!("secret\nBcc: x")),
-        ("email.to.0.name", json!("secret\tname")),
-        ("email.subject", json!("secret\u{1b}")),
-        ("email.subject", json!("secret\u{85}")),
-        ("email.subject", json!("secret\u{2028}")),
-        ("email.metadata", json!({"order": "secret\t"})),
         ("email.headers.0", json!([])),
-        ("email.attachments.0.filename", json!("secret\u{7f}.pdf")),
-        ("email.attachments.0.content", json!("==")),
         ("email.attachments.0.content", json!(format!("{}={0}", "A".repeat(300_000)))),
         ("email.attachments.0.content", json!(format!("{}ä", "A".repeat(600_000)))),
         ("idempotency_key", json!("secret\t")),
         ("email.body", json!("secret")),
-        ("email.text", json!("")),
         ("email.subject", json!("s".repeat(999))),
         ("email.metadata", json!({"order": 4711})),
         ("email.headers.0.name", json!("X: y")),
-        ("email.headers.0.value", json!("secret\r\nBcc: x")),
         ("email.attachments.0.content", json!("\\x25504446")),
         ("email.attachments.0.path", json!("secret.pdf")),
         ("send_at", json!("2026-12-24 18:00")),
@@ -123,9 +113,9 @@ async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value()
     }
     let (_, text) = send(&app, request_with("email.html", json!("x".repeat(25 << 20)))).await.unwrap_err();
     assert!(text.ends_with("has 26214414 bytes in bodies and attachments; the limit is 26214400"), "{text}");
-    let header = request_with("email.headers.0", json!({"name": "X-Order", "value": "a\tb"}));
-    assert_eq!(send(&app, header).await.unwrap_err().0, "email.headers[0].value");
-    assert_eq!(send(&app, request_with("email.tags", json!(["a\tb"]))).await.unwrap_err().0, "email.tags[0]");
+    let mut without_content = request_with("email.attachments", Value::Null);
+    without_content["email"]["text"] = json!("");
+    assert_eq!(send(&app, without_content).await.unwrap_err().0, "email.text");
     assert_eq!(send(&app, json!([])).await.unwrap_err().0, "request");
     app.finish().await;
 }
@@ -144,6 +134,14 @@ async fn unusual_but_valid_requests_are_sent() {
         ("email.headers.0.value", json!("<a@example.com>\t<b@example.com>")),
         ("email.subject", json!("Grüße\u{a0}😀")),
         ("email.attachments", Value::Null),
+        ("email.to.0.name", json!("Ada\nBcc: x")),
+        ("email.subject", json!("a\u{1b}b\u{85}c\u{2028}")),
+        ("email.metadata", json!({"order": "4711\t"})),
+        ("email.tags", json!(["a\tb"])),
+        ("email.headers.0", json!({"name": "X-Order", "value": "a\r\nBcc: x"})),
+        ("email.attachments.0.filename", json!("a\u{7f}.pdf")),
+        ("email.attachments.0.content", json!("")),
+        ("email.text", json!("")),
         ("sendAt", json!("2020-01-01T01:00:00.123456+01:00")),
         ("priority", json!("high")),
         ("unknownOutcomePolicy", json!(2)),

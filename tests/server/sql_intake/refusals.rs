@@ -81,7 +81,7 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
 #[tokio::test]
 async fn an_invalid_request_is_listed_shown_erased_and_canceled_but_not_retried() {
     let program = Program::serve(NOBODY).await;
-    let ids = accept(program.database(), &[called_now(with("", "email.subject", json!("two\nlines")))]).await;
+    let ids = accept(program.database(), &[called_now(with("", "email.subject", json!("s".repeat(999))))]).await;
     let id = ids[0].as_str();
     let listed = program.run(["list", "--recipient", "ada@example.org"]).await;
     assert!(listed.expect_success().contains(id) && listed.out.contains("INVALID_REQUEST"), "{listed:?}");

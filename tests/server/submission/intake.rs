@@ -129,7 +129,7 @@ async fn a_refusal_names_what_is_at_fault_and_stores_nothing() {
         (ADA, "From: a@example.net\r\n".to_owned(), "From: has a domain that the settings do not allow"),
         (ADA, "Sender: a@example.net\r\n".to_owned(), "Sender: has a domain that the settings do not allow"),
         (three, "Hello.".to_owned(), "RCPT TO: names more recipients than the limit of 2"),
-        (ADA, with_file("a", "Content-Type: text/csv", "<svg/>"), "part 2: is detected as"),
+        (ADA, with_file("a", "Content-Type: text/csv", "#!/bin/sh"), "part 2: is detected as"),
         (
             ADA,
             with_file("a", "Content-Type: text/csv\r\nContent-Transfer-Encoding: base64", "a;b"),

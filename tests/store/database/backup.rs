@@ -219,6 +219,7 @@ async fn a_year_of_tables_works_on_a_server_with_25_connections() {
     site.follow("pg_dump", &site.first, &[]).await;
     process.finish().await;
     site.follow("pg_restore", &site.second, &[]).await;
+    site.run("postrider intake resume shop", &site.second, &[]).await.expect_success();
 
     let process = site.serve(&site.second).await;
     process.wait_for(&process.send(email_to("ada@example.org")).await, Status::SuccessSent).await;

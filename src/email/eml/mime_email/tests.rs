@@ -3,7 +3,10 @@
 use time::macros::datetime;
 
 use super::*;
-use crate::{config, email::eml::fields};
+use crate::{
+    config,
+    email::{eml::fields, policy::NOT_FOLLOWED},
+};
 
 pub(super) const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 

@@ -3,7 +3,7 @@
 //! An archive that is damaged, or is not in a known format, counts as a plain zip file.
 
 use super::{
-    office,
+    VBA_PROJECT, office,
     zip::{Entry, entries},
 };
 
@@ -46,7 +46,8 @@ pub(super) fn detect(content: &[u8]) -> &'static str {
     } else if find("meta-inf/manifest.mf").is_some() || entries.iter().any(|e| e.name.ends_with(".class")) {
         "application/java-archive"
     } else if let Some(types) = find("[content_types].xml") {
-        office::detect(&read(types), &entries).unwrap_or(ZIP)
+        let has_macros = entries.iter().any(|entry| office::is_program_entry(&entry.name));
+        office::detect(&read(types), &entries).unwrap_or(if has_macros { VBA_PROJECT } else { ZIP })
     } else if let Some(mimetype) = find("mimetype") {
         detect_by_mimetype_entry(&read(mimetype), &entries)
     } else if ["pass.json", "manifest.json", "signature"].iter().all(|name| find(name).is_some()) {

@@ -40,7 +40,7 @@ const PROGRAM_TYPES: [&str; 26] = [
     "application/rtf",
     "application/vnd.android.dex",
     "application/vnd.ms-cab-compressed",
-    "application/vnd.ms-office.vbaproject",
+    VBA_PROJECT,
     "application/wasm",
     "application/x-csh",
     "application/x-executable",
@@ -170,6 +170,9 @@ const OLE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 /// The type of an OLE file that is not recognized as a more specific one.
 const OLE_STORAGE: &str = "application/x-ole-storage";
 
+/// The type of an Office file that has macros, if nothing more is known about it.
+const VBA_PROJECT: &str = "application/vnd.ms-office.vbaproject";
+
 /// The names of the streams that hold macros in an OLE file, in UTF-16 as in its directory.
 const VBA_STREAMS: [&[u8]; 2] = [b"_\0V\0B\0A\0_\0P\0R\0O\0J\0E\0C\0T\0", b"V\0B\0A\0\0\0"];
 
@@ -193,7 +196,7 @@ fn detect_binary(content: &[u8]) -> Option<&'static str> {
 
 fn detect_ole(content: &[u8]) -> &'static str {
     if has_macros(content) {
-        return "application/vnd.ms-office.vbaproject";
+        return VBA_PROJECT;
     }
     let office = ["application/msword", "application/vnd.ms-excel", "application/vnd.ms-powerpoint"];
     let detected = infer::get(content).map(|detected| detected.mime_type()).filter(|media| office.contains(media));

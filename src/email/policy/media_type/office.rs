@@ -62,7 +62,7 @@ fn is_program_type(media: &str) -> bool {
 }
 
 /// Whether Office loads macros or ActiveX controls from a zip entry with this name.
-fn is_program_entry(name: &str) -> bool {
+pub(super) fn is_program_entry(name: &str) -> bool {
     let mut segments = name.rsplit('/');
     segments.next() == Some("vbaproject.bin") || segments.any(|folder| matches!(folder, "macrosheets" | "activex"))
 }

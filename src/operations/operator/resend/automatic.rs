@@ -82,12 +82,11 @@ impl Operator {
     pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
         let events = &self.store.events;
         let Some(next_run_at) = events.claim_resend_run(period).await? else { return Ok(()) };
-        let stop_at = Instant::now() + LEASE / 2;
         // Add the recipients of new bounces to a queue in the database, then read those that have waited longest. Here,
         // a `BlockedMessage` is a message with such recipients.
         events.queue_blocked(&resending_clients(settings)).await?;
         let blocked = events.blocked_recipients().await?;
-        let lease_end = next_run_at + LEASE;
+        let (lease_end, stop_at) = (self.store.outbox.clock().now() + LEASE, Instant::now() + LEASE / 2);
         if blocked.messages.is_empty() || !events.move_resend_run(next_run_at, lease_end).await? {
             return Ok(());
         }

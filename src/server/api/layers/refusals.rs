@@ -33,6 +33,8 @@ pub(in crate::server::api) struct RecordRefusals<S> {
     pub(in crate::server::api) log: RefusalLog,
     /// Counts all send calls, including those that succeed or are canceled.
     pub(in crate::server::api) calls: CallResults,
+    /// Whether all callers have the address of the proxy of `server.public_url`.
+    pub(in crate::server::api) is_public: bool,
 }
 
 /// The IP address from which a call came.
@@ -67,7 +69,7 @@ where
         }
         let client = client_of(&request, &self.clients.get());
         let log = self.log.clone();
-        let from = caller_ip(request.extensions());
+        let from = caller_ip(request.extensions()).filter(|_| !self.is_public);
         let send_call = SendCall::from_headers(request.headers());
         request.extensions_mut().insert(send_call.clone());
         let call = self.calls.begin();

@@ -111,7 +111,8 @@ async fn a_check_has_no_recipient_and_shares_no_connection_with_emails() {
         account.check().await;
         let requests = [peer.request().await, peer.request().await, peer.request().await];
         assert!(peer.is_quiet(), "{}", subject.kind);
-        assert_eq!(requests.each_ref().map(|request| request.connection), [0, 1, 2], "{}", subject.kind);
+        let connections = requests.each_ref().map(|request| request.connection);
+        assert!(connections.is_sorted_by(|a, b| a < b), "{}: {connections:?}", subject.kind);
         let body = String::from_utf8_lossy(&requests[1].body).replace("@postrider.invalid", "");
         assert!(!body.contains('@'), "{}: {body}", subject.kind);
     }

@@ -180,7 +180,7 @@ async fn only_the_part_with_a_long_line_is_encoded_again() {
 
 #[tokio::test]
 async fn data_files_in_plain_text_pass_under_their_own_types() {
-    let system = System::start(|setup| setup).await;
+    let system = System::start(|setup| setup.set("policy.attachment_types", serde_json::json!(["text/plain"]))).await;
     for (essence, name, content) in [
         ("application/sql", "a.sql", "select 1;"),
         ("application/x-pem-file", "a.pem", "-----BEGIN CERTIFICATE-----"),
