@@ -334,7 +334,7 @@ mod tests {
             let mut clients = RefusedClients::default();
             for fingerprint in fingerprints.repeat(2) {
                 advance(Duration::from_secs(gap)).await;
-                clients.add_refused(&invalid(client), fingerprint);
+                clients.add_refused(&RefusedCall { from: "10.0.0.7".parse().ok(), ..invalid(client) }, fingerprint);
             }
             assert_eq!(problems(&mut clients)[0].severity, expected, "{name}");
             clients.add_accepted(&shop);
