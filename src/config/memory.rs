@@ -14,8 +14,8 @@ const DEFAULT_BYTES: usize = 64 * MIB;
 /// Each budget gets at most this fraction of the memory. What they count is in memory several times.
 const SHARE_DIVISOR: usize = 16;
 
-/// What a process needs besides its emails, and how many times the largest email is in memory on its way. Both were
-/// measured with `make memory`.
+/// What a process needs besides its emails, and how many times the largest email is in memory on its way. They cover
+/// what `make memory` measures for one such email, with a margin.
 const BASE_BYTES: usize = 48 * MIB;
 const COPIES_OF_LARGEST: usize = 8;
 
