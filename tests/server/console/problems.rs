@@ -384,10 +384,12 @@ async fn a_deferred_message_delays_its_lane_only_after_an_hour() {
     for (minutes, is_delayed) in [(20, false), (70, true)] {
         let wait = format!("Longest wait: {}", if is_delayed { "1 h" } else { "2" });
         until(&wait, || async {
-            // Maintenance corrects the clock from time to time.
+            // The process corrects its clock, and its heartbeat, from time to time.
             system.app.set_clock_ahead(time::Duration::minutes(minutes));
+            system.app.database.execute("update dispatcher set seen_at = now() + interval '2 hours'").await;
             let overview = visitor.get("").await.text();
-            let is_ahead = overview.contains(&wait) && overview.contains(" min, message");
+            let is_ahead =
+                overview.contains(&wait) && overview.contains(" min, message") && !overview.contains("no process with");
             assert!(!is_ahead || overview.contains("is delayed") == is_delayed, "{overview}");
             is_ahead
         })

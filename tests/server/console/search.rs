@@ -56,7 +56,7 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     let quoted = visitor.get("messages?search=%22%3E%3Cb%3E").await;
     assert!(quoted.body.contains(r#"value="&quot;&gt;&lt;b&gt;""#) && !quoted.body.contains("<b>"), "{}", quoted.body);
     let empty = visitor.get("messages?search=Ada+Byron").await;
-    for text in ["No message matches “Ada Byron”.", "addresses and names", "IDs, back to 20", "kept for 7 days"] {
+    for text in ["No message matches “Ada Byron”.", "senders, recipients", "IDs, back to 20", "kept for 7 days"] {
         empty.assert(200, text);
     }
     visitor.get(&format!("messages?search={}", "a".repeat(5_000))).await.assert(400, "Search: ");
