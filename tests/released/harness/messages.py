@@ -101,7 +101,7 @@ def corrected(call: dict) -> dict:
     """The recorded answer of a call, with the two wrong results that version 0.6.0 has corrected."""
     answer = copy.deepcopy(call["answer"])
     # The subject of these requests has a line break, which is repaired.
-    if call["what"] == "a wrong email" and "email.subject" in answer["refused"]["fields"]:
+    if call["what"] == "a wrong email" and "email.subject" in answer.get("refused", {}).get("fields", []):
         answer["refused"]["fields"].remove("email.subject")
     if call["what"] == "a batch" and "error" in answer["results"][0]:
         violations = answer["results"][0]["error"]["fieldViolations"]
