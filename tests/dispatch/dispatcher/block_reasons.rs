@@ -141,24 +141,28 @@ async fn a_message_bound_to_one_provider_is_sent_as_soon_as_that_is_turned_on() 
     let one = TestApp::start_on(database.clone(), &setup).await;
     let other = TestApp::start_on(database.clone(), &setup).await;
     first.set_fault(Fault::DropAfterAccept).unwrap();
-    let in_a_while = Some((SystemTime::now() + Duration::from_secs(6)).into());
+    let in_a_while = Some((SystemTime::now() + Duration::from_secs(2 * 60 * 60)).into());
     let stays = one.send(held(email_to("stays@example.net"))).await;
     let expires = one.send(SendEmailRequest { expire_at: in_a_while, ..held(email_to("ends@example.net")) }).await;
     for id in [&stays, &expires] {
         one.wait(id, |status| !status.events.is_empty()).await;
     }
     one.set_provider_mode("first", ProviderMode::Off).await.unwrap();
-    first.set_fault(Fault::None).unwrap();
     until("both wait for it", || async { database.count(BEHIND).await == 2 }).await;
+    first.set_fault(Fault::None).unwrap();
     let words = "provider first is turned off by an operator";
-    assert_eq!(other.status(&stays).await.waiting_for, words);
+    let waiting = other.status(&stays).await;
+    assert_eq!(waiting.waiting_for, words);
+    let until_it_expires = "expire_at - (now() + interval '1 second')";
+    let pass = format!("due_at = due_at - ({until_it_expires}), expire_at = expire_at - ({until_it_expires})");
+    database.execute(&format!("update pending set {pass} where id = '{expires}'")).await;
     one.wait_for(&expires, Status::FailedOutcomeUnknown).await;
 
     let turned_on_at = Instant::now();
     other.set_provider_mode("first", ProviderMode::On).await.unwrap();
     let sent = one.wait_for(&stays, Status::SuccessSent).await;
     assert!(turned_on_at.elapsed() < Duration::from_secs(8), "{:?}", turned_on_at.elapsed());
-    assert_eq!(history(&sent).last().unwrap(), "2 ATTEMPT first ACCEPTED");
+    assert_eq!(*history(&sent).last().unwrap(), format!("{} ATTEMPT first ACCEPTED", waiting.rounds + 1));
     assert_eq!(second.inbox().count(), 0);
     one.finish().await;
     other.finish().await;
