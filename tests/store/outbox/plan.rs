@@ -93,6 +93,9 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
     }
     // Due before the backlog, and in the same partition.
     let first: Vec<_> = (0..800).map(|_| Draft::default().new_message(&outbox)).collect();
+    // Their times come from our estimate of the database's clock, which can be a little ahead of it.
+    let after_them = outbox.clock().now() + time::Duration::MILLISECOND;
+    sqlx::query("select pg_sleep_until($1)").bind(after_them).execute(&db.sql).await.unwrap();
     fill(&db).await;
     outbox.accept(&first).await.unwrap();
     for _ in 0..8 {
