@@ -112,15 +112,17 @@ impl Site {
         let Self { service, events, reported, .. } = self;
         let reporting = async {
             let end = Instant::now() + time;
+            // On a slow machine, emails arrive faster than they are reported, so the time is checked after each.
             while Instant::now() < end {
-                sleep(REPORT_INTERVAL).await;
-                report_arrivals(service, events, reported).await?;
+                if !report_next(service, events, reported).await? {
+                    sleep(REPORT_INTERVAL).await;
+                }
             }
             Ok::<(), BenchError>(())
         };
         service.callers.send_during(rate, reporting).await?.1?;
         service.wait_for_arrivals(service.callers.sent()).await?;
-        report_arrivals(service, events, reported).await?;
+        while report_next(service, events, reported).await? {}
 
         let mut webhooks = self.webhooks.subscribe();
         let all = webhooks.wait_for(|count| *count >= 2 * self.reported);
@@ -128,13 +130,12 @@ impl Site {
     }
 }
 
-/// Posts a delivery event for each email after the first `reported`, each in a request of its own.
-async fn report_arrivals(service: &TestService, events: &EventEndpoint, reported: &mut u64) -> Result<(), BenchError> {
-    while let Some(mail) = service.inbox.get(*reported) {
-        let at = rfc3339::exact(mail.received_at).unwrap_or_default();
-        let event = json!({"id": mail.id(), "message_id": mail.id(), "kind": "DELIVERED", "occurred_at": at});
-        events.post(json!({"events": [event]}).to_string().into()).await?;
-        *reported += 1;
-    }
-    Ok(())
+/// Posts the delivery event of the email after the first `reported`. Returns whether that email has arrived.
+async fn report_next(service: &TestService, events: &EventEndpoint, reported: &mut u64) -> Result<bool, BenchError> {
+    let Some(mail) = service.inbox.get(*reported) else { return Ok(false) };
+    let at = rfc3339::exact(mail.received_at).unwrap_or_default();
+    let event = json!({"id": mail.id(), "message_id": mail.id(), "kind": "DELIVERED", "occurred_at": at});
+    events.post(json!({"events": [event]}).to_string().into()).await?;
+    *reported += 1;
+    Ok(true)
 }
