@@ -214,6 +214,24 @@ async fn the_end_of_a_database_outage_is_told_across_a_restart() {
 }
 
 #[tokio::test]
+async fn a_process_tells_of_no_interruption_in_its_own_lifetime() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let holder = Process::start(&database, &chat.setup().set("alerts.after", "1s")).await;
+    ledger_has(&database, "$.is_in_use ? (@ == true)").await;
+    let other = Process::start(&database, &chat.plain_setup().set("alerts.after", "1s").toml("#webhook")).await;
+    holder.kill().await;
+    database.execute("update alert_state set lease_until = now()").await;
+    let is_long_ago = "alert_state where lease_until < now() - interval '3 seconds'";
+    until("the lease has long expired", || async { database.count(is_long_ago).await == 1 }).await;
+
+    begin_problem(&database).await;
+    other.reload("#webhook", &format!("alerts.webhook_url = \"{}/hook\"", chat.base));
+    chat.expect(REFUSED, &["BEGUN"]).await;
+    chat.expect("DATABASE_UNAVAILABLE", &[]).await;
+    other.finish().await;
+}
+
+#[tokio::test]
 async fn a_reload_turns_alerts_on_and_until_then_nothing_is_written() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     begin_problem(&database).await;

@@ -51,8 +51,8 @@ pub struct AlertJob {
     /// When the problems were last read, if there were none.
     listed_at: Option<Instant>,
     has_logged_failure: bool,
-    /// Whether the next poll is the first of a process that has not reported a database outage itself.
-    may_follow_outage: bool,
+    /// When this process started, until its first poll. `None` if it reports a database outage at its start itself.
+    started_at: Option<OffsetDateTime>,
     /// The failure of the current poll, if any. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
@@ -72,7 +72,7 @@ impl AlertJob {
             saved_json: None,
             listed_at: None,
             has_logged_failure: false,
-            may_follow_outage: false,
+            started_at: None,
             fault: None,
             published_fault: watch::Sender::new(None),
         }
@@ -80,7 +80,7 @@ impl AlertJob {
 
     /// Makes the job report the end of an outage that only its predecessors saw, unless `outage` will report one.
     pub(crate) fn after_start(self, outage: &OutageAlerts) -> Self {
-        Self { may_follow_outage: !outage.has_confirmed_problem(), ..self }
+        Self { started_at: (!outage.has_confirmed_problem()).then(|| self.tracker.clock.now()), ..self }
     }
 
     /// Subscribes to the fault that kept the last poll from reading the problems or using the ledger. This job cannot
@@ -122,7 +122,7 @@ impl AlertJob {
             }
             Ok(NoticeLease::HeldByAnother) => {
                 self.saved_json = None;
-                self.may_follow_outage = false;
+                self.started_at = None;
             }
             Err(error) => self.record_failure(&error),
         }
@@ -141,12 +141,13 @@ impl AlertJob {
 
     /// A process that stops during a database outage can neither report its end nor record that it was reported. It
     /// leaves a ledger that is still in use, and a lease that has long expired. So does a crash, hence the wording.
+    /// A lease that expired after this process started is no such sign: the process has seen that time itself.
     fn report_interruption(&mut self, previous_end: Option<OffsetDateTime>, timing: Timing) {
         let now = self.tracker.clock.now();
-        let is_first_poll = mem::take(&mut self.may_follow_outage);
+        let started_at = self.started_at.take();
         let was_left_in_use = mem::replace(&mut self.tracker.ledger.is_in_use, true);
-        let since = previous_end.filter(|end| *end + timing.min_interruption() <= now);
-        if is_first_poll && was_left_in_use && since.is_some() {
+        let since = previous_end.filter(|end| started_at.is_some_and(|at| *end + timing.min_interruption() <= at));
+        if was_left_in_use && since.is_some() {
             let summary = "Postrider could not use its database, or was not running";
             let problem = Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, summary, "");
             self.tracker.ledger.record_ended(&Problem { since, ..problem }, &self.sender.channels(), now);
