@@ -601,3 +601,24 @@ tests:
               summary: Emails of client (unknown) are refused
               description: They were not stored, and may be lost.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#emails_refused
+
+  - name: the rules for charts leave out suppressed addresses, and count a first refusal
+    interval: 1m
+    input_series:
+      - series: 'postrider_outbox_messages{job="postrider", status="FAILED_NOT_RETRYABLE"}'
+        values: 10x90 17x30
+      - series: 'postrider_suppression_failed_messages_total{job="postrider", instance="a"}'
+        values: 0x90 4x30
+      - series: 'process_uptime_seconds{job="postrider", instance="a"}'
+        values: 0+60x120
+      - series: 'postrider_intake_refusals_total{job="postrider", instance="a", client="shop", protocol="grpc", reason="INVALID_REQUEST"}'
+        values: _x90 2x30
+    promql_expr_test:
+      - expr: job_status:postrider_outbox_messages:refused1h
+        eval_time: 2h
+        exp_samples:
+          - { labels: 'job_status:postrider_outbox_messages:refused1h{job="postrider", status="FAILED_NOT_RETRYABLE"}', value: 3 }
+      - expr: sum by (client) (job_client:postrider_intake_refusals_total:increase1h)
+        eval_time: 2h
+        exp_samples:
+          - { labels: '{client="shop"}', value: 2 }

@@ -56,6 +56,24 @@ async fn a_stranger_learns_only_whether_the_process_is_ready() {
 }
 
 #[tokio::test]
+async fn wrong_keys_of_strangers_are_no_problem() {
+    let database = Database::new().await;
+    let process = Process::start_as_is(&database, &public()).await;
+    let send = format!("{}/postrider.v1.EmailService/SendEmail", process.url());
+    for (key, status) in [("wrong", 401), ("shop-key", 400)] {
+        for _ in 0..10 {
+            let request = client_builder().build().unwrap().post(&send).bearer_auth(key).json(&json!({}));
+            assert_eq!(request.send().await.unwrap().status(), status);
+        }
+    }
+    let listed = || async { get(&process, "/problems", "ada-key").await.1.matches("\"EMAILS_REFUSED\"").count() };
+    until("the refusals of the shop are listed", || async { listed().await > 0 }).await;
+    assert_eq!(listed().await, 1);
+    assert!(get(&process, "/problems", "ada-key").await.1.contains("client shop"));
+    process.finish().await;
+}
+
+#[tokio::test]
 async fn without_a_public_url_the_port_has_only_the_api() {
     let database = Database::new().await;
     let process = Process::start_as_is(&database, &with_clients()).await;

@@ -85,6 +85,8 @@ async fn an_email_by_smtp_keeps_its_long_addresses_and_names_its_removed_instruc
     assert_eq!(client.send("shop@example.com", &[&long], email(2)).await, id);
     let with_instruction = format!("X-Mailgun-Recipient-Variables: {{}}\r\n{}", email(3));
     assert_eq!(client.send("shop@example.com", &[&long], with_instruction).await, id, "a duplicate is not refused");
+    let lasts_a_day = "idempotency where expires_at - now() between '23 hours' and '25 hours'";
+    assert_eq!(app.database.count(lasts_a_day).await, 1, "Resend's key");
     let (history, mime) = sent(&app, &relay, &id).await;
     assert!(history.ends_with("[repaired: removed X-SES-CONFIGURATION-SET]"), "{history}");
     assert!(mime.contains(&format!("Reply-To: {long}")), "{mime}");

@@ -181,7 +181,7 @@ fn report(
 }
 
 /// Bidirectional controls can hide the real extension: "…fdp.exe" is displayed as "…exe.pdf".
-fn is_bidi_control(c: char) -> bool {
+pub(super) fn is_bidi_control(c: char) -> bool {
     matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 

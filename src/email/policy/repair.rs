@@ -65,10 +65,10 @@ fn repair_characters(text: &mut String, repairs: &mut Repairs) {
     }
 }
 
-/// Whether this is one of the invisible marks that translation libraries and address books put around a name or a number.
+/// Whether this is one of the invisible marks that translation libraries and address books put around a name or number.
 /// The two that reverse the following letters are not among them: they can disguise an extension, and are refused.
 fn is_direction_mark(c: char) -> bool {
-    matches!(c, '\u{202a}'..='\u{202c}' | '\u{2066}'..='\u{2069}')
+    attachments::is_bidi_control(c) && !matches!(c, '\u{202d}' | '\u{202e}')
 }
 
 /// `content_ids` has those of the files before this one. An empty file is repaired after its type is checked.

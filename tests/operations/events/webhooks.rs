@@ -21,19 +21,22 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::reports::{command, delays, message, record, remove, setup};
-use crate::support::{
-    app::TestApp,
-    caller::until,
-    certificates::certificates,
-    documents::blocks,
-    http_peer::{Behaviour, HttpPeer, Received, response},
-    installed::{PYTHON, installed, repository},
-    pgbouncer::Pgbouncer,
-    postgres::Database,
-    process::Process,
-    program::{run, run_with_input},
-    setup::Setup,
-    web::WebPort,
+use crate::{
+    store::content::faulty_store::FaultyStore,
+    support::{
+        app::TestApp,
+        caller::until,
+        certificates::certificates,
+        documents::blocks,
+        http_peer::{Behaviour, HttpPeer, Received, response},
+        installed::{PYTHON, installed, repository},
+        pgbouncer::Pgbouncer,
+        postgres::Database,
+        process::Process,
+        program::{run, run_with_input},
+        setup::Setup,
+        web::WebPort,
+    },
 };
 
 const SECRET: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";
@@ -393,4 +396,23 @@ async fn resends_format_is_posted_as_documented() {
     let canceled = endpoint.request().await.json();
     assert_eq!((&canceled["type"], &canceled["data"]["to"]), (&json!("email.canceled"), &json!(["anna@example.net"])));
     app.finish().await;
+}
+
+#[tokio::test]
+async fn resends_format_waits_for_the_content_store() {
+    let (database, store) = (Database::new().await, FaultyStore::start().await);
+    let mut endpoint = HttpPeer::start(&[answer(200, "")]).await;
+    let setup = store.add_to(posting_to(&endpoint)).set("content_store.min_bytes", 0);
+    let process = Process::start(&database, &setup.set("events.webhook.format", "resend")).await;
+    let id = message(process.url(), "default").await;
+    assert!(database.content_row(&id).await.part.is_some());
+
+    store.state().is_down = true;
+    record(&database, delays(&id, 0..1)).await;
+    process.wrote("a statement for webhooks failed").await;
+    assert!(endpoint.is_quiet());
+    store.state().is_down = false;
+    database.execute("update webhook_queue set due_at = now()").await;
+    assert_eq!(endpoint.request().await.json()["data"]["from"], "billing@shop.example");
+    process.finish().await;
 }
