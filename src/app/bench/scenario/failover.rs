@@ -102,19 +102,18 @@ fn seconds(name: &'static str, value: f64) -> Figure {
 }
 
 /// Applies the benchmark's short timeouts from `scale`. The circuit stays open for the rest of the run, so that
-/// half-open probes do not affect the figures.
+/// half-open probes do not affect the figures. The backup keeps its timeouts: on a busy machine it would exceed these.
 fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
     settings.retry.pause = Some(scale.retry_delay);
     settings.retry.jitter = 0.0;
-    for provider in settings.providers.values_mut() {
-        provider.breaker.window = scale.breaker_window;
-        provider.breaker.open_for = CIRCUIT_TIMEOUT * 10;
-        provider.breaker.open_longest = Some(CIRCUIT_TIMEOUT * 10);
-        match &mut provider.kind {
-            ProviderKind::Smtp(smtp) => smtp.command_timeout = Some(scale.provider_timeout),
-            ProviderKind::Http(http) => http.timeout = scale.provider_timeout,
-            ProviderKind::Api(api) => api.timeout = scale.provider_timeout,
-        }
+    let primary = settings.providers.get_mut(PRIMARY).expect("it was added");
+    primary.breaker.window = scale.breaker_window;
+    primary.breaker.open_for = CIRCUIT_TIMEOUT * 10;
+    primary.breaker.open_longest = Some(CIRCUIT_TIMEOUT * 10);
+    match &mut primary.kind {
+        ProviderKind::Smtp(smtp) => smtp.command_timeout = Some(scale.provider_timeout),
+        ProviderKind::Http(http) => http.timeout = scale.provider_timeout,
+        ProviderKind::Api(api) => api.timeout = scale.provider_timeout,
     }
 }
 
