@@ -51,8 +51,9 @@ pub struct AlertJob {
     /// When the problems were last read, if there were none.
     listed_at: Option<Instant>,
     has_logged_failure: bool,
-    /// When this process started, until its first poll. `None` if it reports a database outage at its start itself.
-    started_at: Option<OffsetDateTime>,
+    /// When this process first reached its database. `None` after the first poll, and if the process has itself
+    /// reported an outage before.
+    connected_at: Option<OffsetDateTime>,
     /// The failure of the current poll, if any. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
@@ -72,7 +73,7 @@ impl AlertJob {
             saved_json: None,
             listed_at: None,
             has_logged_failure: false,
-            started_at: None,
+            connected_at: None,
             fault: None,
             published_fault: watch::Sender::new(None),
         }
@@ -80,7 +81,7 @@ impl AlertJob {
 
     /// Makes the job report the end of an outage that only its predecessors saw, unless `outage` will report one.
     pub(crate) fn after_start(self, outage: &OutageAlerts) -> Self {
-        Self { started_at: (!outage.has_confirmed_problem()).then(|| self.tracker.clock.now()), ..self }
+        Self { connected_at: (!outage.has_confirmed_problem()).then(|| self.tracker.clock.now()), ..self }
     }
 
     /// Subscribes to the fault that kept the last poll from reading the problems or using the ledger. This job cannot
@@ -122,7 +123,7 @@ impl AlertJob {
             }
             Ok(NoticeLease::HeldByAnother) => {
                 self.saved_json = None;
-                self.started_at = None;
+                self.connected_at = None;
             }
             Err(error) => self.record_failure(&error),
         }
@@ -141,12 +142,12 @@ impl AlertJob {
 
     /// A process that stops during a database outage can neither report its end nor record that it was reported. It
     /// leaves a ledger that is still in use, and a lease that has long expired. So does a crash, hence the wording.
-    /// A lease that expired after this process started is no such sign: the process has seen that time itself.
+    /// A lease that expired after this process reached the database is no such sign: it has seen that time itself.
     fn report_interruption(&mut self, previous_end: Option<OffsetDateTime>, timing: Timing) {
         let now = self.tracker.clock.now();
-        let started_at = self.started_at.take();
+        let connected_at = self.connected_at.take();
         let was_left_in_use = mem::replace(&mut self.tracker.ledger.is_in_use, true);
-        let since = previous_end.filter(|end| started_at.is_some_and(|at| *end + timing.min_interruption() <= at));
+        let since = previous_end.filter(|end| connected_at.is_some_and(|at| *end + timing.min_interruption() <= at));
         if was_left_in_use && since.is_some() {
             let summary = "Postrider could not use its database, or was not running";
             let problem = Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, summary, "");
