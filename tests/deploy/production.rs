@@ -50,7 +50,7 @@ struct Machine {
 impl Machine {
     async fn new() -> Self {
         let (home, postgres) = (tempfile::tempdir().unwrap(), own_server().await);
-        postgres.execute("postgres", "drop database postrider").await.unwrap();
+        postgres.execute("postgres", "alter database postrider rename to unused").await.unwrap();
         let settings = home.path().join("etc");
         fs::create_dir(&settings).unwrap();
         // On a loopback address of its own, no other test takes the ports before the service does.

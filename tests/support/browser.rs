@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     caller::PATIENCE,
-    chromium::{Chromium, Scripts},
+    chromium::{Chromium, Scripts, in_time},
 };
 
 /// The width of a small phone, in CSS pixels.
@@ -52,11 +52,11 @@ impl Browser {
 
     /// Opens a URL, which may be relative to the current page.
     pub async fn open(&self, url: &str) {
-        self.client.goto(url).await.unwrap_or_else(|error| panic!("{url}: {error}"));
+        in_time(self.client.goto(url)).await.unwrap_or_else(|error| panic!("{url}: {error}"));
     }
 
     pub async fn url(&self) -> String {
-        self.client.current_url().await.unwrap().into()
+        in_time(self.client.current_url()).await.unwrap().into()
     }
 
     /// Runs the body of a function in the page.
@@ -155,7 +155,9 @@ impl Browser {
     /// Presses keys, wherever the focus is.
     pub async fn type_keys(&self, keys: &str) {
         let strokes = keys.chars().flat_map(|value| [KeyAction::Down { value }, KeyAction::Up { value }]);
-        self.client.perform_actions(strokes.fold(KeyActions::new("keyboard".into()), KeyActions::then)).await.unwrap();
+        in_time(self.client.perform_actions(strokes.fold(KeyActions::new("keyboard".into()), KeyActions::then)))
+            .await
+            .unwrap();
     }
 
     /// Presses Tab until that control has the focus, and checks that the focus can be seen.
@@ -197,7 +199,7 @@ impl Browser {
 
     async fn try_run(&self, script: &str, arguments: &[&str]) -> Result<Value, CmdError> {
         let script = format!("{}{script}", include_str!("browser.js"));
-        self.client.execute(&script, arguments.iter().copied().map(Value::from).collect()).await
+        in_time(self.client.execute(&script, arguments.iter().copied().map(Value::from).collect())).await
     }
 
     async fn describe(&self) -> String {

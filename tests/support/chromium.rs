@@ -11,6 +11,7 @@ use std::{
 use fantoccini::{Client, ClientBuilder, wd::WebDriverCompatibleCommand};
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
+use tokio::time::timeout;
 use url::Url;
 
 use super::caller::{PATIENCE, until};
@@ -77,21 +78,26 @@ impl Chromium {
         });
         let mut builder = ClientBuilder::new(HttpConnector::new());
         builder.capabilities(serde_json::from_value(capabilities).unwrap());
-        let client = builder.connect(&format!("http://127.0.0.1:{port}")).await.expect("Chromium starts");
+        let client = in_time(builder.connect(&format!("http://127.0.0.1:{port}"))).await.expect("Chromium starts");
         Self { client, _driver: driver }
     }
 
     /// Calls a method of the DevTools protocol.
     pub async fn devtools(&self, method: &str, parameters: Value) -> Value {
         let command = Extension("goog/cdp/execute", json!({ "cmd": method, "params": parameters }));
-        self.client.issue_cmd(command).await.unwrap_or_else(|error| panic!("{method}: {error}"))
+        in_time(self.client.issue_cmd(command)).await.unwrap_or_else(|error| panic!("{method}: {error}"))
     }
 
     /// The warnings and errors that pages have logged since the last call.
     pub async fn take_log(&self) -> Vec<String> {
-        let log = self.client.issue_cmd(Extension("se/log", json!({ "type": "browser" }))).await.unwrap();
+        let log = in_time(self.client.issue_cmd(Extension("se/log", json!({ "type": "browser" })))).await.unwrap();
         log.as_array().unwrap().iter().map(|entry| entry["message"].as_str().unwrap().to_owned()).collect()
     }
+}
+
+/// Waits for a command of WebDriver. The client has no time limit, and those of the driver need a driver that answers.
+pub(super) async fn in_time<T>(command: impl Future<Output = T>) -> T {
+    timeout(2 * PATIENCE, command).await.expect("chromedriver answers in time")
 }
 
 struct Driver(Child);

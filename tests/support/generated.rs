@@ -22,8 +22,9 @@ pub fn check<S: Strategy>(cases: u32, values: S, property: impl Fn(S::Value) -> 
     let mut checked = 0;
     for seed in iter::once(0).chain(iter::from_fn(|| (Instant::now() < end).then(rand::random))) {
         let rng_seed = RngSeed::Fixed(seed);
-        let config =
-            Config { cases, rng_seed, failure_persistence: None, max_shrink_iters: 2_000, ..Config::default() };
+        // If a service is stuck, each step of shrinking waits for a timeout.
+        let limits = Config { max_shrink_iters: 2_000, max_shrink_time: 60_000, ..Config::default() };
+        let config = Config { cases, rng_seed, failure_persistence: None, ..limits };
         TestRunner::new(config).run(&values, &property).unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
         checked += u64::from(cases);
     }

@@ -412,7 +412,12 @@ async fn resends_format_waits_for_the_content_store() {
     process.wrote("a statement for webhooks failed").await;
     assert!(endpoint.is_quiet());
     store.state().is_down = false;
-    database.execute("update webhook_queue set due_at = now()").await;
+    // Reads may stay suspended for a moment, and each failed one leaves a long lease.
+    until("it is posted", || async {
+        database.execute("update webhook_queue set due_at = now() where due_at > now()").await;
+        database.count("webhook_queue").await == 0
+    })
+    .await;
     assert_eq!(endpoint.request().await.json()["data"]["from"], "billing@shop.example");
     process.finish().await;
 }
