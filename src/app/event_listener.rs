@@ -3,19 +3,19 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
-use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
 use crate::{
     config::Settings,
     monitoring::telemetry::log,
+    net::listen,
     server::event_receiver::{EventEndpoints, serve_events},
 };
 
 /// Returns the bound address, and a future that serves it until `stop` is canceled. If this process has no such port,
 /// there is no address and the future only waits for `stop`.
-pub(super) async fn open(
+pub(super) fn open(
     settings: &Settings,
     endpoints: Option<Arc<EventEndpoints>>,
     stop: CancellationToken,
@@ -24,7 +24,7 @@ pub(super) async fn open(
         return Ok((None, stop.cancelled_owned().boxed()));
     };
     let cannot_listen = |error| StartError::Events(configured, error);
-    let listener = TcpListener::bind(configured).await.map_err(cannot_listen)?;
+    let listener = listen(configured).map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
     log::info!(%address, "delivery events are received");
     Ok((Some(address), serve_events(listener, endpoints, stop).boxed()))

@@ -40,7 +40,7 @@ use crate::{
     email::delivery::ProviderName,
     intake::Intake,
     monitoring::telemetry::log,
-    net::outbound::SettingsError,
+    net::{listen, outbound::SettingsError},
     operations::{
         alerts::{AlertJob, OutageAlerts},
         operator::Operator,
@@ -184,16 +184,16 @@ impl App {
 
     async fn start_parts(settings: &Settings, early: EarlyParts) -> Result<Self, StartError> {
         let EarlyParts { lifecycle, web, outage } = early;
-        let (listener, address) = bind_api(settings).await?;
-        let ports = SubmissionPorts::open(settings).await?;
+        let (listener, address) = bind_api(settings)?;
+        let ports = SubmissionPorts::open(settings)?;
         let submission_addresses = ports.addresses();
-        let web = if web.is_some() { web } else { open_web(settings, &lifecycle).await? };
+        let web = if web.is_some() { web } else { open_web(settings, &lifecycle)? };
 
         let services = Services::open(settings).await?;
         let stop_last = CancellationToken::new();
         let stop = stop_last.child_token();
         let endpoints = services.event_endpoints();
-        let (events_address, events) = event_listener::open(settings, endpoints.clone(), stop.clone()).await?;
+        let (events_address, events) = event_listener::open(settings, endpoints.clone(), stop.clone())?;
         let clients = services.parts.clients.clone();
         let public_paths = settings.web.is_public.then(|| PublicPaths::new(settings, &lifecycle, endpoints, clients));
 
@@ -359,22 +359,22 @@ impl EarlyParts {
     async fn start(settings: &Settings) -> Result<Self, StartError> {
         let mut parts = Self::default();
         if settings.alerts.is_enabled() {
-            parts.web = open_web(settings, &parts.lifecycle).await?;
+            parts.web = open_web(settings, &parts.lifecycle)?;
             parts.outage.wait_for_database(settings).await;
         }
         Ok(parts)
     }
 }
 
-async fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError> {
+fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError> {
     let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
     let configured = settings.server.listen;
-    let mut addresses = vec![configured];
+    let mut listener = listen(configured);
     // "All addresses" must also work on a host without IPv6.
     if settings.web.is_public && configured.ip() == Ipv6Addr::UNSPECIFIED {
-        addresses.push((Ipv4Addr::UNSPECIFIED, configured.port()).into());
+        listener = listener.or_else(|_| listen((Ipv4Addr::UNSPECIFIED, configured.port()).into()));
     }
-    let listener = TcpListener::bind(addresses.as_slice()).await.map_err(cannot_listen)?;
+    let listener = listener.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
     Ok((listener, address))
 }
@@ -391,9 +391,9 @@ async fn start_console(
     revocations.run().boxed()
 }
 
-async fn open_web(settings: &Settings, lifecycle: &LifecycleHandle) -> Result<Option<WebServer>, StartError> {
+fn open_web(settings: &Settings, lifecycle: &LifecycleHandle) -> Result<Option<WebServer>, StartError> {
     let Some(address) = settings.web.listen else { return Ok(None) };
-    WebServer::open(address, lifecycle).await.map(Some).map_err(|error| StartError::Web(address, error))
+    WebServer::open(address, lifecycle).map(Some).map_err(|error| StartError::Web(address, error))
 }
 
 async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop: CancellationToken) {

@@ -1,10 +1,10 @@
-//! The accept loop of every port: it limits the number of connections, and gives each a task.
+//! Opens a port, and runs its accept loop, which limits the number of connections and gives each a task.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use tokio::{
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
     sync::Semaphore,
     time::sleep,
 };
@@ -14,6 +14,23 @@ use super::{UnauthenticatedConnection, unauthenticated::UnauthenticatedConnectio
 
 /// The delay after a failed accept. Usually the process has too many open files, so an immediate retry would fail too.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// How many connections may wait to be accepted; the system may allow fewer. Tokio's 128 are too few for a burst. Beyond
+/// them, Linux can drop a connection that its client takes for open, and an SMTP client then gets no greeting.
+const BACKLOG: u32 = 4096;
+
+/// Opens a port.
+pub(crate) fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    bind(address)?.listen(BACKLOG)
+}
+
+/// Binds a socket with `SO_REUSEADDR`, which lets it share the address with sockets that do not listen.
+pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    Ok(socket)
+}
 
 /// The protocol that a port speaks. It handles the connections that the accept loop admits or refuses.
 pub(crate) trait Protocol {

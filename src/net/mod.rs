@@ -13,7 +13,7 @@ mod tls;
 mod unauthenticated;
 
 pub(crate) use self::http::{HttpHandler, HttpLimits, serve_http};
-pub(crate) use listener::{AcceptedConnection, OpenConnections, Protocol};
+pub(crate) use listener::{AcceptedConnection, OpenConnections, Protocol, bind, listen};
 pub use memory::MemoryBudget;
 pub(crate) use memory::{AnswerMemory, MemoryFull, ReservedMemory, http2_windows};
 pub(crate) use tls::Tls;

@@ -27,9 +27,7 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use super::SandboxError;
-
-/// How many connections may wait to be accepted.
-const BACKLOG: u32 = 1024;
+use crate::net;
 
 /// The delay after `accept` fails, for example because no file descriptor is left.
 const ACCEPT_DELAY: Duration = Duration::from_millis(100);
@@ -110,7 +108,7 @@ impl FaultyListener {
     pub(super) fn open_at(address: Option<SocketAddr>) -> Result<Arc<Self>, SandboxError> {
         let requested = address.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 0)));
         let failed = |source| SandboxError::Listen(requested, source);
-        let reserved = bind(requested).map_err(failed)?;
+        let reserved = net::bind(requested).map_err(failed)?;
         let listener = Self {
             address: reserved.local_addr().map_err(failed)?,
             _reserved: reserved,
@@ -153,9 +151,7 @@ impl FaultyListener {
             return Ok(());
         }
         let _context = self.runtime.enter();
-        let listener = bind(self.address)
-            .and_then(|socket| socket.listen(BACKLOG))
-            .map_err(|source| SandboxError::Listen(self.address, source))?;
+        let listener = net::listen(self.address).map_err(|source| SandboxError::Listen(self.address, source))?;
         state.listener = Some(listener);
         state.connections = CancellationToken::new();
         if let Some(waker) = state.accept_waker.take() {
@@ -195,15 +191,6 @@ impl FaultyListener {
         let Some(listener) = &state.listener else { return Poll::Pending };
         listener.poll_accept(context).map_ok(|(stream, _)| (stream, state.connections.child_token()))
     }
-}
-
-/// Binds a socket with `SO_REUSEADDR`, so that the listener can share its address with the socket that reserves the
-/// port.
-fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    Ok(socket)
 }
 
 /// Closes the port immediately. Dropping the listener is not enough, because a child process holds a copy of the file

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     config::{Role, Settings},
     monitoring::telemetry::{self, log},
-    net::{AcceptedConnection, OpenConnections, Protocol},
+    net::{AcceptedConnection, OpenConnections, Protocol, listen},
 };
 
 /// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
@@ -53,13 +53,13 @@ struct Port {
 
 impl SubmissionPorts {
     /// Opens the ports of the settings. A process without the role `api` has none.
-    pub async fn open(settings: &Settings) -> Result<Self, ListenError> {
+    pub fn open(settings: &Settings) -> Result<Self, ListenError> {
         if !settings.process.roles.has(Role::Api) {
             return Ok(Self::default());
         }
         Ok(Self {
-            plain: Port::open(settings.submission.listen, "submission.listen").await?,
-            tls: Port::open(settings.submission.listen_tls, "submission.listen_tls").await?,
+            plain: Port::open(settings.submission.listen, "submission.listen")?,
+            tls: Port::open(settings.submission.listen_tls, "submission.listen_tls")?,
         })
     }
 
@@ -77,10 +77,10 @@ impl SubmissionPorts {
 }
 
 impl Port {
-    async fn open(address: Option<SocketAddr>, setting: &'static str) -> Result<Option<Self>, ListenError> {
+    fn open(address: Option<SocketAddr>, setting: &'static str) -> Result<Option<Self>, ListenError> {
         let Some(address) = address else { return Ok(None) };
         let cannot_listen = |error| ListenError { address, setting, error };
-        let socket = TcpListener::bind(address).await.map_err(cannot_listen)?;
+        let socket = listen(address).map_err(cannot_listen)?;
         Ok(Some(Self { address: socket.local_addr().map_err(cannot_listen)?, socket }))
     }
 }

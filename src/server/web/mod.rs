@@ -32,7 +32,6 @@ use axum::{
 };
 use hyper::body::Incoming;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tower::ServiceExt as _;
 
@@ -41,7 +40,7 @@ use crate::{
         readiness::{DatabaseState, Readiness, SharedProcessState},
         telemetry::{self, log},
     },
-    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
+    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, listen, serve_http},
     operations::operator::Operator,
     server::console::Console,
 };
@@ -66,8 +65,8 @@ pub(crate) struct WebServer {
 
 impl WebServer {
     /// Opens the port.
-    pub(crate) async fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
-        let listener = TcpListener::bind(address).await?;
+    pub(crate) fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
+        let listener = listen(address)?;
         let address = listener.local_addr()?;
         log::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
         let stop = CancellationToken::new();

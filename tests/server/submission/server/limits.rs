@@ -181,6 +181,21 @@ async fn a_client_cannot_extend_its_time_by_dripping_or_by_not_reading() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
+async fn a_burst_of_connections_waits_for_a_busy_process() {
+    let database = Database::new().await;
+    let service = Process::start(&database, &accepting()).await;
+    let address = service.submission_address().await;
+    service.freeze();
+    let opened = timeout(PATIENCE, join_all((0..200).map(|_| SmtpClient::open(address)))).await;
+    service.thaw();
+    for client in opened.expect("the port's backlog takes them all") {
+        client.unwrap().expect("220 ").await;
+    }
+    service.finish().await;
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn memory_stays_within_the_limit_at_over_ten_times_the_load_that_fits() {
     // Fourteen emails of a megabyte fit, with their copies.
