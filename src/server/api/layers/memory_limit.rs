@@ -110,7 +110,7 @@ where
         };
         let max_bytes = *max_request_bytes;
         let request = request.map(|body| {
-            let counted = CountedBody { body, reservation: reservation.clone(), max_bytes, received: 0, waiting: None };
+            let counted = CountedBody::new(body, reservation.clone(), max_bytes);
             let Some(coding) = coding else { return Body::new(counted) };
             one_frame(uncompressed_message(Body::new(counted), coding, Limits { max_bytes, memory: Some(reservation) }))
         });
@@ -155,14 +155,26 @@ struct CountedBody {
     reservation: Arc<ReservedMemory>,
     max_bytes: usize,
     received: usize,
-    /// Yields the first frame once the request is admitted.
+    /// Flow control can spread even the prefix over several frames.
+    prefix: [u8; PREFIX_BYTES],
+    /// Yields the frame that has completed the prefix, once the request is admitted.
     waiting: Option<BoxFuture<'static, Result<Frame<Bytes>, Status>>>,
 }
 
 impl CountedBody {
-    /// The size of the message with its prefix, if these are the first bytes. tonic refuses one that is too large.
-    fn announced_bytes(&self, data: &[u8]) -> Option<usize> {
-        let [_flag, length @ ..] = *data.first_chunk::<PREFIX_BYTES>().filter(|_| self.received == 0)?;
+    fn new(body: Body, reservation: Arc<ReservedMemory>, max_bytes: usize) -> Self {
+        Self { body, reservation, max_bytes, received: 0, prefix: [0; PREFIX_BYTES], waiting: None }
+    }
+
+    /// The size of the message with its prefix, if these bytes complete the prefix. tonic refuses one that is too large.
+    fn announced_bytes(&mut self, data: &[u8]) -> Option<usize> {
+        let missing = self.prefix.get_mut(self.received..).filter(|missing| !missing.is_empty())?;
+        let count = missing.len().min(data.len());
+        missing[..count].copy_from_slice(&data[..count]);
+        if count < missing.len() {
+            return None;
+        }
+        let [_flag, length @ ..] = self.prefix;
         let length = u32::from_be_bytes(length) as usize;
         (length <= self.max_bytes).then_some(PREFIX_BYTES + length)
     }
@@ -174,9 +186,9 @@ impl http_body::Body for CountedBody {
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         if let Some(waiting) = &mut self.waiting {
-            let first = ready!(waiting.as_mut().poll(context));
+            let frame = ready!(waiting.as_mut().poll(context));
             self.waiting = None;
-            return Poll::Ready(Some(first));
+            return Poll::Ready(Some(frame));
         }
         let Some(frame) = ready!(Pin::new(&mut self.body).poll_frame(context)?) else { return Poll::Ready(None) };
         let data = frame.data_ref().map_or(&[][..], |data| data);
@@ -192,5 +204,30 @@ impl http_body::Body for CountedBody {
         }
         self.reservation.grow_to(self.received).map_err(|_| errors::memory_full())?;
         Poll::Ready(Some(Ok(frame)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::{FutureExt as _, stream};
+
+    use super::*;
+    use crate::{config::Settings, server::api::request_body::with_length};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_waits_for_memory_wherever_its_first_frame_ends() {
+        let budget = MemoryBudget::new(Settings::default().budgets());
+        let message = with_length(vec![0; 100_000]);
+        for end in 0..=PREFIX_BYTES + 1 {
+            let others = budget.reserve();
+            while others.grow_by(10_000).is_ok() {}
+            let frames = [message.slice(..end), message.slice(end..)].map(Ok::<_, Status>);
+            let body = Body::new(axum::body::Body::from_stream(stream::iter(frames)));
+            let counted = CountedBody::new(body, Arc::new(budget.reserve()), message.len());
+            let mut read = Box::pin(axum::body::to_bytes(axum::body::Body::new(counted), message.len()));
+            assert!(read.as_mut().now_or_never().is_none(), "{end}");
+            drop(others);
+            assert_eq!(read.await.expect("there is room"), message);
+        }
     }
 }
