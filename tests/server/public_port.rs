@@ -1,16 +1,13 @@
 //! One port for the API, the console, providers' events and the probes.
 
-use std::time::{Duration, Instant};
-
 use futures_util::future::join_all;
 use postrider::config::KeyHash;
 use serde_json::json;
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
-use tonic::Code;
 
 use super::console::visitor::Visitor;
 use crate::support::{
-    caller::{email_to, until},
+    caller::until,
     json_caller::{JsonAnswer, client_builder, email},
     postgres::Database,
     process::Process,
@@ -125,18 +122,6 @@ async fn strangers_lock_out_neither_operators_nor_applications_nor_events() {
     process.kill().await;
 }
 
-/// Calls until `is_accepted`. On a busy machine, a call may be refused, but only after its whole wait for memory.
-async fn send_without_early_refusal(is_accepted: impl AsyncFn() -> bool) {
-    for _ in 0..10 {
-        let called_at = Instant::now();
-        if is_accepted().await {
-            return;
-        }
-        assert!(called_at.elapsed() >= Duration::from_secs(10), "it was refused without waiting");
-    }
-    panic!("it is never accepted");
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
     let database = Database::new().await;
@@ -145,24 +130,20 @@ async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
     // The budget is 4 MiB, so the last one goes alone.
     let sizes = || [400_000; 20].into_iter().chain([5_000_000]);
     for client in [client_builder().build().unwrap(), client_builder().http2_prior_knowledge().build().unwrap()] {
-        let send = async |bytes: usize| {
+        let send = |bytes: usize| {
             let mut request = email();
             request["email"]["text"] = "a".repeat(bytes).into();
-            let url = format!("{}/postrider.v1.EmailService/SendEmail", process.url());
-            let answer = JsonAnswer::to(client.post(url).json(&request)).await;
-            assert!(matches!(answer.status, 200 | 429), "{}", answer.body);
-            answer.status == 200
+            JsonAnswer::to(client.post(format!("{}/postrider.v1.EmailService/SendEmail", process.url())).json(&request))
         };
-        join_all(sizes().map(|bytes| send_without_early_refusal(async move || send(bytes).await))).await;
+        join_all(sizes().map(send)).await.into_iter().for_each(|answer| drop(answer.ok()));
     }
-    let send = async |bytes: usize| {
-        let mut request = email_to("ada@example.org");
+    let send = |bytes: usize| {
+        let mut request = crate::support::caller::email_to("ada@example.org");
         request.idempotency_key.clear();
         request.email.as_mut().unwrap().text = "a".repeat(bytes);
-        let answer = process.try_send(request).await;
-        answer.inspect_err(|status| assert_eq!(status.code(), Code::ResourceExhausted, "{status:?}")).is_ok()
+        process.send(request)
     };
-    join_all(sizes().map(|bytes| send_without_early_refusal(async move || send(bytes).await))).await;
+    join_all(sizes().map(send)).await;
     assert_eq!(database.count("message").await, 63);
     process.finish().await;
 }
