@@ -3,7 +3,7 @@
 #   docker build --file deploy/Dockerfile --build-arg REVISION="$(git rev-parse HEAD)" --tag postrider .
 #   docker build --file deploy/Dockerfile --target dev --tag postrider:dev .
 #
-# docs/containers.md explains how to run them. Dockerfile.dockerignore lists the files that the build uses.
+# docs/hosting.md explains how to run them. Dockerfile.dockerignore lists the files that the build uses.
 
 # The base images. All three must have the same Debian release, because the program uses its C library.
 ARG RUST=1.95

@@ -1,6 +1,6 @@
 # Postrider and PostgreSQL on one server. Build the image `postrider`, and copy this file as compose.yaml into a folder
 # that only you can read. Write your clients, providers, chain and the addresses for test emails and alerts into
-# postrider.env beside it, as docs/containers.md shows. Then, in that folder:
+# postrider.env beside it, as docs/hosting.md shows. Then, in that folder:
 #
 #   echo "DATABASE_PASSWORD=$(openssl rand -hex 24)" >> .env    # only once: the database keeps its first password
 #   docker compose up --detach --wait
@@ -16,7 +16,7 @@ services:
     environment:
       POSTGRES_USER: postrider
       POSTGRES_PASSWORD: &password ${DATABASE_PASSWORD:?set it in the file .env}
-    # The emails are in this volume: see docs/backup.md.
+    # The emails are in this volume: see docs/operations.md.
     volumes:
       - postgres:/var/lib/postgresql/data
     # Parallel queries need more shared memory than Docker's 64 MB.

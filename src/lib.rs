@@ -42,8 +42,8 @@
 //!
 //! # Glossary
 //!
-//! `docs/delivery.md` defines the basic terms, such as client, message, chain, attempt, round and lane. The code also
-//! uses these:
+//! `docs/how-it-works.md` defines the basic terms, such as client, message, chain, attempt, round and lane. The code
+//! also uses these:
 //!
 //! - **submission:** the SMTP server through which clients send.
 //! - **refusal:** a "no": from Postrider to a request, or from a provider to a call. A refused request makes no

@@ -5,7 +5,7 @@
 //! and at `/metrics`, where dots become underscores and unit and `_total` are appended. No attribute holds an address,
 //! a subject or an id, and each has few values.
 //!
-//! `docs/monitoring.md` lists them, with their attributes and meaning.
+//! `docs/reference.md` lists them, with their attributes and meaning.
 //!
 //! Each file covers one area. `delivery.rs` covers API calls, sending and providers. `outbox.rs` covers the outbox, SQL
 //! statements and database connections.

@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn the_documented_statuses_are_those_of_the_codes() {
-        let page = include_str!("../../../../docs/http.md");
+        let page = include_str!("../../../../docs/reference.md");
         for reason in ErrorReason::ALL {
             let (code, status) = code_and_status(reason.code());
             let has_both = |row: &str| row.starts_with(&format!("| {status} |")) && row.contains(&format!("`{code}`"));
