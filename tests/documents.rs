@@ -44,11 +44,13 @@ fn rows(page: &str) -> Vec<(String, String)> {
 
 #[test]
 fn every_status_class_and_reason_is_documented() {
-    let delivery: BTreeSet<String> = rows("docs/delivery.md").into_iter().map(|(word, _)| word).collect();
-    for word in Status::ALL.map(Status::as_str).into_iter().chain(OutcomeClass::ALL.map(OutcomeClass::as_str)) {
-        assert!(delivery.contains(&format!("`{word}`")), "no row for {word}");
+    let statuses = Status::ALL.map(|status| ("docs/reference.md", status.as_str()));
+    let classes = OutcomeClass::ALL.map(|class| ("docs/failover.md", class.as_str()));
+    for (page, word) in statuses.into_iter().chain(classes) {
+        let cell = format!("`{word}`");
+        assert!(rows(page).iter().any(|(first, _)| *first == cell), "{page} has no row for {word}");
     }
-    let api = rows("docs/api.md");
+    let api = rows("docs/reference.md");
     for reason in ErrorReason::ALL {
         let word = format!("`{}`", reason.as_str());
         let (code, _) = api.iter().find(|(_, reason)| *reason == word).expect(&word);
@@ -58,11 +60,11 @@ fn every_status_class_and_reason_is_documented() {
 }
 
 #[test]
-fn the_table_of_problems_has_exactly_their_codes() {
-    let rows = rows("docs/alerts.md");
-    let rows = rows.iter().skip_while(|(head, _)| head != "code").skip(2);
-    let documented: BTreeSet<&str> =
-        rows.flat_map(|(codes, _)| codes.split(", ")).map(|code| code.trim_matches('`')).collect();
+fn the_runbook_has_exactly_the_codes_of_the_problems() {
+    let runbook = read("deploy/runbook.md");
+    let headings = runbook.lines().filter_map(|line| line.strip_prefix("## "));
+    // The other headings are the names of alerting rules.
+    let documented: BTreeSet<&str> = headings.filter(|heading| !heading.starts_with("Postrider")).collect();
     assert_eq!(documented, BTreeSet::from(ProblemCode::ALL.map(ProblemCode::as_str)));
 }
 
@@ -94,6 +96,28 @@ fn every_link_has_a_target() {
         .filter(|(page, target)| !leads(page, target))
         .collect();
     assert_eq!(missing, []);
+}
+
+#[test]
+fn every_page_that_the_program_or_a_deployment_file_names_exists() {
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    let mut checked = 0;
+    for file in ["src", "proto", "deploy"].into_iter().flat_map(|folder| files(Path::new(folder))) {
+        let bytes = std::fs::read(&file).expect("the file can be read");
+        for mention in String::from_utf8_lossy(&bytes).split("docs/").skip(1) {
+            let Some((name, rest)) = mention.split_once(".md").filter(|(name, _)| name.chars().all(is_in_name)) else {
+                continue;
+            };
+            let page = PathBuf::from(format!("docs/{name}.md"));
+            assert!(page.exists(), "{} names {name}.md", file.display());
+            if let Some(rest) = rest.strip_prefix('#') {
+                let anchor: String = rest.chars().take_while(|c| is_in_name(*c)).collect();
+                assert!(anchors(&page).contains(&anchor), "{} names {name}.md#{anchor}", file.display());
+            }
+            checked += 1;
+        }
+    }
+    assert!(checked > 30, "{checked}");
 }
 
 #[test]
@@ -137,7 +161,7 @@ async fn documented_queries_run() {
 
 #[test]
 fn every_column_of_the_view_is_described() {
-    let page = read("docs/api.md");
+    let page = read("docs/reference.md");
     for line in read("tests/released/v1/view.txt").lines() {
         let (column, _) = line.split_once(' ').expect("a column and its type");
         assert!(page.contains(&format!("`{column}`")), "{column}");

@@ -20,7 +20,7 @@ use crate::support::{
     caller::until,
     certificates::TestCa,
     chromium::Scripts,
-    documents::all_blocks,
+    documents::section_blocks,
     installed::installed,
     json_caller::client_builder,
     nginx::Nginx,
@@ -177,7 +177,7 @@ async fn the_page_leads_from_a_few_variables_to_a_bounce_in_the_console_and_a_fa
     let urls = [("MAIN", start_resend(at_main.clone()).await), ("BACKUP", start_postmark(at_backup.clone()).await)];
     let mut platform = Platform::new(url.expose_secret()).await;
 
-    let blocks = all_blocks("docs/hosting.md");
+    let blocks = section_blocks("docs/hosting.md", "On a platform");
     assert!(blocks.iter().find(|(language, _)| language == "ini").unwrap().1.lines().count() <= 6);
     let browser = Browser::start(Scripts::On).await;
     let mut printed = String::new();

@@ -1,4 +1,4 @@
-//! nginx and HAProxy with the settings of `docs/load-balancing.md`, before two processes.
+//! nginx and HAProxy with the settings of `docs/scaling.md`, before two processes.
 
 use std::{fs, net::TcpListener, path::Path, time::Duration};
 
@@ -61,7 +61,7 @@ async fn check(language: &str, command: impl Fn(&str, &Path) -> Command) {
 
     // No other test listens on this host, so the port stays free.
     let address = TcpListener::bind("127.0.4.43:0").and_then(|free| free.local_addr()).unwrap();
-    let block = blocks("docs/load-balancing.md", language)[0]
+    let block = blocks("docs/scaling.md", language)[0]
         .replace(" :443 ", " 443 ")
         .replace(" 443 ", &format!(" {address} "))
         .replace("10.0.0.11:50051", first.address.trim_start_matches("http://"))

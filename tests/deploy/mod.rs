@@ -25,7 +25,7 @@ use secrecy::ExposeSecret;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::support::{
-    documents::{blocks, commands, files, is_understood, read},
+    documents::{blocks, blocks_under, commands, files, is_understood, read},
     installed::installed,
     postgres::Database,
     secrets::Secrets,
@@ -33,7 +33,6 @@ use crate::support::{
 
 const COMPOSE: &str = "deploy/compose.yaml";
 const PRODUCTION_COMPOSE: &str = "deploy/compose.production.yaml";
-const CONTAINERS: &str = "docs/containers.md";
 const RUNBOOK: &str = "deploy/runbook.md";
 
 /// Every file that shows commands and variables.
@@ -136,7 +135,7 @@ fn a_pod_has_time_to_stop_after_its_sleep() {
 
 #[test]
 fn the_documented_environment_is_valid_and_compose_publishes_its_ports_only_locally() {
-    let documented = blocks(CONTAINERS, "ini").concat().replace("HASH", &"0".repeat(64));
+    let documented = blocks_under("docs/hosting.md", "Containers", "ini").concat().replace("HASH", &"0".repeat(64));
     let documented = documented.lines().map(|line| line.split_once('=').expect("a variable"));
     let mut environment: BTreeMap<String, String> =
         documented.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
@@ -253,7 +252,7 @@ async fn the_systemd_service_is_reloaded_with_only_a_shell() {
 #[test]
 #[ignore = "needs kubectl"]
 fn the_folder_that_the_manual_says_to_copy_works_elsewhere() {
-    let manual = read(CONTAINERS);
+    let manual = read("docs/scaling.md");
     let (_, rest) = manual.split_once("Copy [the folder `").expect("the step");
     let name = rest.split('`').next().unwrap();
     let kubernetes = files(Path::new("deploy/kubernetes"));
@@ -319,14 +318,9 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
 fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
-    for (file, min) in [
-        ("docs/production.md", 10),
-        ("docs/cli.md", 25),
-        (RUNBOOK, 30),
-        (COMPOSE, 1),
-        ("docs/deployment.md", 3),
-        ("docs/upgrade.md", 3),
-    ] {
+    for (file, min) in
+        [("docs/production.md", 13), ("docs/operations.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/upgrade.md", 3)]
+    {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
         assert!(commands.len() >= min, "{file}: {commands:#?}");
     }

@@ -92,7 +92,7 @@ async fn every_metric_that_is_relied_on_exists_and_no_other() {
         assert_eq!(missing, Vec::<&str>::new(), "{}", file.display());
     }
 
-    let known = rows(&read("docs/monitoring.md"));
+    let known = rows(&read("docs/reference.md"));
     let mut given = metrics.names();
     assert!(given.remove("target_info"), "who we are");
     assert_eq!(known.keys().map(String::as_str).collect::<BTreeSet<_>>(), given);

@@ -72,7 +72,7 @@ async fn check(client: impl Fn() -> Command) -> (String, CommandOutput) {
 
 #[test]
 fn the_page_shows_each_example_whole_or_links_to_it() {
-    let page = read("docs/http.md");
+    let page = read("docs/sending.md");
     for (_, example) in EXAMPLES {
         assert!(page.contains(&read(example)) || page.contains(&format!("(../{example})")), "{example}");
     }

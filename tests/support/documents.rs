@@ -88,6 +88,21 @@ pub fn all_blocks(file: &str) -> Vec<(String, String)> {
     taken_apart(&read(file)).1
 }
 
+/// All blocks under a heading of the second level, each after its language.
+pub fn section_blocks(file: &str, heading: &str) -> Vec<(String, String)> {
+    let document = read(file);
+    let section = document.split("\n## ").find(|section| section.lines().next() == Some(heading));
+    taken_apart(section.unwrap_or_else(|| panic!("{file} has no section {heading}"))).1
+}
+
+/// The blocks of that language under a heading of the second level. There is one at least.
+pub fn blocks_under(file: &str, heading: &str, language: &str) -> Vec<String> {
+    let all = section_blocks(file, heading).into_iter();
+    let blocks: Vec<String> = all.filter(|(found, _)| found == language).map(|(_, text)| text).collect();
+    assert!(!blocks.is_empty(), "{file} has no block of {language} under {heading}");
+    blocks
+}
+
 fn blocks_of(file: &Path, language: &str) -> Vec<String> {
     let (_, blocks) = taken_apart(&read(file));
     blocks.into_iter().filter(|(found, _)| found == language).map(|(_, text)| text).collect()

@@ -1,4 +1,4 @@
-//! The promises of `docs/delivery.md`, as checks of one run. A check first leaves out the cases that its
+//! The promises of `docs/failover.md`, as checks of one run. A check first leaves out the cases that its
 //! promise does not cover, and then asserts. The assertions are counted, so that no check can exempt everything.
 //!
 //! An email that loses more than one reply can be later than promised. After a further lost reply at a provider that

@@ -11,7 +11,7 @@ use crate::support::{app::TestApp, caller::email_to, documents::blocks, setup::S
 #[tokio::test]
 async fn only_the_domain_of_the_team_reaches_the_real_provider() {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
-    let recipe = blocks("docs/application-tests.md", "toml").pop().unwrap();
+    let recipe = blocks("docs/develop.md", "toml").pop().unwrap();
     let chains_and_routes = &recipe[recipe.find("[chains]").unwrap()..];
     let setup = Setup::new().smtp("mailpit", relay.address()).smtp("real", relay.address());
     let app = TestApp::start(&setup.unset("chains.default").toml(chains_and_routes)).await;

@@ -1,5 +1,5 @@
 //! Drives the rules of demotion with seeded traffic. `make simulation` prints the figures of the README in this folder
-//! and of `docs/outage.md`.
+//! and of `docs/performance.md`.
 
 mod incidents;
 mod provider;

@@ -1,4 +1,4 @@
-//! The example in Node.js, and its tests, which `docs/application-tests.md` shows.
+//! The example in Node.js, and its tests, which `docs/develop.md` shows.
 
 use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, path_with_postrider, run_with};
 use crate::support::program::run;

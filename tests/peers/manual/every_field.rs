@@ -1,4 +1,4 @@
-//! The request of `docs/api.md` that claims to have every field.
+//! The request of `docs/sending.md` that claims to have every field.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::support::documents::blocks;
 
 #[test]
 fn the_request_has_every_field_of_the_proto() {
-    let command = &blocks("docs/api.md", "sh")[0];
+    let command = &blocks("docs/sending.md", "sh")[0];
     let request: Value = serde_json::from_str(command.split('\'').nth(1).expect("a quoted body")).expect("JSON");
     let pool = DescriptorPool::decode(DESCRIPTORS).expect("valid descriptors");
     let message = pool.get_message_by_name("postrider.v1.SendEmailRequest").expect("the message exists");

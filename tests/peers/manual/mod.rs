@@ -18,15 +18,7 @@ use crate::support::{
 };
 
 /// The last page ends with a request that lets a provider fail.
-const PAGES: [&str; 7] = [
-    "README.md",
-    "docs/api.md",
-    "docs/http.md",
-    "docs/clients.md",
-    "docs/smtp.md",
-    "docs/sql.md",
-    "docs/application-tests.md",
-];
+const PAGES: [&str; 5] = ["README.md", "docs/sending.md", "docs/smtp.md", "docs/sql.md", "docs/develop.md"];
 
 /// The ID that the examples of `openapi.json` give the first message.
 const EXAMPLE_ID: &str = "01a231ab-bfb8-7e39-84bf-7aabb408eade";

@@ -183,7 +183,7 @@ async fn a_monitor_sees_no_address_or_content_on_any_page() {
 #[ignore = "needs chromium and nginx"]
 async fn the_documented_nginx_block_serves_it_below_a_prefix_with_and_without_tls() {
     let system = System::start().await;
-    let block = &blocks("docs/console.md", "nginx")[0];
+    let block = &blocks("docs/security.md", "nginx")[0];
     let locations = block.replace("127.0.0.1:9464", &system.app.web_address().to_string());
     assert_ne!(&locations, block, "the block has another address");
     let browser = Browser::start(Scripts::On).await;

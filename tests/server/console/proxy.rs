@@ -83,7 +83,7 @@ async fn the_documented_nginx_block_signs_its_user_in_and_replaces_a_forged_name
     let users = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&users, "ines:{PLAIN}secret\n").unwrap();
     std::fs::set_permissions(&users, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
-    let block = blocks("docs/console.md", "nginx").into_iter().find(|block| block.contains("PROXY_KEY")).unwrap();
+    let block = blocks("docs/security.md", "nginx").into_iter().find(|block| block.contains("PROXY_KEY")).unwrap();
     let block = block.replace("127.0.0.1:9464", &api.web_address().to_string()).replace("PROXY_KEY", PROXY.1);
     let nginx = Nginx::start(&block.replace("/etc/nginx/postrider-users", users.path().to_str().unwrap()), None).await;
 

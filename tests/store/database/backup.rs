@@ -1,4 +1,4 @@
-//! The steps of `docs/backup.md`, run as the page has them.
+//! The steps of "Backup and restore" in `docs/operations.md`, run as the page has them.
 
 use std::{env, path::Path, process::Stdio};
 
@@ -21,7 +21,7 @@ use super::server::connect;
 use crate::server::console::visitor::Visitor;
 use crate::support::{
     caller::{email_to, emails, until},
-    documents::blocks,
+    documents::blocks_under,
     intake_source::{ORDER, Shop, reports},
     own_server::{own_server, small_server, unrelated_server},
     process::Process,
@@ -64,7 +64,8 @@ impl Site {
 
     /// Runs the commands of the page that contain `word`, for the outbox on that server.
     async fn follow(&self, word: &str, server: &Postgres, variables: &[(&str, &str)]) {
-        let commands = blocks("docs/backup.md", "sh").into_iter().find(|block| block.contains(word)).expect(word);
+        let blocks = blocks_under("docs/operations.md", "Backup and restore", "sh");
+        let commands = blocks.into_iter().find(|block| block.contains(word)).expect(word);
         self.run(&commands, server, variables).await.expect_success();
     }
 

@@ -41,7 +41,7 @@ async fn follow_the_manual_without_a_superuser(port: u16) {
         "drop database if exists postrider; create role admin login createrole createdb",
     )
     .await;
-    execute(&url(port, "admin", "postgres"), blocks("docs/deployment.md", "sql")[0].trim()).await;
+    execute(&url(port, "admin", "postgres"), blocks("docs/production.md", "sql")[0].trim()).await;
     for command in [&["migrate"][..], &["check-config", "--connect"]] {
         run_at(&url(port, "postrider", "postrider"), command, "postrider").await.expect_success();
     }
