@@ -174,8 +174,9 @@ impl ClientSession {
 
     /// Sends the content and the final dot, and reads the reply.
     async fn send_content(&mut self, message: &MessageData, timeouts: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        // A server may stop reading for a while, which the kernel would take for a dead connection.
-        self.stream.outlast(timeouts.timeout(Stage::Body));
+        // The kernel must not give up before our own timeouts: a server may stop reading for a while, and the reply to
+        // the final dot is worth its whole wait, also if the line drops.
+        self.stream.outlast(timeouts.timeout(Stage::Body).max(timeouts.timeout(Stage::FinalDot)));
         self.stream.report_to(&timeouts.progress);
         self.messages_sent += 1;
         self.pending_replies += 1;
@@ -191,8 +192,6 @@ impl ClientSession {
                 return Err(self.refusal_after_write_error(failure).await);
             }
         }
-        // The server may have the email, so the reply is worth its whole wait, also if the line drops for a while.
-        self.stream.outlast(timeouts.timeout(Stage::FinalDot));
         let reply = self.read_reply(Stage::FinalDot, timeouts).await?;
         self.stream.outlast(Duration::ZERO);
         self.transaction_open = false;
