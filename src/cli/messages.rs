@@ -103,7 +103,7 @@ impl List {
         client: &mut OperatorClient,
         mut request: ListMessagesRequest,
     ) -> Result<ExitStatus, CommandError> {
-        let mut table = Table::fitted(HEADERS, BY_IMPORTANCE);
+        let mut table = Table::fitted(HEADERS, BY_IMPORTANCE).with_second_line(&["ACCEPTED", "TO", "SUBJECT"]);
         let mut remaining = self.limit;
         let mut shows_progress = false;
         let mut found: Vec<MessageSummary> = Vec::new();

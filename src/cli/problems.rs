@@ -11,15 +11,22 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
     providers::{exit_status_of_tests, time_to_second},
+    table::line_width,
     values::{enum_name, or_null},
 };
 use crate::{
-    monitoring::problem::{json_object, steps_text},
+    monitoring::problem::{ProblemCode, is_implied, json_object, steps_text},
     proto::v1::{
         ChannelTest, ListProblemsRequest, ListProblemsResponse, MarkRefusedEmailsSeenRequest, Problem,
         TestAlertsRequest,
     },
 };
+
+/// The label of the further problems of an incident.
+const RELATED: &str = "  related";
+
+/// The room for a label or the name of a field.
+const INDENT: &str = "          ";
 
 /// Show what needs attention, and what to do. Exits with 1 if there is a problem.
 #[derive(Debug, Args)]
@@ -63,8 +70,10 @@ impl Problems {
     async fn list(&self, client: &mut OperatorClient) -> Result<ExitStatus, CommandError> {
         let answer = client.list_problems(self.service.request(ListProblemsRequest {})).await;
         let ListProblemsResponse { problems, headline } = answer.map_err(|status| call_error(&status))?.into_inner();
-        self.format.print(&problems.iter().map(problem_json).collect(), &problems_text(&headline, &problems))?;
-        match problems.len() {
+        let shown = labeled(&problems);
+        let text = problems_text(&headline, &shown, line_width().unwrap_or(usize::MAX));
+        self.format.print(&problems.iter().map(problem_json).collect(), &text)?;
+        match shown.len() {
             0 => Ok(ExitStatus::Done),
             1 => Err(CommandError::other("1 problem needs attention")),
             count => Err(CommandError::Other(format!("{count} problems need attention"))),
@@ -113,38 +122,67 @@ fn problem_json(problem: &Problem) -> Value {
     json
 }
 
-/// A server of an earlier version gives no headline, and the number 0 for every incident.
-fn problems_text(headline: &str, problems: &[Problem]) -> String {
-    let mut paragraphs = Vec::from_iter((!headline.is_empty()).then(|| format!("{headline}\n")));
-    if problems.is_empty() {
-        paragraphs.push("Nothing needs attention.\n".to_owned());
-    }
+/// The problems that people are shown, each with its label. A server of an earlier version gives every incident the
+/// number 0.
+fn labeled(problems: &[Problem]) -> Vec<(&'static str, &Problem)> {
     let mut problems = Vec::from_iter(problems);
     problems.sort_by_key(|problem| problem.incident);
+    let mut shown = Vec::new();
     for incident in problems.chunk_by(|one, other| one.incident != 0 && one.incident == other.incident) {
-        let labels = std::iter::once(severity_name(incident[0])).chain(std::iter::repeat("  related"));
-        paragraphs.push(incident.iter().zip(labels).map(|(problem, label)| problem_text(label, problem)).collect());
+        let labels = std::iter::once(severity_name(incident[0])).chain(std::iter::repeat(RELATED));
+        let causes = incident.iter().filter(|problem| !incident.iter().any(|cause| is_implied_by(problem, cause)));
+        shown.extend(labels.zip(causes.copied()));
     }
-    paragraphs.join("\n")
+    shown
 }
 
-fn problem_text(label: &str, problem: &Problem) -> String {
-    let since = time_to_second(problem.since);
-    let next_step = steps_text(&problem.next_step, str::to_owned, |command| format!("  {command}"));
+fn is_implied_by(problem: &Problem, cause: &Problem) -> bool {
+    let codes = ProblemCode::parse(&problem.code).zip(ProblemCode::parse(&cause.code));
+    codes.is_some_and(|(code, cause)| is_implied(code, &problem.summary, cause))
+}
+
+/// The headline is empty if the server is of an earlier version.
+fn problems_text(headline: &str, problems: &[(&str, &Problem)], width: usize) -> String {
+    let mut text = wrapped(headline, width, "\n") + "\n";
+    if problems.is_empty() {
+        text += "\nNothing needs attention.\n";
+    }
+    for &(label, problem) in problems {
+        text += if label == RELATED { "" } else { "\n" };
+        text += &problem_text(label, problem, width.saturating_sub(INDENT.len()));
+    }
+    text.trim_start().to_owned()
+}
+
+fn problem_text(label: &str, problem: &Problem, width: usize) -> String {
+    let fill = |text: &str| wrapped(text, width, "\n");
+    let command = |command: &str| {
+        let line_break = if command.starts_with("postrider ") { " \\\n    " } else { "\n    " };
+        // A line break would change a quoted value.
+        let width = if command.contains('\'') { usize::MAX } else { width };
+        format!("  {}", wrapped(command, width.saturating_sub(line_break.len()), line_break))
+    };
     let fields = [
-        ("reply", &problem.reply),
-        ("detail", &problem.detail),
-        ("next", &next_step),
-        ("message", &problem.message_id),
-        ("since", &since),
-        ("code", &problem.code),
+        (label, fill(&problem.summary)),
+        ("  reply", fill(&problem.reply)),
+        ("  detail", fill(&problem.detail)),
+        ("  next", steps_text(&problem.next_step, fill, command)),
+        ("  message", problem.message_id.clone()),
+        ("  since", time_to_second(problem.since)),
+        ("  code", problem.code.clone()),
     ];
-    let mut text = format!("{label:<9} {}\n", problem.summary);
+    let mut text = String::new();
     for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_empty()) {
         // Indent every line of the value, so that a provider's multi-line reply cannot look like another problem.
-        text.push_str(&format!("  {name:<7} {}\n", value.replace('\n', "\n          ")));
+        text += &format!("{name:<9} {}\n", value.replace('\n', &format!("\n{INDENT}")));
     }
     text
+}
+
+/// Breaks lines only at spaces, so that names, options and URLs can be copied.
+fn wrapped(text: &str, width: usize, line_break: &str) -> String {
+    let options = textwrap::Options::new(width).break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::wrap(text, options).join(line_break)
 }
 
 #[cfg(test)]
@@ -186,6 +224,6 @@ CRITICAL  Nothing is sent
   since   2026-12-24T18:30:00Z
   code    PROVIDER_FAILING
 ";
-        assert_eq!(problems_text("No email is going out.", &[stopped, failing]), expected);
+        assert_eq!(problems_text("No email is going out.", &labeled(&[stopped, failing]), 80), expected);
     }
 }

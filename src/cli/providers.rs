@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     email::delivery::CheckStep,
+    operations::operator::ProviderLabel,
     proto::v1::{
         EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
         ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
@@ -95,7 +96,7 @@ impl TestEmailOptions {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum ModeArg {
-    /// In use. The provider is tried immediately, even if it was unavailable or demoted.
+    /// In use. The provider is tried immediately, even if it was failing or demoted.
     On,
     /// Not called. Calls in progress are completed.
     Off,
@@ -236,6 +237,22 @@ fn condition(provider: &Provider) -> Condition {
     }
 }
 
+/// The condition in the words of the console. The mode and the circuit breaker have their own columns.
+fn state(provider: &Provider) -> ProviderLabel {
+    let seen_at = provider.problem.as_ref().and_then(|problem| problem.seen_at);
+    let is_problem_a_demotion = provider.demotions.iter().any(|demotion| demotion.demoted_at == seen_at);
+    match condition(provider) {
+        Condition::Failing if is_problem_a_demotion => ProviderLabel::Demoted,
+        Condition::Failing => ProviderLabel::Failing,
+        _ if has_daily_limit(provider) && provider.messages_today >= provider.messages_per_day => {
+            ProviderLabel::AtDailyLimit
+        }
+        _ if provider.resting_until.is_some() => ProviderLabel::InCooldown,
+        Condition::Working => ProviderLabel::Available,
+        Condition::Unknown => ProviderLabel::Untested,
+    }
+}
+
 fn has_daily_limit(provider: &Provider) -> bool {
     provider.messages_per_day > 0
 }
@@ -315,7 +332,7 @@ fn demotion_row(demotion: &ProviderDemotion) -> [String; 5] {
 fn providers_text(response: &ListProvidersResponse) -> String {
     let ListProvidersResponse { providers, chains } = response;
     let headers =
-        ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "LAST EVENT", "WHY UNAVAILABLE"];
+        ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "LAST EVENT", "WHY SKIPPED"];
     let mut parts = vec![table(headers, providers.iter().map(provider_row))];
 
     let problems: String = providers.iter().filter_map(problem_text).collect();
@@ -346,7 +363,7 @@ fn provider_row(provider: &Provider) -> [String; 9] {
         provider.kind.clone(),
         provider_mode(provider),
         circuit_name(provider),
-        condition(provider).word(provider.resting_until.is_some()).to_owned(),
+        state(provider).text().to_owned(),
         cell(&time_to_second(provider.worked_at)),
         if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
         cell(&time_to_second(provider.last_event_at)),
@@ -406,7 +423,7 @@ mod tests {
         let chain =
             ProviderChain { name: "default".into(), working_providers: vec!["primary".into()], ..Default::default() };
         let expected = "\
-NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            LAST EVENT            WHY UNAVAILABLE
+NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            LAST EVENT            WHY SKIPPED
 primary  http  on    half-open  working    2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  -
 backup   http  on    half-open  failing    -                     not used yet          -                     -
 

@@ -21,6 +21,7 @@ pub(super) struct Table<'a, const N: usize> {
     headers: [&'a str; N],
     /// The headers, the most important first.
     by_importance: [&'a str; N],
+    second_line: &'a [&'a str],
     max_line_width: Option<usize>,
     /// The widest text of each column so far.
     content_widths: [usize; N],
@@ -31,14 +32,24 @@ pub(super) struct Table<'a, const N: usize> {
 impl<'a, const N: usize> Table<'a, N> {
     /// A table that shows everything.
     pub(super) fn new(headers: [&'a str; N]) -> Self {
-        Self { headers, by_importance: headers, max_line_width: None, content_widths: [0; N], headed_columns: None }
+        Self {
+            headers,
+            by_importance: headers,
+            second_line: &[],
+            max_line_width: None,
+            content_widths: [0; N],
+            headed_columns: None,
+        }
     }
 
-    /// A table that fits `COLUMNS`, or else the terminal on standard output. Without either, it shows everything.
+    /// A table that fits the [`line_width`]. Without one, it shows everything.
     pub(super) fn fitted(headers: [&'a str; N], by_importance: [&'a str; N]) -> Self {
-        let from_variable = env::var("COLUMNS").ok().and_then(|text| text.parse().ok()).filter(|width| *width > 0);
-        let max_line_width = from_variable.or_else(|| terminal_size_of(io::stdout()).map(|(width, _)| width.0.into()));
-        Self { by_importance, max_line_width, ..Self::new(headers) }
+        Self { by_importance, max_line_width: line_width(), ..Self::new(headers) }
+    }
+
+    /// Unless all of these columns fit beside the more important ones, they take a second line in each row.
+    pub(super) fn with_second_line(self, second_line: &'a [&'a str]) -> Self {
+        Self { second_line, ..self }
     }
 
     /// Formats the next rows. A header row comes first in the first call, and whenever other columns fit than before.
@@ -49,16 +60,29 @@ impl<'a, const N: usize> Table<'a, N> {
         for (column, width) in self.content_widths.iter_mut().enumerate() {
             *width = rows.iter().map(|row| row[column].width()).fold(*width, usize::max);
         }
-        let widths = self.max_line_width.map_or(self.content_widths.map(Some), |max| self.widths_within(max));
-        let columns = widths.map(|width| width.is_some());
+        let lines = self.max_line_width.map_or(vec![self.content_widths.map(Some)], |max| self.lines_within(max));
+        let columns = lines[0].map(|width| width.is_some());
         let has_header = self.headed_columns.replace(columns) == Some(columns);
-        rows.iter().skip(usize::from(has_header)).map(|row| line(row, &widths)).collect()
+        let rows = rows.iter().skip(usize::from(has_header));
+        // Each line has its line end, so the gap indents the second.
+        rows.map(|row| Vec::from_iter(lines.iter().map(|widths| line(row, widths))).join(GAP)).collect()
     }
 
-    /// The width of each column, or `None` if there is no room for it. The most important column always stays.
-    fn widths_within(&self, line_width: usize) -> [Option<usize>; N] {
+    /// The widths of the columns in each line of a row.
+    fn lines_within(&self, line_width: usize) -> Vec<[Option<usize>; N]> {
         let position = |name: &&str| self.headers.iter().position(|header| header == name);
         let columns: Vec<usize> = self.by_importance.iter().filter_map(position).collect();
+        let (second, first): (Vec<usize>, Vec<usize>) =
+            columns.iter().partition(|&&column| self.second_line.contains(&self.headers[column]));
+        let single = self.widths_within(columns, line_width);
+        if second.iter().all(|&column| single[column].is_some()) {
+            return vec![single];
+        }
+        vec![self.widths_within(first, line_width), self.widths_within(second, line_width.saturating_sub(GAP.len()))]
+    }
+
+    /// The width of each of these columns, or `None` if there is no room for it. The first always stays.
+    fn widths_within(&self, columns: Vec<usize>, line_width: usize) -> [Option<usize>; N] {
         let mut widths = [None; N];
         // The last column needs no gap.
         let mut room = line_width.saturating_add(GAP.len());
@@ -83,6 +107,12 @@ impl<'a, const N: usize> Table<'a, N> {
         }
         widths
     }
+}
+
+/// The variable `COLUMNS`, or else the width of the terminal on standard output.
+pub(super) fn line_width() -> Option<usize> {
+    let from_variable = env::var("COLUMNS").ok().and_then(|text| text.parse().ok()).filter(|width| *width > 0);
+    from_variable.or_else(|| terminal_size_of(io::stdout()).map(|(width, _)| width.0.into()))
 }
 
 fn line(row: &[String], widths: &[Option<usize>]) -> String {

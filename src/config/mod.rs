@@ -80,7 +80,7 @@ pub use providers::{
     SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
 pub(crate) use providers::{AwsPartition, AwsRole, Breaker, PROBE_INTERVAL, ProviderEvents, SendgridRegion};
-pub use reader::{SettingsErrors, pem::Pem};
+pub use reader::{SettingsErrors, pem::Pem, source::Variables};
 pub(crate) use reader::{paths::show_file, pem::read_pem, source::read_secret};
 pub use reload::Reloadable;
 pub(crate) use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, SettingsSource};
@@ -143,6 +143,8 @@ section! {
         chains: BTreeMap<String, Chain> => values,
         /// The routes, in the order in which they are checked.
         routes: Vec<Route> => list,
+        /// Which settings come from the environment.
+        variables: Variables => internal,
     }
 }
 
@@ -192,6 +194,7 @@ impl Settings {
             priority.make_ascii_uppercase();
         }
         environment.find_single_underscores(&section::entries(settings.clone()), problems);
+        settings.variables = Variables::new(problems);
         settings.check(problems);
         settings
     }

@@ -95,6 +95,12 @@ impl ServerCertVerifier for ServerVerifier {
             // everything else is valid.
             Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_pinned(certificate)) => {
             }
+            // The issuer has the name of a trusted certificate, such as "localhost", but another kind of key.
+            Err(Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext {
+                ..
+            })) => {
+                return Err(CertificateError::UnknownIssuer.into());
+            }
             verified => return verified,
         }
         match verify_server_name(&ParsedCertificate::try_from(certificate)?, name) {

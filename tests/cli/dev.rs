@@ -1,11 +1,10 @@
 //! `postrider dev` with settings, and as it runs in a container.
 
-use std::{fs, io::ErrorKind, net::TcpListener, process::Stdio};
+use std::{fs, io::ErrorKind, net::TcpListener};
 
 use postrider::primitives::webhook_secret::WebhookSecret;
 use reqwest::{StatusCode, header, redirect::Policy};
 use serde_json::{Value, json};
-use tokio::process::Command;
 
 use crate::support::{
     dev::Dev,
@@ -59,6 +58,17 @@ async fn one_variable_brings_the_bounce_of_an_attachment_and_a_failure_back_by_w
     assert!(terminate(&mut dev.process).await.success());
 }
 
+#[tokio::test]
+async fn it_prints_few_lines_with_the_inbox_first_and_in_the_order_that_scripts_expect() {
+    let mut dev = Dev::start().await;
+    let lines = Vec::from_iter(dev.printed.lines());
+    assert!(lines.len() <= 11, "{}", dev.printed);
+    assert_eq!(lines[1], format!("Postrider is running. Open its inbox: {}", dev.inbox));
+    let names = lines.iter().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    assert_eq!(Vec::from_iter(names), ["gRPC", "SMTP", "Postgres", "SQL", "console", "inbox"]);
+    assert!(terminate(&mut dev.process).await.success());
+}
+
 /// `REAL` stands for a port that nothing may connect to. The host 0.0.0.0 reaches it, but does not count as loopback.
 const PRODUCTION: &str = r#"
 process.roles = ["api"]
@@ -108,10 +118,8 @@ async fn a_production_file_gives_its_clients_and_policy_and_reaches_nothing_real
         assert!(dev.printed.contains(&format!("Ignoring {ignored}: ")), "{ignored}: {}", dev.printed);
     }
 
-    let printed_send = dev.printed.split("\n\n").find(|paragraph| paragraph.contains(" --wait")).expect("an example");
-    let mut shell = Command::new("sh");
-    shell.args(["-c", printed_send]).env_clear().stdout(Stdio::piped()).stderr(Stdio::piped());
-    run(shell).await.expect_success();
+    let sample = client_builder().build().unwrap().post(format!("{}sample", dev.inbox)).send().await.unwrap();
+    assert_eq!(sample.status(), StatusCode::OK);
     assert_eq!(receiver.request().await.json()["data"]["recipient"], "o'hara@example.net");
     let mut refused = postrider(["send", "--address", dev.caller.url(), "--api-key=dev-billing", "--text=Hello"]);
     refused.args(["--from=shop@example.com", "--to=o'hara@example.net", "--document-type=INVOICE"]);

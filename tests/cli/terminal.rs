@@ -106,8 +106,9 @@ async fn a_list_fits_the_columns_and_is_whole_in_a_pipe() {
             assert!(shown.contains(kept) && shown.lines().all(|line| line.width() <= width), "{width}:\n{shown}");
         }
     }
-    let shown = list("list", "100").await;
-    assert!(shown.contains("SUCCESS_SENT  -         anna@example.com  ご注文") && shown.ends_with("…\n"), "{shown}");
+    let shown = list("list", "80").await;
+    assert!(shown.contains("Z  anna@example.com  ご注文") && shown.ends_with("…\n"), "{shown}");
+    assert_eq!((shown.lines().count(), list("list", "160").await.lines().count()), (4, 2));
 
     let whole = program.run(["list"]).await;
     assert!(whole.expect_success().contains(subject) && whole.out.contains("ATTEMPTS"), "{whole:?}");
@@ -130,6 +131,21 @@ async fn a_list_fits_the_terminal_unless_it_is_piped() {
         assert!(shown.contains("anna@example.com"), "{shown}");
         assert_eq!(shown.lines().all(|line| line.width() <= 80), fits, "{shown}");
     }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn problems_fit_the_columns_and_a_cause_stands_for_what_follows_from_it() {
+    let (_gateway, program) = service().await;
+    program.run(["providers", "set", "gateway", "off"]).await.expect_success();
+    let mut command = program.postrider(["problems"]);
+    command.env("COLUMNS", "46");
+    let shown = run(command).await;
+    assert!(shown.out.lines().all(|line| line.width() <= 46), "{shown:#?}");
+    assert!(shown.out.contains("postrider providers set \\\n"), "{shown:#?}");
+    assert!(shown.out.contains("PROVIDER_OFF") && !shown.out.contains("NOTHING_SENT"), "{shown:#?}");
+    assert_eq!(shown.err, "postrider: 1 problem needs attention\n");
+    assert!(program.run(["problems", "--json"]).await.out.contains("NOTHING_SENT"));
     program.stop().await;
 }
 

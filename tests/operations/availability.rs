@@ -58,7 +58,7 @@ async fn providers_at_their_daily_limit_are_shown_as_unavailable_and_still_send_
     })
     .await;
     let shown = run(postrider(["providers", "--address", process.url()])).await;
-    assert_eq!(shown.expect_success().matches(" unavailable ").count(), 2, "{shown:?}");
+    assert_eq!(shown.expect_success().matches("  at its daily limit  ").count(), 2, "{shown:?}");
     process.finish().await;
 
     let setup = setup.set("alerts.from", "postrider@shop.example").set("alerts.to", ["ops@example.org"]);

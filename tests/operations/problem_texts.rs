@@ -2,14 +2,16 @@
 
 use postrider::{
     devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    proto::v1::{ListProblemsRequest, Status, operator_service_client::OperatorServiceClient},
+    proto::v1::{ListProblemsRequest, Problem, Status, operator_service_client::OperatorServiceClient},
 };
+use rcgen::{CertificateParams, DnType, IsCa, KeyPair, PKCS_ED25519};
 use serde_json::json;
 
 use super::checks::test;
 use crate::support::{
     app::TestApp,
     caller::{email_to, until},
+    certificates::Pair,
     http_peer::{Behaviour, HttpPeer, response},
     problems::{listed, problems},
     setup::Setup,
@@ -47,10 +49,60 @@ async fn a_wrong_password_names_its_setting_and_where_emails_go() {
         assert_eq!(problem.summary, "Provider main refuses our user name or password");
         assert_eq!(
             problem.next_step,
-            "Correct `providers.main.password`, and restart Postrider. \
+            "Correct `providers.main.password`, and reload Postrider. \
              `postrider providers test main` tests the provider."
         );
         app.finish().await;
+    }
+}
+
+/// Tests the provider `main`, and returns its problem.
+async fn problem_after_test(setup: &Setup) -> Problem {
+    let app = TestApp::start(setup).await;
+    test(&app, "main", "", "").await.unwrap();
+    let problem = listed(&app, "PROVIDER_FAILING", |_| true).await;
+    app.finish().await;
+    problem
+}
+
+#[tokio::test]
+async fn a_setting_from_the_environment_is_named_by_its_variable_and_needs_a_restart() {
+    let credentials = Some(SmtpCredentials { username: "shop".into(), password: "right".into() });
+    let main = SmtpServer::start(SmtpOptions { credentials, ..SmtpOptions::default() }).await.unwrap();
+    let setup = Setup::new().smtp("main", main.address()).set("providers.main.username", "shop");
+    for (variable, value, named) in [
+        ("POSTRIDER_PROVIDERS__MAIN__PASSWORD", "wrong", "`POSTRIDER_PROVIDERS__MAIN__PASSWORD`"),
+        ("POSTRIDER_PROVIDERS", "{ main.password = 'wrong' }", "`providers.main.password` in `POSTRIDER_PROVIDERS`"),
+    ] {
+        let problem = problem_after_test(&setup.clone().env(variable, value)).await;
+        assert!(problem.next_step.starts_with(&format!("Correct {named}, and restart Postrider.")), "{problem:#?}");
+    }
+}
+
+#[tokio::test]
+async fn a_fault_of_tls_names_its_cause_and_its_setting() {
+    let address_of =
+        |peer: &HttpPeer| ([127, 0, 0, 1], peer.base().rsplit(':').next().unwrap().parse().unwrap()).into();
+    let plain = relay("none").await;
+    let as_ca = HttpPeer::start_tls(&[Behaviour::Silent], Pair::self_signed("localhost", |_| {}).serving()).await;
+    let certificate = Pair::self_signed("localhost", |params| params.is_ca = IsCa::NoCa);
+    let as_server = HttpPeer::start_tls(&[Behaviour::Silent], certificate.serving()).await;
+    // Many machines trust a certificate of their own with this name, and another kind of key.
+    let mut namesake = CertificateParams::default();
+    namesake.distinguished_name.push(DnType::CommonName, "localhost");
+    let namesake = namesake.self_signed(&KeyPair::generate_for(&PKCS_ED25519).unwrap()).unwrap().pem();
+
+    for (address, tls, cause, setting) in [
+        (plain.address(), "implicit", "answers without TLS", "`providers.main.tls` to \"starttls\""),
+        (plain.address(), "starttls", "offers no STARTTLS", "`providers.main.tls` to \"none\""),
+        (address_of(&as_ca), "starttls", "sends no greeting", "`providers.main.tls` to \"implicit\""),
+        (address_of(&as_ca), "implicit", "self-signed", "`providers.main.ca_file`"),
+        (address_of(&as_server), "implicit", "self-signed", "`providers.main.ca_file`"),
+    ] {
+        let setup = Setup::new().smtp("main", address).set("providers.main.tls", tls);
+        let problem = problem_after_test(&setup.set("providers.main.ca", namesake.as_str())).await;
+        assert!(problem.summary.contains(cause) && problem.next_step.contains(setting), "{problem:#?}");
+        assert!(!problem.reply.contains(['{', '[']), "{problem:#?}");
     }
 }
 

@@ -20,7 +20,7 @@ pub struct Dev {
     pub inbox: String,
     /// The address for SMTP.
     pub submission: std::net::SocketAddr,
-    /// What it has printed, up to the end of its examples.
+    /// What it has printed when it was ready.
     pub printed: String,
 }
 
@@ -48,7 +48,7 @@ impl Dev {
         let mut process = command.spawn().expect("the program starts");
         let mut lines = BufReader::new(process.stdout.as_mut().expect("its output")).lines();
         let mut printed = String::new();
-        while !printed.contains(r#""Send a sample email" again."#) {
+        while !printed.contains("Press Ctrl-C to stop it.") {
             let line = timeout(PATIENCE, lines.next_line()).await.expect("in time").unwrap().expect("it runs");
             printed += &(line + "\n");
         }

@@ -118,7 +118,7 @@ impl fmt::Display for DemoReport {
         }
         writeln!(f, "\nThe third provider, {SPARE}, has a wrong password. No email was needed to find that out:\n")?;
         match &self.warning {
-            Some(problem) => writeln!(f, "  Warning: {SPARE} does not work: {}\n  {}", problem.summary, problem.reply)?,
+            Some(problem) => writeln!(f, "  Warning: {SPARE} is failing: {}\n  {}", problem.summary, problem.reply)?,
             None => writeln!(f, "  NO warning was given")?,
         }
         let total = self.accepted.len();

@@ -19,11 +19,15 @@ use super::{CommandError, ExitStatus, output, serve::StopSignals};
 use crate::{
     app::{App, StartError},
     config::{self, Client, ClientScope, DevSettings, KeyHash, Settings},
-    devtools::sandbox::{events::random_secret, inbox_server::InboxServer, inbox_service::InboxService},
+    devtools::sandbox::{
+        events::random_secret,
+        inbox_server::InboxServer,
+        inbox_service::{InboxService, SampleEmail},
+    },
     monitoring::telemetry::{self, log},
 };
 pub(super) use system::{BACKUP, LocalSystem, PRIMARY, SPARE};
-use welcome::{Welcome, sample_email};
+use welcome::Welcome;
 
 /// The default port for SMTP.
 const SUBMISSION_PORT: u16 = 2525;
@@ -86,7 +90,7 @@ impl Dev {
         let system = Box::pin(LocalSystem::start_dev(self, settings.clone())).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
         let sign_in_link = system.sign_in_link(&console_key);
-        let sample = sample_email(&settings);
+        let sample = SampleEmail::allowed_for(example_client(&settings), &settings.policy);
         let service = InboxService::new(system.app.intake().clone(), system.app.operator().clone(), sample);
         let inbox =
             InboxServer::start(Some(self.inbox), system.inbox.clone(), switches, sign_in_link, Some(service)).await?;
@@ -172,7 +176,7 @@ fn bind_port(option: &str, address: SocketAddr) -> Result<TcpListener, CommandEr
         .map_err(|error| CommandError::Other(format!("cannot listen on {address}: {error}\n  {advice}")))
 }
 
-/// The client that the printed examples and the SQL function send as; `None` if the settings have no clients. A client
+/// The client that the sample email and the SQL function send as; `None` if the settings have no clients. A client
 /// with a webhook is preferred, so that the user sees its events arrive.
 fn example_client(settings: &Settings) -> Option<(&String, &Client)> {
     let needed = BTreeSet::from([ClientScope::Send, ClientScope::Read]);

@@ -69,15 +69,14 @@ impl LocalSystem {
         backends.report_to(app, None)
     }
 
-    /// Starts the system for the demo. It uses a temporary database and a free port, adds a broken third provider, and
-    /// resends blocked emails. It has no SMTP submission, console, metrics or SQL function.
+    /// Starts the system for the demo. It uses a temporary database and a free port, and adds a broken third provider.
+    /// It has no SMTP submission, console, metrics or SQL function.
     pub(crate) async fn start_demo() -> Result<Self, CommandError> {
         let interval = Duration::from_secs(1);
         let mut settings = quick_settings(interval);
         // An email waits this long for a throttled backup, and the demo has to see it wait.
         settings.events.slow_after = 2 * interval;
         settings.server.listen = ([127, 0, 0, 1], 0).into();
-        settings.policy.resend_blocked = true;
         // Shorten the maintenance interval too. An email to a blocked recipient may wait that long before it is resent.
         settings.retention.interval = interval;
         // The demo checks every email that it has sent, so its inbox has no limit on their number.
@@ -115,12 +114,14 @@ impl LocalSystem {
     }
 }
 
-/// Default settings with which a retry takes seconds, and a demotion begins and ends after `interval`.
+/// Default settings with which a retry takes seconds, a demotion begins and ends after `interval`, and blocked emails
+/// are sent again.
 pub(super) fn quick_settings(interval: Duration) -> Settings {
     let mut settings = Settings::default();
     settings.retry.pause = Some(Duration::from_secs(2));
     settings.events.slow_after = interval;
     settings.events.trial_interval = interval;
+    settings.policy.resend_blocked = true;
     settings
 }
 
@@ -154,7 +155,7 @@ impl Backends {
         settings.database.url = Some(postgres.url(DATABASE).into());
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());
         settings.providers = [
-            (PRIMARY.to_owned(), provider(ProviderKind::Http(HttpProvider::new(primary.url())), &event_secret)),
+            (PRIMARY.to_owned(), provider(ProviderKind::Http(gateway(&primary)), &event_secret)),
             (BACKUP.to_owned(), provider(ProviderKind::Smtp(relay(backup.address())), &event_secret)),
         ]
         .into();
@@ -209,6 +210,11 @@ fn provider(kind: ProviderKind, event_secret: &str) -> Provider {
         ..Breaker::default()
     };
     Provider { breaker, events: Some(ProviderEvents::with_secret(event_secret)), ..Provider::new(kind) }
+}
+
+/// The timeout is short, so that an email soon leaves a provider that hangs. It outlasts the fault `delay:5s`.
+fn gateway(server: &HttpServer) -> HttpProvider {
+    HttpProvider { timeout: Duration::from_secs(8), ..HttpProvider::new(server.url()) }
 }
 
 fn relay(address: SocketAddr) -> SmtpProvider {

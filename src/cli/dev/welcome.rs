@@ -1,18 +1,15 @@
-//! The text that `postrider dev` prints when it is ready: its addresses, and examples that work with its settings.
-//! Scripts read the second word of the lines `gRPC`, `SMTP`, `console` and `inbox`.
+//! The text that `postrider dev` prints when it is ready. Scripts read the second word of the lines `gRPC`, `SMTP`,
+//! `console` and `inbox`, and stop reading at `inbox`. So that line is the last of the addresses.
 
 use std::{env, net::SocketAddr};
 
 use secrecy::{ExposeSecret as _, SecretString};
-use serde_json::Value;
 use url::{Position, Url};
 
-use super::{BACKUP, LocalSystem, OPERATOR, PRIMARY, example_client, system::DATABASE};
+use super::{LocalSystem, OPERATOR, system::DATABASE};
 use crate::{
-    config::{Policy, Server, Settings, Webhook, dev_key, is_loopback},
-    devtools::sandbox::inbox_service::SampleEmail,
-    email::message::ClientId,
-    server::{clients::DEFAULT_CLIENT, web::on_this_machine},
+    config::{Settings, Webhook, dev_key, is_loopback},
+    server::web::on_this_machine,
 };
 
 pub(super) struct Welcome<'a> {
@@ -26,33 +23,28 @@ pub(super) struct Welcome<'a> {
 
 impl Welcome<'_> {
     pub(super) fn text(&self) -> String {
-        [self.addresses(), self.clients(), self.warning(), self.outgoing(), self.examples(), self.experiments()]
-            .concat()
+        let warnings = self.warning() + &self.outgoing();
+        format!("{}{}{warnings}\nPress Ctrl-C to stop it.\n", self.addresses(), self.clients())
     }
 
     fn addresses(&self) -> String {
         let system = self.system;
         let login = if self.settings.clients.is_empty() { "any login or none" } else { "the password is an API key" };
         format!(
-            "
-Postrider is running. Press Ctrl-C to stop it.
+            "Postrider is running. Open its inbox: http://{inbox}/
 
-  gRPC        {service}   (no TLS; reflection is on; also JSON over HTTP)
-  SMTP        {submission}   (no TLS; {login})
-  console     {console}   this link signs you in
-  inbox       http://{inbox}/   start here: send an email, and let a provider fail
-  metrics     http://{web}/metrics   for Prometheus; /readyz is the health check
-  {PRIMARY:<11} {primary}
-  {BACKUP:<11} {backup}
-  Postgres    {database}
+  gRPC      {service}   (no TLS; also JSON over HTTP)
+  SMTP      {submission}   (no TLS; {login})
+  Postgres  {database}
+  SQL       postgres://shop:shop@127.0.0.1:{postgres_port}/{DATABASE}   (may only send)
+  console   {console}
+  inbox     http://{inbox}/
 ",
             service = on_this_machine(system.app.address()),
             submission = on_this_machine(system.submission_address()),
             console = system.sign_in_link(self.console_key),
             inbox = on_this_machine(self.inbox),
-            web = on_this_machine(system.web_address()),
-            primary = system.primary.url(),
-            backup = system.backup.url(),
+            postgres_port = system.postgres.port(),
             database = system.postgres.url(DATABASE),
         )
     }
@@ -62,7 +54,7 @@ Postrider is running. Press Ctrl-C to stop it.
         let mut text = self.webhook(&self.settings.events.webhook);
         for (name, client) in &self.settings.clients {
             let scopes: Vec<&str> = client.scopes.iter().map(|scope| scope.as_str()).collect();
-            text += &format!("  client      {name}   API key {}   ({})\n", self.key_of(name), scopes.join(", "));
+            text += &format!("  client    {name}   API key {}   ({})\n", self.key_of(name), scopes.join(", "));
             text += &self.webhook(&client.webhook);
         }
         text
@@ -75,72 +67,11 @@ Postrider is running. Press Ctrl-C to stop it.
         let secret = if is_generated { generated } else { "the secret in the settings" };
         // Leave out the URL's query, because it may hold a token.
         let url = &url[..Position::AfterPath];
-        format!("  webhook     {url}   signed with {secret}\n              kinds = {:?}\n", webhook.kinds)
+        format!("  webhook   {url}   signed with {secret}\n            kinds = {:?}\n", webhook.kinds)
     }
 
     fn key_of(&self, client: &str) -> String {
         if client == OPERATOR { self.console_key.to_owned() } else { dev_key(client) }
-    }
-
-    fn examples(&self) -> String {
-        let service = on_this_machine(self.system.app.address());
-        let mut connection = String::new();
-        if service != Server::default().listen {
-            connection += &format!(" --address http://{service}");
-        }
-        let mut header = String::new();
-        if let Some((name, _)) = example_client(self.settings) {
-            connection += &format!(" --api-key {}", self.key_of(name));
-            header = format!(" -H 'authorization: Bearer {}'", self.key_of(name));
-        }
-        let email = ExampleEmail::allowed_by(&example_policy(self.settings));
-        format!(
-            r#"
-Send an email:
-
-  {program} send{connection} {options} \
-    --subject 'Hello' --text 'Sent by Postrider.' --wait
-
-The same by HTTP:
-
-  curl -H 'content-type: application/json'{header} -d {request} \
-    http://{service}/postrider.v1.EmailService/SendEmail
-
-Or from any gRPC client, for example grpcurl:
-
-  grpcurl -plaintext{header} -d {request} \
-    {service} postrider.v1.EmailService/SendEmail
-
-Or by SQL, which also works inside a transaction:
-
-  psql postgres://shop:shop@127.0.0.1:{postgres_port}/{DATABASE} \
-    -c "select postrider_intake.send_email('"{request_in_sql}"')"
-
-The test providers report each email as delivered:
-
-  {program} status{connection} MESSAGE_ID
-"#,
-            program = shell_word(&env::args().next().unwrap_or_else(|| "postrider".to_owned())),
-            options = email.options(),
-            request = shell_word(&email.request()),
-            request_in_sql = shell_word(&email.request().replace('\'', "''")),
-            postgres_port = self.system.postgres.port(),
-        )
-    }
-
-    fn experiments(&self) -> String {
-        let inbox = on_this_machine(self.inbox);
-        let has_webhook_hint = self.settings.clients.is_empty() && self.settings.events.webhook.url.is_none();
-        let webhook_hint = if has_webhook_hint { WEBHOOK_HINT } else { "" };
-        format!(
-            "
-An email to bounce@example.org bounces, and the next one is suppressed. Also try complaint@, full@, blocked@ and delay@.
-{webhook_hint}
-To see a failover, open http://{inbox}/ and click \"Send a sample email\", then \"is down\" for {PRIMARY},
-then \"Send a sample email\" again.
-
-"
-        )
     }
 
     /// Warns of the addresses that other machines may reach.
@@ -196,66 +127,4 @@ fn remote_url(url: &str) -> Option<String> {
     let url = if url.contains("://") { Url::parse(url) } else { Url::parse(&format!("https://{url}")) }.ok()?;
     let is_remote = !is_loopback(url.host_str()?);
     is_remote.then(|| format!("{}://{}", url.scheme(), &url[Position::BeforeHost..Position::AfterPath]))
-}
-
-const WEBHOOK_HINT: &str =
-    "To get these events by webhook, start with POSTRIDER_EVENTS__WEBHOOK__URL=http://127.0.0.1:3000/events.\n";
-
-/// The sender and the recipient of the inbox page's sample email, as the settings allow them.
-pub(super) fn sample_email(settings: &Settings) -> SampleEmail {
-    let policy = example_policy(settings);
-    let ExampleEmail { from, to, document_type } = ExampleEmail::allowed_by(&policy);
-    let client = ClientId::new(example_client(settings).map_or(DEFAULT_CLIENT, |(name, _)| name.as_str()));
-    let is_only_address = policy.recipients.first() == Some(&to);
-    SampleEmail { client, from, to, is_only_address, document_type }
-}
-
-fn example_policy(settings: &Settings) -> Policy {
-    match example_client(settings) {
-        Some((_, client)) => client.policy.applied_to(&settings.policy),
-        None => settings.policy.clone(),
-    }
-}
-
-/// The parts of the example email that a policy can restrict.
-struct ExampleEmail {
-    from: String,
-    to: String,
-    document_type: Option<String>,
-}
-
-impl ExampleEmail {
-    fn allowed_by(policy: &Policy) -> Self {
-        Self {
-            from: address_matching("shop", policy.sender_domains.first().map_or("example.com", String::as_str)),
-            to: address_matching("ada", policy.recipients.first().map_or("example.org", String::as_str)),
-            document_type: policy.document_types.first().cloned(),
-        }
-    }
-
-    /// The options of `postrider send`.
-    fn options(&self) -> String {
-        let document_type = self.document_type.as_ref().map(|name| format!(" --document-type {name}"));
-        format!("--from {} --to {}{}", shell_word(&self.from), shell_word(&self.to), document_type.unwrap_or_default())
-    }
-
-    /// The request of `SendEmail`, as JSON.
-    fn request(&self) -> String {
-        let document_type = self.document_type.as_ref().map(|name| format!(r#""documentType":"{name}","#));
-        let (from, to) = (Value::from(self.from.as_str()), Value::from(self.to.as_str()));
-        let fields = format!(r#""from":{{"address":{from}}},"to":[{{"address":{to}}}],"#);
-        let fields = fields + &document_type.unwrap_or_default();
-        format!(r#"{{"email":{{{fields}"subject":"Hello","text":"Sent by Postrider."}}}}"#)
-    }
-}
-
-/// An address that matches an entry of a policy: an address, a domain, or `*.` and a domain.
-fn address_matching(local_part: &str, entry: &str) -> String {
-    if entry.contains('@') { entry.to_owned() } else { format!("{local_part}@{}", entry.replace('*', "mail")) }
-}
-
-/// Quotes the text for a POSIX shell, if it needs that.
-fn shell_word(text: &str) -> String {
-    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"@._+-/".contains(&byte));
-    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }

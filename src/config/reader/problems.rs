@@ -81,7 +81,7 @@ impl fmt::Display for SettingsErrors {
 #[derive(Default)]
 pub(crate) struct SettingsProblems {
     found: Vec<SettingsProblem>,
-    origins: BTreeMap<String, ValueOrigin>,
+    pub(super) origins: BTreeMap<String, ValueOrigin>,
     /// For each setting with a relative path, the folders in which its file was looked for.
     searched: BTreeMap<String, Vec<PathBuf>>,
     files: BTreeSet<PathBuf>,

@@ -167,6 +167,35 @@ impl Environment {
     }
 }
 
+/// The variable that has given each setting, and each table that the file lacks, by path.
+#[derive(Clone, Debug, Default)]
+pub struct Variables(BTreeMap<String, String>);
+
+impl Variables {
+    pub(crate) fn new(read: &SettingsProblems) -> Self {
+        let variables = read.origins.iter().filter_map(|(path, origin)| match origin {
+            ValueOrigin::Variable(name) if name.starts_with(PREFIX) => Some((path.clone(), name.clone())),
+            _ => None,
+        });
+        Self(variables.collect())
+    }
+
+    /// Says where in the environment a setting or table is changed, with names in backticks; `None` if it belongs in
+    /// the file. A setting that is not given belongs where its table is.
+    pub(crate) fn describe(&self, path: &str) -> Option<String> {
+        let own = self.0.get(path).or_else(|| self.0.get(&format!("{path}_file")));
+        let variable = own.or_else(|| path.rmatch_indices('.').find_map(|(end, _)| self.0.get(&path[..end])))?;
+        let by_path = table_variable(&path.replace('.', SEPARATOR).replace('-', "_"));
+        Some(if !variable.contains(SEPARATOR) {
+            format!("`{path}` in `{variable}`")
+        } else if self.0.keys().any(|other| other.starts_with(&format!("{path}."))) {
+            format!("`{by_path}{SEPARATOR}*`")
+        } else {
+            format!("`{}`", own.unwrap_or(&by_path))
+        })
+    }
+}
+
 /// Warns of environment variables that have no effect because their name is incomplete: a setting without its table
 /// (`POSTRIDER_LOG_LEVEL`), or a table without a setting (`POSTRIDER_DATABASE`).
 pub(crate) fn warnings(settings: &[SettingEntry]) -> Vec<String> {

@@ -30,7 +30,7 @@ macro_rules! reloaded {
             /// Returns these settings, with the reloadable ones taken from `loaded`.
             fn with_reloaded(mut self, loaded: Self) -> Self {
                 $(self.$table$(.$key)? = loaded.$table$(.$key)?;)*
-                self
+                Self { variables: loaded.variables, ..self }
             }
         }
     };
@@ -163,7 +163,7 @@ impl SettingsSource {
         for path in changed.iter().filter(|path| edits.affect_table(table_of(path))) {
             let table = table_of(path);
             let line =
-                format!("{path}: has changed, and so has {table} in the settings file; send SIGHUP to apply both");
+                format!("{path}: has changed, and so has {table} in the settings file; reload Postrider to apply both");
             problems.add_line("", line);
         }
         if problems.is_empty() { Ok(reloaded) } else { Err(problems.into_errors(self.file.clone())) }

@@ -4,11 +4,12 @@ use std::{
     collections::{HashMap, VecDeque},
     fmt,
     hash::{DefaultHasher, Hash, Hasher},
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use bytes::Bytes;
+use maud::Markup;
 use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::{
@@ -142,6 +143,8 @@ pub struct Mail {
     pub http_headers: Vec<(String, String)>,
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
     pub content: MailContent,
+    /// What the inbox page shows above the email. It is kept, since the page is rendered twice a second.
+    pub(super) shown_headers: OnceLock<Option<Markup>>,
 }
 
 impl Mail {
@@ -159,6 +162,7 @@ impl Mail {
             duplicates: 0,
             http_headers: Vec::new(),
             content,
+            shown_headers: OnceLock::new(),
         }
     }
 

@@ -10,12 +10,12 @@ use super::{
 };
 use crate::{
     email::{
-        delivery::{DeliveryEventKind, OutcomeClass, Status},
+        delivery::{DeliveryEventKind, Status},
         message::MessageId,
     },
     monitoring::wording::label,
-    operations::status::{recipients, worst_delivery},
-    store::{HistoryEntry, HistoryKind, MessageStatus},
+    operations::status::{recipients, way, worst_delivery},
+    store::MessageStatus,
 };
 
 /// An email that a provider has received, that Postrider has accepted, or both.
@@ -28,6 +28,8 @@ pub(super) struct Entry<'a> {
     pub mail: Option<&'a Mail>,
     /// `None` if Postrider did not send it.
     pub message: Option<&'a MessageStatus>,
+    /// The message that this is a copy of, if that has bounced and never arrived. It has no entry of its own.
+    bounced: Option<&'a MessageStatus>,
 }
 
 impl<'a> Entry<'a> {
@@ -36,7 +38,7 @@ impl<'a> Entry<'a> {
         let received = mails.iter().rev().take(MAX_ENTRIES).map(|mail| {
             let message = mail.id().parse::<MessageId>().ok().and_then(|id| view.statuses.get(&id));
             let at = message.map_or(mail.received_at, |message| message.accepted_at);
-            Self { subject: &mail.subject, recipients: &mail.recipients, at, mail: Some(mail), message }
+            Self { subject: &mail.subject, recipients: &mail.recipients, at, mail: Some(mail), message, bounced: None }
         });
         let missing = view.missing.iter().map(|summary| Self {
             subject: summary.subject.as_deref().unwrap_or_default(),
@@ -44,40 +46,39 @@ impl<'a> Entry<'a> {
             at: summary.accepted_at,
             mail: None,
             message: view.statuses.get(&summary.id),
+            bounced: None,
         });
-        let mut entries: Vec<Self> = received.chain(missing).collect();
+        let mut entries = Vec::from_iter(received);
+        // The newest come first, so a copy is listed before its first message is looked at.
+        for entry in missing {
+            match entries.iter_mut().find(|other| other.replaces(&entry)) {
+                Some(copy) => (copy.bounced, copy.at) = (entry.message, entry.at),
+                None => entries.push(entry),
+            }
+        }
         entries.sort_by_key(|entry| Reverse(entry.at));
         entries.truncate(MAX_ENTRIES);
         entries
+    }
+
+    /// Whether this is a copy of `other`, which has bounced.
+    fn replaces(&self, other: &Self) -> bool {
+        let (Some(copy), Some(first)) = (self.message, other.message) else { return false };
+        copy.copy_of == Some(first.id) && worst_delivery(&recipients(first)) == Some(DeliveryEventKind::Bounced)
     }
 
     /// The values that select it in a link. The message's ID stays valid when the email arrives, but only the number
     /// tells the copies at two providers apart.
     pub(super) fn keys(&self) -> impl Iterator<Item = String> {
         let number = self.mail.map(|mail| mail.number.to_string());
-        number.into_iter().chain(self.message.map(|message| message.id.to_string()))
+        number.into_iter().chain(self.message.into_iter().chain(self.bounced).map(|message| message.id.to_string()))
     }
 
-    /// The providers that were asked or skipped, such as "primary: 503, then backup". Each step is named once, so
-    /// that the retries of a long outage do not make it longer.
     pub(super) fn way(&self) -> String {
-        let mut steps = self.message.map(steps).unwrap_or_default();
-        // A provider has the email shortly before Postrider stores that.
-        let is_accepted = self.message.is_some_and(|message| message.status == Status::SuccessSent);
-        match (self.mail, self.message) {
-            (Some(mail), _) if !is_accepted => steps.push(mail.provider.to_string()),
-            (None, Some(message)) if message.status == Status::InProcess => {
-                steps.extend(message.provider.iter().map(|provider| format!("waiting for {provider}")));
-            }
-            _ => {}
+        match self.message {
+            Some(message) => way(message, self.bounced),
+            None => self.mail.map(|mail| mail.provider.to_string()).unwrap_or_default(),
         }
-        let mut distinct = Vec::new();
-        for step in steps {
-            if !distinct.contains(&step) {
-                distinct.push(step);
-            }
-        }
-        distinct.join(", then ")
     }
 
     /// What became of it, and the CSS class for that.
@@ -89,32 +90,11 @@ impl<'a> Entry<'a> {
             (Some(kind), _) => (label(kind.as_str()), "bad"),
             _ if self.mail.is_some() => ("Received".to_owned(), "neutral"),
             (None, Status::SuccessSent) => ("Not delivered yet".to_owned(), "warning"),
-            (None, Status::InProcess) => ("Sending".to_owned(), "neutral"),
+            (None, Status::InProcess | Status::RequiredResend) => {
+                let seconds = (OffsetDateTime::now_utc() - self.at).whole_seconds();
+                (format!("Waiting for {seconds} s"), "warning")
+            }
             (None, status) => (label(status.as_str()), if status.is_failed() { "bad" } else { "warning" }),
         }
     }
-}
-
-fn steps(message: &MessageStatus) -> Vec<String> {
-    let mut steps = Vec::new();
-    for entry in &message.events {
-        // A provider that has already failed for this email is not listed again as skipped.
-        let is_asked = |name| message.events.iter().any(|other| other.provider.as_ref() == Some(name));
-        let skipped = entry.skipped.iter().filter(|skip| !is_asked(&skip.provider));
-        steps.extend(skipped.map(|skip| format!("{}: skipped", skip.provider)));
-        steps.extend(attempt(entry));
-    }
-    steps
-}
-
-fn attempt(entry: &HistoryEntry) -> Option<String> {
-    let provider = entry.provider.as_ref().filter(|_| entry.kind == HistoryKind::Attempt)?;
-    // The code begins with the HTTP status or the SMTP reply, if the provider has answered.
-    let code = entry.code.as_deref().and_then(|code| code.split(' ').next()?.parse::<u16>().ok());
-    Some(match (entry.class?, code) {
-        (OutcomeClass::Accepted, _) => provider.to_string(),
-        (_, Some(code)) => format!("{provider}: {code}"),
-        (OutcomeClass::OutcomeUnknown, None) => format!("{provider}: no answer"),
-        (class, None) => format!("{provider}: {}", label(class.as_str()).to_lowercase()),
-    })
 }

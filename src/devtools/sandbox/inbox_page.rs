@@ -8,11 +8,18 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use time::{OffsetDateTime, macros::format_description};
 use url::{Position, Url};
 
-use super::{Choice, FaultSwitch, inbox_entry::Entry, inbox_filter::InboxFilter, inbox_service::MAX_ENTRIES};
+use super::{
+    Choice, FaultSwitch,
+    inbox_entry::Entry,
+    inbox_filter::InboxFilter,
+    inbox_service::{InboxService, MAX_ENTRIES},
+    inbox_view,
+};
 use crate::{
     monitoring::wording::capitalized,
-    operations::operator::{ProviderLabel, ProviderView},
+    operations::operator::ProviderView,
     primitives::{plural::counted, rfc3339},
+    server::console::format::Severity,
 };
 
 pub(super) const STYLE: &str =
@@ -35,6 +42,7 @@ pub(super) struct InboxPage<'a> {
     pub filter: &'a InboxFilter,
     pub switches: &'a [Arc<dyn FaultSwitch>],
     pub providers: &'a [ProviderView],
+    pub service: Option<&'a InboxService>,
     /// Why Postrider's states and histories could not be read.
     pub error: Option<String>,
     /// The link that signs in to the console.
@@ -45,13 +53,18 @@ impl InboxPage<'_> {
     pub(super) fn render(&self) -> Markup {
         let is_selected = |entry: &Entry<'_>| entry.keys().any(|key| Some(key) == self.selected);
         let selected = self.entries.iter().position(is_selected).unwrap_or(0);
+        let first = self.switches.first().map(|switch| switch.name());
         let body = html! {
             h1.visually-hidden { "Inbox" }
             p #outdated .notice.bad role="alert" hidden {}
             div #controls .controls data-live {
                 form.card.sample method="post" action="/sample" {
                     button.primary { "Send a sample email" }
-                    small { "Postrider asks the providers in order, until one takes it. No email leaves this machine." }
+                    ol aria-label="See a failover in three clicks" {
+                        li { "Send a sample email." }
+                        li { "Choose " b { "is down" } " for " (first.unwrap_or_default()) "." }
+                        li { "Send another: it fails over." }
+                    }
                 }
                 @for switch in self.switches { (self.provider_card(switch.as_ref())) }
                 @if let Some(error) = &self.error { p.notice.bad { "The states of emails are missing: " (error) "." } }
@@ -98,7 +111,7 @@ impl InboxPage<'_> {
                 div.heading {
                     h2 { (name) }
                     @if let Some(view) = view {
-                        small { "Postrider sees it as " span.badge.(severity(view.label)) { (view.label.text()) } }
+                        small { "Postrider sees it as " (Severity::for_provider(view.label).badge(view.label.text())) }
                     }
                 }
                 form.choices method="post" aria-label={ "What " (name) " does" } {
@@ -169,8 +182,11 @@ impl InboxPage<'_> {
                     }
                 }
                 dl {
-                    @if let Some(mail) = entry.mail { dt { "From" } dd { (mail.sender) } }
-                    dt { "Sent to" } dd { (entry.recipients.join(", ")) }
+                    @if let Some(headers) = entry.mail.and_then(inbox_view::headers) {
+                        (headers)
+                    } @else {
+                        dt { "Recipients" } dd { (entry.recipients.join(", ")) }
+                    }
                     dt { "Way" } dd { strong { (entry.way()) } " " (outcome(entry)) }
                     @if duplicates > 0 { dt { "Duplicates" } dd { (duplicates) } }
                 }
@@ -179,24 +195,19 @@ impl InboxPage<'_> {
                 iframe title="The email" src={ "/inbox/" (mail.number) "/frame" }
                     sandbox="allow-popups allow-popups-to-escape-sandbox" {}
             } @else {
-                p.empty { "This email has not arrived. Its history says why." }
+                @let summary = self.service.zip(entry.message).map(|(service, message)| service.summary(message));
+                p.empty { b { "This email has not arrived." } " " (summary.unwrap_or_default()) }
             }
         }
     }
 
     fn no_email(&self) -> Markup {
-        let first = self.switches.first().map(|switch| switch.name());
         html! {
-            div.empty {
+            p.empty {
                 @if let Some(recipient) = self.recipient() {
-                    p { "There is no email to " (recipient) "." }
+                    "There is no email to " (recipient) "."
                 } @else {
-                    h2 { "See a failover in three clicks" }
-                    ol {
-                        li { "Click " b { "Send a sample email" } "." }
-                        li { "Choose " b { "is down" } " for " (first.unwrap_or_default()) "." }
-                        li { "Send another email, and see which way it takes." }
-                    }
+                    "Emails appear here, and reach no real recipient."
                 }
             }
         }
@@ -262,18 +273,13 @@ fn explanation(choice: Choice) -> &'static str {
     match choice {
         Choice::Works => "It delivers every email. Each choice also makes Postrider try this provider again.",
         Choice::Down => "It refuses every email, so Postrider asks the next provider immediately.",
-        Choice::Hangs => "It never answers. It may have the email, so the first can wait a minute. Later ones skip it.",
-        Choice::Holds => "It delivers nothing until you switch. Send four emails: once they are late, it is demoted.",
-        Choice::Blocked => "Its emails bounce. Send three: it is then demoted, and later emails skip it.",
-    }
-}
-
-fn severity(label: ProviderLabel) -> &'static str {
-    match label {
-        ProviderLabel::Available => "good",
-        ProviderLabel::Untested => "neutral",
-        ProviderLabel::Unavailable | ProviderLabel::Failing | ProviderLabel::Demoted => "bad",
-        _ => "warning",
+        Choice::Hangs => {
+            "It never answers. An email that tries it waits about 20 s for timeouts. Others skip it for a while."
+        }
+        Choice::Holds => {
+            "Its emails arrive only when you choose “works”. If it has delivered before, four late ones get it demoted."
+        }
+        Choice::Blocked => "Its emails bounce, and a copy takes the other provider. After three, it is demoted.",
     }
 }
 

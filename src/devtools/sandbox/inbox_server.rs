@@ -24,19 +24,19 @@ use super::{
     inbox_view,
     listener::{AcceptLoop, FaultyListener, serve_http},
 };
-use crate::{config, primitives::rfc3339};
+use crate::{config, primitives::rfc3339, server::console};
 
 /// The pages load everything from this server, and their buttons post to it.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; \
     img-src 'self'; frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// An email runs no scripts, and loads nothing. The sandbox gives it an origin of its own.
+/// An email runs no scripts, and loads only images. The sandbox gives it an origin of its own.
 const POLICY_FOR_EMAILS: &str = "sandbox; default-src 'none'; \
-    style-src 'unsafe-inline'; img-src data:; base-uri 'none'; frame-ancestors 'none'";
+    style-src 'unsafe-inline'; img-src data: http: https:; base-uri 'none'; frame-ancestors 'none'";
 
 /// The same in the frame of the inbox page. A link opens an ordinary tab, in which the application's scripts run.
 const POLICY_FOR_FRAMES: &str = "sandbox allow-popups allow-popups-to-escape-sandbox; default-src 'none'; \
-    style-src 'unsafe-inline'; img-src data:; base-uri 'none'; frame-ancestors 'self'";
+    style-src 'unsafe-inline'; img-src data: http: https:; base-uri 'none'; frame-ancestors 'self'";
 
 /// The running server. Dropping it closes its listener and its connections.
 ///
@@ -48,6 +48,7 @@ const POLICY_FOR_FRAMES: &str = "sandbox allow-popups allow-popups-to-escape-san
 /// | `GET /inbox/{number}` | returns one email as it was received |
 /// | `GET /inbox/{number}/view` | shows one email, with links that work |
 /// | `GET /inbox/{number}/frame` | the same for the frame of the page |
+/// | `GET /inbox/{number}/attachments/{index}` | downloads an attachment |
 /// | `POST /sample` | sends a sample email through Postrider |
 /// | `POST /choices/{provider}/{choice}` | switches to a choice, and clears what Postrider knows about the provider |
 /// | `GET /faults` | shows the page of all faults |
@@ -102,6 +103,7 @@ impl InboxServer {
             .route("/inbox/{number}", get(show_email))
             .route("/inbox/{number}/view", get(view_email))
             .route("/inbox/{number}/frame", get(frame_email))
+            .route("/inbox/{number}/attachments/{index}", get(download_attachment))
             .route("/sample", post(send_sample))
             .route("/choices/{provider}/{choice}", post(choose))
             .route("/faults", get(faults_page))
@@ -188,6 +190,13 @@ async fn frame_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>)
     email_document(shared.inbox.get(number).and_then(|mail| inbox_view::framed(&mail)), POLICY_FOR_FRAMES)
 }
 
+async fn download_attachment(State(shared): State<Arc<Shared>>, Path((number, index)): Path<(u64, usize)>) -> Response {
+    match shared.inbox.get(number).and_then(|mail| inbox_view::attachment(&mail, index)) {
+        Some(file) => console::headers::attachment(&file.filename, file.content),
+        None => StatusCode::NOT_FOUND.into_response(),
+    }
+}
+
 fn email_document(document: Option<String>, policy: &'static str) -> Response {
     let policy = [(header::CONTENT_SECURITY_POLICY, policy)];
     match document {
@@ -271,6 +280,7 @@ async fn page(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> H
         filter: &filter,
         switches: &shared.switches,
         providers: &view.providers,
+        service: shared.service.as_ref(),
         error,
         sign_in_url: &shared.sign_in_url,
     };
@@ -287,7 +297,8 @@ fn received_at(mail: &Mail) -> String {
 async fn reject_other_sites(State(listens_on): State<SocketAddr>, request: Request, next: Next) -> Response {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default().to_owned();
     if listens_on.ip().to_canonical().is_loopback() && !is_loopback(&host) {
-        return (StatusCode::FORBIDDEN, "Host: expected localhost or a loopback address\n").into_response();
+        let text = "Host: expected localhost or a loopback address; in a trusted network, use --inbox 0.0.0.0:8025\n";
+        return (StatusCode::FORBIDDEN, text).into_response();
     }
     if !is_own_origin(request.headers(), &host) {
         return (StatusCode::FORBIDDEN, "Origin: expected that of the inbox\n").into_response();
@@ -308,6 +319,10 @@ fn is_loopback(host: &str) -> bool {
     uri.as_ref().and_then(Uri::host).is_some_and(config::is_loopback)
 }
 
+/// A proxy may end TLS and rewrite `Host`. Only the browser then knows the origin, and no page can forge its header.
 fn is_own_origin(headers: &HeaderMap, host: &str) -> bool {
-    headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == format!("http://{host}").as_bytes())
+    headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin")
+        || headers
+            .get(header::ORIGIN)
+            .is_none_or(|origin| ["http", "https"].iter().any(|scheme| *origin == format!("{scheme}://{host}")))
 }

@@ -19,11 +19,15 @@ use tokio::time::{Instant, sleep};
 
 use super::{inbox::Mail, inbox_filter::InboxFilter};
 use crate::{
+    config::{Client, Policy},
     email::message::{ClientId, MessageId, TraceContext},
     intake::{self, Caller, Intake},
-    operations::operator::{Error, Operator, ProviderLabel, ProviderView},
+    operations::{
+        operator::{Error, Operator, ProviderLabel, ProviderView},
+        status::Disclosure,
+    },
     provider::health::ProviderMode,
-    server::contract::json_request,
+    server::{clients::DEFAULT_CLIENT, contract::json_request},
     store::{Actor, AuditSource, ListQuery, MessageStatus, Summary},
 };
 
@@ -38,12 +42,12 @@ const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The parts of the sample email that the settings can restrict.
 pub(crate) struct SampleEmail {
-    pub client: ClientId,
-    pub from: String,
-    pub to: String,
+    client: ClientId,
+    from: String,
+    to: String,
     /// Whether the policy allows only `to` itself, and not its whole domain.
-    pub is_only_address: bool,
-    pub document_type: Option<String>,
+    is_only_address: bool,
+    document_type: Option<String>,
 }
 
 /// The running Postrider, as the inbox page uses it.
@@ -132,6 +136,11 @@ impl InboxService {
         Ok(ServiceView { providers: self.operator.provider_views().await?, missing, statuses })
     }
 
+    /// Says in a sentence what has become of a message, or what it waits for.
+    pub(super) fn summary(&self, message: &MessageStatus) -> String {
+        self.operator.statuses.summary(message, OffsetDateTime::now_utc(), Disclosure::Full)
+    }
+
     fn is_hidden(&self, message: &Summary) -> bool {
         let deletions = self.deletions.lock();
         deletions.iter().any(|(filter, at)| message.accepted_at <= *at && filter.matches(&message.recipients))
@@ -139,6 +148,19 @@ impl InboxService {
 }
 
 impl SampleEmail {
+    /// An email that this client's policy allows, or else the general one.
+    pub(crate) fn allowed_for(client: Option<(&String, &Client)>, general: &Policy) -> Self {
+        let policy = client.map_or_else(|| general.clone(), |(_, client)| client.policy.applied_to(general));
+        let to = address_matching("ada", policy.recipients.first().map_or("example.org", String::as_str));
+        Self {
+            client: ClientId::new(client.map_or(DEFAULT_CLIENT, |(name, _)| name.as_str())),
+            from: address_matching("shop", policy.sender_domains.first().map_or("example.com", String::as_str)),
+            is_only_address: policy.recipients.first() == Some(&to),
+            to,
+            document_type: policy.document_types.first().cloned(),
+        }
+    }
+
     /// Each invoice goes to another address. Postrider avoids a provider for an address that it has not delivered to,
     /// and demotes it only when several addresses are hit.
     fn request(&self, invoice: u32) -> Value {
@@ -158,4 +180,9 @@ impl SampleEmail {
             "documentType": self.document_type.as_deref().unwrap_or_default(),
         } })
     }
+}
+
+/// An address that matches an entry of a policy: an address, a domain, or `*.` and a domain.
+fn address_matching(local_part: &str, entry: &str) -> String {
+    if entry.contains('@') { entry.to_owned() } else { format!("{local_part}@{}", entry.replace('*', "mail")) }
 }

@@ -1,4 +1,4 @@
-//! Turns a received email into an HTML document that runs no scripts and loads nothing.
+//! Shows a received email: its addresses, its attachments, and its body as an HTML document that runs no scripts.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::{Markup, html};
@@ -8,8 +8,8 @@ use super::inbox::{Mail, MailContent};
 use crate::{
     email::{
         eml,
-        message::Attachment,
-        policy::{Draft, DraftAttachment},
+        message::{Attachment, safe_filename},
+        policy::{Draft, DraftAttachment, DraftMailbox},
     },
     server::console::preview::{self, Links},
 };
@@ -19,17 +19,53 @@ pub(super) fn alone(mail: &Mail) -> Option<String> {
     read(mail).map(|email| document(email, ""))
 }
 
-/// The same for the frame of the inbox page. It names the attachments, and its links open a tab of their own.
+/// The same for the frame of the inbox page. Its links open a tab of their own.
 pub(super) fn framed(mail: &Mail) -> Option<String> {
-    let email = read(mail)?;
-    let files = email.attachments.iter().filter(|file| file.content_id.is_empty());
-    let names: Vec<&str> = files.map(|file| file.filename.as_str()).collect();
-    let top = html! {
-        style { "body { margin: 16px; font-family: sans-serif }" }
-        @if !names.is_empty() { p style="color: #596273; font-size: 14px" { "Attached: " (names.join(", ")) } }
-    };
+    let document = document(read(mail)?, "<style>body { margin: 16px; font-family: sans-serif }</style>");
     // The first `title` is the preview's own. An email cannot set `base`, since the preview removes that element.
-    Some(document(email, &top.into_string()).replacen("<title>", "<base target=_blank><title>", 1))
+    Some(document.replacen("<title>", "<base target=_blank><title>", 1))
+}
+
+/// The addresses and the attachments, as the items of a description list.
+pub(super) fn headers(mail: &Mail) -> Option<&Markup> {
+    mail.shown_headers.get_or_init(|| read(mail).map(|email| render_headers(mail, &email))).as_ref()
+}
+
+pub(super) fn attachment(mail: &Mail, index: usize) -> Option<DraftAttachment> {
+    read(mail)?.attachments.into_iter().nth(index)
+}
+
+fn render_headers(mail: &Mail, email: &Draft) -> Markup {
+    // Only the envelope has the blind copies.
+    let mut bcc = mail.recipients.clone();
+    bcc.retain(|address| !email.to.iter().chain(&email.cc).any(|named| named.address.eq_ignore_ascii_case(address)));
+    let lists = [
+        ("From", mailbox_list(email.from.as_slice())),
+        ("Reply-To", mailbox_list(&email.reply_to)),
+        ("To", mailbox_list(&email.to)),
+        ("Cc", mailbox_list(&email.cc)),
+        ("Bcc", bcc.join(", ")),
+    ];
+    html! {
+        @for (name, list) in lists.iter().filter(|(_, list)| !list.is_empty()) { dt { (name) } dd { (list) } }
+        @if !email.attachments.is_empty() {
+            dt { "Attached" }
+            dd.links {
+                @for (index, file) in email.attachments.iter().enumerate() {
+                    a href={ "/inbox/" (mail.number) "/attachments/" (index) } { (safe_filename(&file.filename)) }
+                }
+            }
+        }
+    }
+}
+
+fn mailbox_list(mailboxes: &[DraftMailbox]) -> String {
+    let texts = mailboxes.iter().map(
+        |DraftMailbox { name, address }| {
+            if name.is_empty() { address.clone() } else { format!("{name} <{address}>") }
+        },
+    );
+    Vec::from_iter(texts).join(", ")
 }
 
 fn read(mail: &Mail) -> Option<Draft> {
@@ -50,7 +86,7 @@ fn document(email: Draft, top: &str) -> String {
     preview::document(&format!("{top}{html}"), &images.collect::<Vec<_>>(), Links::Enabled)
 }
 
-/// Reads the bodies and the files of a request to a gateway.
+/// Reads a request to a gateway.
 fn read_json(request: &Value) -> Draft {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let files = request["attachments"].as_array().into_iter().flatten().map(|file| DraftAttachment {
@@ -59,7 +95,13 @@ fn read_json(request: &Value) -> Draft {
         content: BASE64_STANDARD.decode(text(&file["content"])).unwrap_or_default().into(),
         content_id: text(&file["content_id"]),
     });
+    let mailbox = |value: &Value| DraftMailbox { address: text(&value["address"]), name: text(&value["name"]) };
+    let list = |name: &str| request[name].as_array().into_iter().flatten().map(mailbox).collect();
     Draft {
+        from: Some(mailbox(&request["from"])),
+        reply_to: list("reply_to"),
+        to: list("to"),
+        cc: list("cc"),
         text: text(&request["text"]),
         html: text(&request["html"]),
         attachments: files.collect(),

@@ -23,6 +23,11 @@ impl HealthCause {
     pub(crate) const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
     /// The provider's certificate is invalid for another reason.
     pub(crate) const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
+    /// These four can mean that the setting `tls` does not fit the port of an SMTP server.
+    pub(crate) const NO_TLS: Self = Self::new("answers without TLS");
+    pub(crate) const NO_STARTTLS: Self = Self::new("offers no STARTTLS");
+    pub(crate) const NO_GREETING: Self = Self::new("no greeting");
+    pub(crate) const LOGIN_OR_TLS_REQUIRED: Self = Self::new("server requires a login or TLS");
     /// The provider rejects our API key, or user name and password.
     pub(crate) const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
     /// The provider does not allow our account to send.

@@ -99,6 +99,7 @@ pub struct CheckStep {
 }
 
 impl CheckStep {
+    pub(crate) const EMAIL: &'static str = "email";
     /// The step that sends the email of a full test. An answer without it comes from a version that has no full test.
     pub(crate) const FULL_EMAIL: &'static str = "full email";
     /// The step that tells whether the provider has reported the delivery of a test email.

@@ -4,9 +4,12 @@
 use super::{Problem, ProblemCode as Code, Situation};
 use crate::{config::Role, monitoring::wording::capitalized};
 
+/// How the summary of `NOTHING_SENT` begins if the problems of providers are its cause. It has other causes too.
+pub(crate) const NO_PROVIDER: &str = "No provider";
+
 /// Problems that have one cause.
 pub(crate) struct Incident<'a> {
-    /// The problem that names the incident.
+    /// The most urgent problem.
     pub lead: &'a Problem,
     /// The other problems, the most urgent first.
     pub related: Vec<&'a Problem>,
@@ -72,11 +75,26 @@ impl Situation {
 }
 
 impl<'a> Incident<'a> {
-    /// The problems to show, the lead first. The problem of a provider says already if its chain has no second one.
+    /// The problems to show, in their order. One that only says what follows from another is left out.
     pub(crate) fn problems(&self) -> impl Iterator<Item = &'a Problem> {
-        let related = self.related.iter().copied().filter(|problem| problem.code != Code::NoSecondProvider);
-        std::iter::once(self.lead).chain(related)
+        let all = || std::iter::once(self.lead).chain(self.related.iter().copied());
+        all().filter(move |problem| !all().any(|cause| problem.is_implied_by(cause)))
     }
+}
+
+impl Problem {
+    pub(crate) fn is_implied_by(&self, cause: &Self) -> bool {
+        affects_whole_provider(cause) && is_implied(self.code, &self.summary, cause.code)
+    }
+}
+
+/// Whether a problem adds nothing to another of its incident, which has the code `cause`. The problem of a provider
+/// says already whether its chain has another one.
+pub(crate) fn is_implied(code: Code, summary: &str, cause: Code) -> bool {
+    let counts_providers =
+        code == Code::NoSecondProvider || (code == Code::NothingSent && summary.starts_with(NO_PROVIDER));
+    counts_providers
+        && matches!(cause, Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted | Code::ProviderDailyLimit)
 }
 
 /// Splits a next step after each sentence that has a command. That sentence then says "this command" instead.

@@ -17,7 +17,7 @@ use crate::{
     monitoring::wording,
     primitives::rfc3339,
 };
-pub(crate) use incident::{Incident, steps, steps_text};
+pub(crate) use incident::{Incident, NO_PROVIDER, Step, is_implied, steps, steps_text};
 pub(crate) use situation::Route;
 pub use situation::Situation;
 

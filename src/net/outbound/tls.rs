@@ -94,6 +94,12 @@ pub(crate) fn describe(error: &rustls::Error) -> String {
         rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
             format!("invalid peer certificate: certificate not valid yet, it begins on {}", day(not_before))
         }
+        rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+            "invalid peer certificate: its issuer is not trusted (UnknownIssuer)".to_owned()
+        }
+        rustls::Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithmContext { .. }) => {
+            "invalid peer certificate: it is signed with an algorithm that is not supported, such as SHA-1".to_owned()
+        }
         _ => config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string()),
     }
 }

@@ -81,7 +81,7 @@ impl Checker {
             steps.extend(result.unwrap_or_else(|error| vec![steps::database_unavailable_step(&error)]));
         }
         if let TestEmailKind::Full(_) = email.kind
-            && let Some(step) = steps.iter_mut().find(|step| step.name == steps::EMAIL_STEP)
+            && let Some(step) = steps.iter_mut().find(|step| step.name == CheckStep::EMAIL)
         {
             CheckStep::FULL_EMAIL.clone_into(&mut step.name);
             if step.result == StepResult::Passed {

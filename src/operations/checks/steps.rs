@@ -37,8 +37,6 @@ pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration:
 /// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
 const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 
-pub(super) const EMAIL_STEP: &str = "email";
-
 /// The result of sending a test email.
 pub(super) struct TestEmailResult {
     /// The result to record for the provider. It is `None` if the email failed because of its addresses, its fields or
@@ -58,7 +56,7 @@ impl TestEmailResult {
     }
 
     fn failed_for_address(detail: impl Into<String>) -> Self {
-        Self { answer: None, step: CheckStep::new(EMAIL_STEP, StepResult::Failed, detail) }
+        Self { answer: None, step: CheckStep::new(CheckStep::EMAIL, StepResult::Failed, detail) }
     }
 }
 
@@ -127,12 +125,13 @@ pub(crate) async fn test_unrecorded(
 pub(super) fn no_time_for_email_step(deadline: Instant) -> Option<CheckStep> {
     let detail =
         format!("not sent: the check took more than {} s", TEST_TIMEOUT.saturating_sub(MIN_TIME_FOR_EMAIL).as_secs());
-    (deadline < Instant::now() + MIN_TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL_STEP, StepResult::Failed, detail))
+    (deadline < Instant::now() + MIN_TIME_FOR_EMAIL)
+        .then(|| CheckStep::new(CheckStep::EMAIL, StepResult::Failed, detail))
 }
 
 pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
     log::debug!(%error, "a test email was not sent");
-    CheckStep::new(EMAIL_STEP, StepResult::Failed, "not sent: the database is not available")
+    CheckStep::new(CheckStep::EMAIL, StepResult::Failed, "not sent: the database is not available")
 }
 
 pub(super) async fn check(adapter: &dyn Provider, settings: &Settings) -> Check {
@@ -205,7 +204,7 @@ fn classify_outcome(outcome: Outcome, email_kind: TestEmailKind) -> TestEmailRes
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
     match (verdict.map(|verdict| verdict.class), FailureKind::from_outcome(&outcome)) {
         (Some(OutcomeClass::Accepted), _) => TestEmailResult {
-            step: CheckStep::new(EMAIL_STEP, StepResult::Passed, format!("accepted: {}", reply.trim())),
+            step: CheckStep::new(CheckStep::EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
             answer: Some(TestEmailAnswer::Accepted {
                 provider_message_id: outcome.provider_message_id,
                 awaited_until: None,

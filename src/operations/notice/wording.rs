@@ -44,6 +44,8 @@ pub(super) enum State {
 pub(super) struct Entry<'a> {
     pub(super) state: State,
     pub(super) problem: &'a Problem,
+    /// That of its incident.
+    severity: Severity,
     /// Whether it belongs to the incident of the entry before it.
     pub(super) is_related: bool,
     pub(super) summary: String,
@@ -77,6 +79,7 @@ impl<'a> Entry<'a> {
         Self {
             state,
             problem,
+            severity: problem.severity,
             is_related: false,
             summary: clean(&problem.summary),
             detail: unless_ended(&problem.detail_with_reply()),
@@ -85,7 +88,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn label(&self) -> &'static str {
-        match (self.state, self.problem.severity) {
+        match (self.state, self.severity) {
             (State::Begun | State::Lasting, _) if self.is_related => "Related",
             (State::Begun, Severity::Critical) => "Critical",
             (State::Begun, Severity::Warning) => "Warning",
@@ -123,15 +126,21 @@ pub(super) fn incident_entries(notice: &Notice) -> Vec<Entry<'_>> {
     let ongoing = notice.situation.incidents(notice.begun.iter().chain(&notice.lasting));
     let mut entries = Vec::new();
     for (incidents, has_ended) in [(ongoing, false), (notice.situation.incidents(&notice.ended), true)] {
-        for (index, problem) in incidents.iter().flat_map(|incident| incident.problems().enumerate()) {
+        for incident in incidents {
             let state = if has_ended {
                 State::Ended
-            } else if notice.begun.contains(problem) {
+            } else if notice.begun.contains(incident.lead) {
                 State::Begun
             } else {
                 State::Lasting
             };
-            entries.push(Entry { is_related: index > 0, ..Entry::new(state, problem) });
+            for (index, problem) in incident.problems().enumerate() {
+                entries.push(Entry {
+                    is_related: index > 0,
+                    severity: incident.lead.severity,
+                    ..Entry::new(state, problem)
+                });
+            }
         }
     }
     entries
@@ -154,7 +163,7 @@ pub(super) fn subject(notice: &Notice, installation: &Installation) -> String {
             let verdict = headline.split(':').next().unwrap_or_default().trim_end_matches('.');
             let [verdict, summary] =
                 [verdict, first.summary.as_str()].map(|text| shorten(text, MAX_SUBJECT_SUMMARY_CHARS));
-            format!("{verdict}. {}: {summary}{more}", first.label())
+            format!("{}: {summary}{more}. {verdict}.", first.label())
         }
     };
     format!("[Postrider on {}] {topic}", installation.name)
@@ -240,6 +249,16 @@ mod tests {
     }
 
     #[test]
+    fn a_cause_takes_the_place_and_the_urgency_of_its_outage() {
+        let cause = Problem::new(ProblemCode::ProviderDailyLimit, Severity::Warning, "relay is at its limit", "Wait.");
+        let begun = vec![Problem::new(ProblemCode::NothingSent, Severity::Critical, "No provider can send", "Look.")];
+        let situation = Situation::new(&begun, Vec::new());
+        let notice = Notice { begun, lasting: vec![cause], ended: Vec::new(), situation, is_test: false };
+        let shown = incident_entries(&notice).into_iter().map(|entry| format!("{}: {}", entry.label(), entry.summary));
+        assert_eq!(Vec::from_iter(shown), ["Critical: relay is at its limit"]);
+    }
+
+    #[test]
     fn an_email_says_first_whether_email_is_going_out_and_names_the_installation() {
         let problem = |severity, summary| Problem::new(ProblemCode::ProviderFailing, severity, summary, "Run `it`.");
         let failing = Problem {
@@ -262,7 +281,7 @@ mod tests {
         let installation = Installation::from_settings(&Alerts { console_url, ..Alerts::default() });
         assert_eq!(
             subject(&notice, &installation),
-            "[Postrider on mail.example.com] No email is going out. Critical: Nothing is sent (and 2 more)"
+            "[Postrider on mail.example.com] Critical: Nothing is sent (and 2 more). No email is going out."
         );
         assert_eq!(
             email_text(&notice, &installation),

@@ -19,6 +19,7 @@ use crate::{
 
 const NO_EVENT_YET: &str =
     "no event yet: check the provider's webhook. Without one within events.report_timeout, it counts as failing";
+const EMAIL_NEEDED: &str = "not sent; it has failed with an email, so test it with a sender and a recipient";
 const NO_EVENT_EXPECTED: &str = "the provider is not set up to report deliveries, or has reported none yet";
 
 /// The result of testing one provider.
@@ -69,7 +70,16 @@ impl Operator {
     ) -> Result<Vec<ProviderTest>, Error> {
         let addresses = self.read_test_addresses(from, to)?;
         let email = addresses.map(|addresses| TestEmail { addresses, kind: TestEmailKind::Plain });
-        self.run_provider_tests(actor, provider, email).await
+        let mut tests = self.run_provider_tests(actor, provider, email).await?;
+        if to.is_empty() {
+            let views = Box::pin(self.provider_views()).await.unwrap_or_default();
+            for test in tests.iter_mut().filter(|test| !test.has_failed()) {
+                if views.iter().any(|view| view.provider.name == test.provider && view.needs_test_email()) {
+                    test.steps.push(CheckStep::new(CheckStep::EMAIL, StepResult::Inconclusive, EMAIL_NEEDED));
+                }
+            }
+        }
+        Ok(tests)
     }
 
     /// Tests one provider with an email that has every field. Without addresses, those of the regular test email apply.

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use super::{Error, Operator, ProviderSummary};
 use crate::{
     config,
-    email::delivery::HealthCause,
+    email::delivery::{HealthCause, StepResult},
     provider::health::{
         CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
         UnavailableReason,
@@ -72,15 +72,14 @@ impl ProviderLabel {
     /// Returns the words that complete the sentence "the provider is …".
     pub(crate) fn text(self) -> &'static str {
         match self {
-            Self::Available => "available",
+            Self::Available => "working",
             Self::Untested => "not known to work",
             Self::PartlyDemoted => "demoted for some emails",
             Self::PartlyAvailable => "refusing a sender",
             Self::Probing => "being tested",
             Self::InCooldown => "in a cooldown",
-            Self::Failing => "not working",
+            Self::Failing | Self::Unavailable => "failing",
             Self::Demoted => "demoted",
-            Self::Unavailable => "unavailable",
             Self::AtDailyLimit => "at its daily limit",
             Self::Draining => "draining",
             Self::Off => "off",
@@ -131,6 +130,13 @@ impl ProviderView {
     /// The error behind its current problem, if that is known.
     pub(crate) fn cause(&self) -> Option<&HealthCause> {
         self.problem().and_then(|problem| problem.cause.as_ref()).or(self.provider.unavailable_cause.as_ref())
+    }
+
+    /// Whether it has a problem that a check may not see.
+    pub(crate) fn needs_test_email(&self) -> bool {
+        let has_problem = self.problem().is_some() || self.label == ProviderLabel::PartlyAvailable;
+        let has_failed_check = matches!(self.provider.check, Some((_, StepResult::Failed)));
+        has_problem && !has_failed_check && self.cause() != Some(&HealthCause::CREDENTIALS_REFUSED)
     }
 
     /// The provider's current problem, unless that problem is a demotion.

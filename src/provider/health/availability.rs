@@ -151,10 +151,3 @@ impl<T> Unavailable<T> {
         Self { reason, until, has_known_end: false }
     }
 }
-
-impl Condition {
-    /// The word for a table. A provider that does not fail, but gets no email until a known time, is "unavailable".
-    pub(crate) fn word(self, has_known_end: bool) -> &'static str {
-        if has_known_end && self != Self::Failing { "unavailable" } else { self.as_str() }
-    }
-}

@@ -96,7 +96,7 @@ async fn check_without_login(session: &mut ClientSession, timeouts: &StageTimeou
     }
     match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", timeouts).await {
         Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
-            let cause = HealthCause::new("server requires a login or TLS");
+            let cause = HealthCause::LOGIN_OR_TLS_REQUIRED;
             // The check used an empty sender. The server may accept a real one, so emails must still be tried. Unlike
             // `Misconfigured`, the signal `Refusing` allows that.
             CheckFinding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Refusing, Some(cause))
@@ -129,6 +129,9 @@ fn classify_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
     }
     let code = match failure.cause {
         Cause::Lost(ConnectionLoss::Connect(kind)) => kind.to_string(),
+        Cause::Lost(ConnectionLoss::Timeout | ConnectionLoss::Eof) if failure.stage == Stage::Banner => {
+            HealthCause::NO_GREETING.to_string()
+        }
         _ => classified.verdict.code,
     };
     let cause = classified.cause.or_else(|| HealthCause::from_code(&code));

@@ -203,7 +203,9 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
         },
         Cause::Lost(loss) => matches!(loss, ConnectionLoss::Connect(_) | ConnectionLoss::Eof | ConnectionLoss::Reset),
         // A server at its limit may send a clear-text refusal instead of the TLS handshake.
-        Cause::Local(refusal) => matches!(refusal, LocalRefusal::UnacceptableTls { cause: None, .. }),
+        Cause::Local(refusal) => {
+            matches!(refusal, LocalRefusal::NoTls | LocalRefusal::UnacceptableTls { cause: None, .. })
+        }
     }
 }
 
@@ -264,6 +266,7 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
         LocalRefusal::NoStartTls => {
             (ACCOUNT_MISCONFIGURED, "tls", "the server does not offer STARTTLS, which is required")
         }
+        LocalRefusal::NoTls => (ACCOUNT_MISCONFIGURED, "tls", "the server answered the TLS handshake with clear text"),
         LocalRefusal::UnacceptableTls { detail, .. } => (ACCOUNT_MISCONFIGURED, "tls", detail.as_str()),
         LocalRefusal::PlaintextAfterStartTls => {
             (ACCOUNT_MISCONFIGURED, "tls", "the server sent clear text after its reply to STARTTLS")
@@ -303,6 +306,8 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
     };
     let cause = match refusal {
         LocalRefusal::UnacceptableTls { cause, .. } => cause.clone(),
+        LocalRefusal::NoTls => Some(HealthCause::NO_TLS),
+        LocalRefusal::NoStartTls => Some(HealthCause::NO_STARTTLS),
         LocalRefusal::LoginBlocked(_) => Some(HealthCause::CREDENTIALS_REFUSED),
         LocalRefusal::NoToken(reason) => Some(reason.cause.clone()),
         _ => None,

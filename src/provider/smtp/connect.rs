@@ -246,6 +246,9 @@ impl Tls {
             None | Some(rustls::Error::AlertReceived(_)) => {
                 SmtpFailure::lost(Stage::Tls, ConnectionLoss::from_io(&error))
             }
+            Some(rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => {
+                SmtpFailure::local(Stage::Tls, LocalRefusal::NoTls)
+            }
             Some(reason) => SmtpFailure::local(
                 Stage::Tls,
                 LocalRefusal::UnacceptableTls { detail: tls::describe(reason), cause: tls::cause_of(reason) },

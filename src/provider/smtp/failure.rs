@@ -86,6 +86,8 @@ pub(super) enum ConnectionLoss {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum LocalRefusal {
     NoStartTls,
+    /// The server answered the TLS handshake with clear text.
+    NoTls,
     /// The server's certificate or TLS version is not acceptable.
     UnacceptableTls {
         detail: String,

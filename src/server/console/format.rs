@@ -7,12 +7,13 @@ use super::parameters::link;
 pub(super) use crate::monitoring::wording::{age, capitalized, count, decimal, duration, label, number};
 use crate::{
     email::delivery::{DeliveryEventKind, Status},
+    operations::operator::ProviderLabel,
     primitives::rfc3339,
 };
 
 /// How serious a state is. It decides the color. The text beside the color always gives the same information.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Severity {
+pub(crate) enum Severity {
     Bad,
     Warning,
     Neutral,
@@ -20,6 +21,15 @@ pub(super) enum Severity {
 }
 
 impl Severity {
+    pub(crate) fn for_provider(label: ProviderLabel) -> Self {
+        match label {
+            ProviderLabel::Available => Self::Good,
+            ProviderLabel::Untested => Self::Neutral,
+            ProviderLabel::Unavailable | ProviderLabel::Failing | ProviderLabel::Demoted => Self::Bad,
+            _ => Self::Warning,
+        }
+    }
+
     pub(crate) fn for_status(status: Status) -> Self {
         match status {
             Status::SuccessSent => Self::Good,

@@ -51,7 +51,7 @@ pub(super) fn protect(mut response: Response) -> Response {
 
 /// Serves an attachment as a download, never inline. The file name is given in UTF-8 (RFC 6266, section 4.3), with an
 /// ASCII fallback for older clients.
-pub(super) fn attachment(name: &str, content: Bytes) -> Response {
+pub(crate) fn attachment(name: &str, content: Bytes) -> Response {
     let name = safe_filename(name);
     let ascii = name.replace(|c: char| !c.is_ascii_alphanumeric() && !" .-".contains(c), "_");
     let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);

@@ -18,9 +18,9 @@
 
 mod charts;
 mod error;
-mod format;
+pub(crate) mod format;
 mod forms;
-mod headers;
+pub(crate) mod headers;
 mod layout;
 mod pages;
 mod parameters;

@@ -44,7 +44,7 @@ const DOCUMENT_START: &str =
 pub(crate) enum Links {
     /// A link only shows its URL.
     Disabled,
-    /// Links to the web work. This is for the inbox of the sandbox, whose emails are the developer's own.
+    /// Links and images from the web work. This is for the sandbox, whose emails are the developer's own.
     Enabled,
 }
 
@@ -111,10 +111,10 @@ impl Writer<'_> {
         self.output.extend(["<", element]);
         for (name, value) in &tag.attributes {
             let value = String::from_utf8_lossy(value);
+            let is_enabled_url = self.links == Links::Enabled && is_web_url(value.trim());
             let attribute = match (element, name.as_slice()) {
-                ("a", b"href") if self.links == Links::Enabled && is_web_url(value.trim()) => {
-                    Some(("href", value.into_owned()))
-                }
+                ("a", b"href") if is_enabled_url => Some(("href", value.into_owned())),
+                ("img", b"src") if is_enabled_url => Some(("src", value.into_owned())),
                 ("a", b"href") => Some(("title", value.into_owned())),
                 ("img", b"src") => self.embedded_image(value.trim()).map(|url| ("src", url)),
                 _ => find_in(ALLOWED_ATTRIBUTES, name).map(|name| (name, value.into_owned())),

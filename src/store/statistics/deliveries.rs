@@ -118,6 +118,6 @@ impl StatisticsStore {
 }
 
 /// The first of the 7 days that end with today (UTC).
-pub(in crate::store) fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
+fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
     Day::from_time(now).plus(1 - PERIOD_DAYS)
 }

@@ -24,7 +24,6 @@ pub(crate) use clients::{ClientActivity, ClientStatistics};
 use counters::Counters;
 pub use deliveries::DeliveryCounts;
 pub(crate) use deliveries::DeliveryStatistics;
-pub(super) use deliveries::first_of_last_seven_days;
 pub use writer::StatisticsWriter;
 
 /// The interval lengths (steps) for which counts are stored, in minutes. A longer period is read with a longer step.

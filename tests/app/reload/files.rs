@@ -72,7 +72,7 @@ async fn a_changed_secret_waits_for_the_signal_if_the_settings_beside_it_were_ed
 
     server.write(&moved);
     let line = result_of(&server, "file", || replace(&file, "second")).await;
-    assert!(line["message"] == REFUSED && line["error"].to_string().contains("send SIGHUP"), "{line}");
+    assert!(line["message"] == REFUSED && line["error"].to_string().contains("reload Postrider"), "{line}");
     server.shows_failure(true).await;
     let line = result_of(&server, "file", || server.write(&setup)).await;
     assert_eq!(line["changed"], "providers.primary.token", "the edit was taken back");

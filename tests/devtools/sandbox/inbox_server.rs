@@ -124,6 +124,10 @@ async fn a_page_of_another_origin_can_neither_read_the_inbox_nor_set_faults() {
         (client.get(server.url()).header(header::HOST, "localhost:1"), StatusCode::OK),
         (switch().header(header::ORIGIN, "http://evil.example"), StatusCode::FORBIDDEN),
         (switch().header(header::ORIGIN, "null"), StatusCode::FORBIDDEN),
+        (
+            switch().header(header::ORIGIN, "https://127.0.0.1:1").header("sec-fetch-site", "same-site"),
+            StatusCode::FORBIDDEN,
+        ),
     ];
     for (request, expected) in table {
         assert_eq!(request.send().await.expect("an answer").status(), expected);
@@ -132,4 +136,16 @@ async fn a_page_of_another_origin_can_neither_read_the_inbox_nor_set_faults() {
     let response = switch().header(header::ORIGIN, &own).send().await.expect("an answer");
     assert_eq!(response.status(), StatusCode::OK);
     assert_eq!(http.fault(), Fault::Silent);
+}
+
+#[tokio::test]
+async fn buttons_work_behind_a_proxy_with_tls() {
+    let (server, _http, _smtp) = sandbox().await;
+    let press = |origin: &str| client().post(format!("{}empty", server.url())).header(header::ORIGIN, origin);
+    for request in [
+        press(&format!("https://{}", server.address())),
+        press("https://workspace.example").header("sec-fetch-site", "same-origin"),
+    ] {
+        assert_eq!(request.send().await.expect("an answer").status(), StatusCode::OK);
+    }
 }

@@ -52,6 +52,7 @@ cases! {
     "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
     "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,
+    "PROVIDER_FAILING" => providers::a_refusal_that_no_check_sees_is_tested_with_an_email,
     "PROVIDER_SLOW" => providers::draining_moves_emails_to_a_faster_provider,
     "PROVIDER_SLOW" => providers::a_slow_backup_is_not_blamed_on_the_first_provider,
     "MANY_ATTEMPTS_FAILED" => providers::emails_that_failed_over_are_listed,
@@ -150,7 +151,8 @@ impl System {
     async fn run(&self, command: &str) -> CommandOutput {
         let folder = tempfile::tempdir().unwrap();
         self.setup.write(self.app.database.url.expose_secret(), &folder.path().join("postrider.toml"));
-        let mut command = postrider(arguments(command));
+        let command = command.replace("--from SENDER --to RECIPIENT", "--from shop@example.com --to ops@example.org");
+        let mut command = postrider(arguments(&command));
         command.current_dir(folder.path()).env("POSTRIDER_ADDRESS", self.app.url());
         run(command).await
     }

@@ -132,6 +132,20 @@ pub async fn a_failing_provider_is_tested_and_put_back(code: &str) {
     system.app.finish().await;
 }
 
+pub async fn a_refusal_that_no_check_sees_is_tested_with_an_email(code: &str) {
+    let system = System::start().await;
+    set_fault(&system.primary, "status:mail:550 5.7.1 Sender address is not verified");
+    system.send("failed-over", 1, Status::SuccessSent).await;
+    let [test] = system.advice(code).await;
+    let checked = system.run("postrider providers test primary").await;
+    assert!(checked.expect_success().contains("inconclusive  not sent; it has failed with an email"), "{checked:#?}");
+    let tested = system.run(&test).await;
+    assert!(tested.code == 1 && tested.out.contains("is not verified"), "{tested:#?}");
+    set_fault(&system.primary, "none");
+    system.run(&test).await.expect_success();
+    system.app.finish().await;
+}
+
 pub async fn draining_moves_emails_to_a_faster_provider(code: &str) {
     let system = System::start().await;
     // Ten attempts of about 17 s, two minutes ago.

@@ -120,7 +120,7 @@ async fn a_rate_is_of_the_providers_that_report_its_events() {
 async fn without_events_the_overview_says_so_and_shows_no_zeros() {
     let with_events = setup().set("providers.primary.events.secret", "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u");
     for (setup, line, last_event) in [
-        (setup(), "no provider is set up to report them", "Last event Events are not set up"),
+        (setup(), "no provider is set up to report them", "URL for its events Events are not set up"),
         (with_events, "No delivery, bounce or complaint was counted", "Last event None recorded"),
     ] {
         let (app, visitor) = start_with_console(setup).await;

@@ -43,7 +43,7 @@ impl<'a> Reader<'a> {
             }
             "sh" if block.contains("curl ") => "sh -e".to_owned(),
             "text" if block.contains("send_email(") => {
-                format!("psql --no-psqlrc --set ON_ERROR_STOP=1 {}", word_after("psql ", &self.dev.printed))
+                format!("psql --no-psqlrc --set ON_ERROR_STOP=1 {}", word_after("  SQL ", &self.dev.printed))
             }
             _ => return,
         };

@@ -42,7 +42,12 @@ async fn a_message_is_found_and_retried_and_a_provider_turned_off_by_keyboard_al
     system.reach(&ids[..1], Status::SuccessSent).await;
     system.reach(&ids[1..], Status::FailedNotRetryable).await;
 
-    for name in ["Providers", "Test…", "Test now", "Show providers", "Turn off…", "Turn off primary", "Sign out"] {
+    for name in ["Providers", "Test…", "Test now", "Show providers"] {
+        activate(name).await;
+    }
+    browser.tab_to("More about primary").await;
+    browser.type_keys(&Key::Enter).await;
+    for name in ["Turn off…", "Turn off primary", "Sign out"] {
         activate(name).await;
     }
     until("it is off", || async { system.app.mode_is("primary", "off") }).await;
@@ -92,6 +97,9 @@ async fn every_page_fits_a_phone_and_is_legible_in_light_and_dark_mode() {
     ] {
         for link in links {
             browser.press_near(near, link).await;
+            if *link == "Providers" {
+                browser.click("More about primary").await;
+            }
             check_page(&browser).await;
         }
     }

@@ -14,7 +14,7 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     visitor.get("").await.assert(200, "Not known to work yet : primary, backup.");
     let page = visitor.get("providers").await;
-    for text in ["backup Not known to work", "Last email accepted Not used yet", "No provider is known to work"] {
+    for text in ["backup Not known to work", "Last email accepted Not used yet"] {
         page.assert(200, text);
     }
     visitor.get("test-provider?provider=backup").await.assert(200, "Test provider backup");
@@ -26,7 +26,7 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: failed");
     let overview = visitor.get("").await;
     for text in [
-        "Provider primary does not work (server error)",
+        "Provider primary is failing (server error)",
         "Email is going out through backup. Needs attention",
         "(1) Overview",
         "Closed for good",
@@ -34,12 +34,14 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     ] {
         overview.assert(200, text);
     }
-    visitor.get("providers").await.assert(200, "No working second provider");
+    let page = visitor.get("providers").await;
+    page.assert(200, "primary Failing Test… Provider primary is failing (server error) Emails go through backup.");
+    assert_eq!(page.text().matches("Closed for good").count(), 1);
 
     system.set_fault("none");
     visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: passed");
-    visitor.get("").await.assert(200, "All providers are available");
-    visitor.get("providers").await.assert(200, "Has a working second provider");
+    visitor.get("").await.assert(200, "All providers are working");
+    visitor.get("providers").await.assert(200, "primary Working Test… Last email accepted");
     system.app.finish().await;
 }
 

@@ -93,7 +93,7 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
     set_demotions(&system, "primary", &[suspended]).await;
     let overview = visitor.get("").await;
     overview.assert(200, "Further emails wait, since no other provider can take them");
-    overview.assert(200, "No provider can send");
+    overview.assert(200, "No email is going out.");
     system.app.finish().await;
 }
 

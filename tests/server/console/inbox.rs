@@ -1,6 +1,7 @@
 //! The inbox of `postrider dev`, and its links to the console.
 
 use postrider::proto::v1::Status;
+use serde_json::json;
 
 use super::accessibility::check_page;
 use crate::support::{
@@ -23,16 +24,16 @@ async fn three_clicks_show_a_failover() {
     let mut dev = Dev::start().await;
     let browser = Browser::start(Scripts::On).await;
     browser.open(&dev.inbox).await;
-    browser.sees("See a failover in three clicks").await;
 
     browser.press(SEND).await;
+    browser.sees("Send a sample email. Choose is down for primary. Send another").await;
     sees_newest(&browser, "primary", "Delivered").await;
     browser.press_near("primary", "is down").await;
     browser.press(SEND).await;
     sees_newest(&browser, "primary: 503, then backup", "Delivered").await;
     browser.sees_in("#email", "primary: 503, then backup").await;
     assert_eq!(browser.texts("[aria-pressed=true]").await, ["is down", "works"]);
-    browser.sees_in(".provider", "primary Postrider sees it as not working").await;
+    browser.sees_in(".provider", "primary Postrider sees it as failing").await;
 
     // An application's email appears without a reload.
     browser.mark_page().await;
@@ -50,34 +51,78 @@ async fn three_clicks_show_a_failover() {
 
 #[tokio::test]
 #[ignore = "needs chromium"]
-async fn each_choice_shows_its_effect_and_works_brings_the_emails_back() {
+async fn with_each_choice_every_sample_arrives_or_the_page_says_why_not() {
     let mut dev = Dev::start().await;
     let browser = Browser::start(Scripts::On).await;
     browser.open(&dev.inbox).await;
-    for (choice, emails, way, outcome, state) in [
-        ("is blocked", 3, "primary", "Bounced", "demoted"),
-        ("accepts and holds", 4, "primary", "Not delivered yet", "demoted"),
-        ("hangs", 1, "waiting for primary", "Sending", "not working"),
+    for (choice, emails, state, first_way) in [
+        ("works", 1, "working", "primary"),
+        ("is blocked", 4, "demoted", "primary: bounced, then backup"),
+        ("accepts and holds", 4, "demoted", "primary"),
+        ("hangs", 2, "failing", "primary: no answer, then backup"),
+        ("is down", 2, "failing", "primary: 503, then backup"),
     ] {
         browser.press_near("primary", choice).await;
         for _ in 0..emails {
             browser.press(SEND).await;
-            sees_newest(&browser, way, outcome).await;
+        }
+        if choice == "hangs" {
+            browser.sees_in("#emails .badge", "Waiting for ").await;
         }
         browser.sees_in(".provider", &format!("primary Postrider sees it as {state}")).await;
+        if choice == "accepts and holds" {
+            browser.sees_in("#email", "This email has not arrived. Sent to ").await;
+            browser.sees_in("#email", "through provider primary; no delivery or bounce has been reported").await;
+            browser.sees("Its emails arrive only when you choose “works”.").await;
+            browser.press_near("primary", "works").await;
+        }
+        let badges = "return all('#emails .badge').map(textOf).join() === arguments[0]";
+        browser.wait(badges, &[&vec!["Delivered"; emails].join(",")]).await;
+        browser.wait("return textOf(all('.way').at(-1)) === arguments[0]", &[first_way]).await;
 
         browser.press_near("primary", "works").await;
-        browser.sees_in(".provider", "primary Postrider sees it as available").await;
+        browser.sees_in(".provider", "primary Postrider sees it as working").await;
         browser.press(SEND).await;
         sees_newest(&browser, "primary", "Delivered").await;
+        browser.press("Empty the inbox").await;
+        assert!(browser.texts("#emails li").await.is_empty(), "{choice}");
     }
-    browser.press_near("primary", "is down").await;
-    browser.press(SEND).await;
-    sees_newest(&browser, "primary: 503, then backup", "Delivered").await;
+    browser.finish().await;
+    assert!(terminate(&mut dev.process).await.success());
+}
 
-    // The blocked emails have never arrived, and are removed too.
-    browser.press("Empty the inbox").await;
-    assert!(!browser.texts("#emails .badge").await.contains(&"Bounced".to_owned()));
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn an_invoice_has_its_logo_its_pdf_and_its_blind_copy() {
+    let mut dev = Dev::start().await;
+    let browser = Browser::start(Scripts::On).await;
+    let client = client_builder().build().unwrap();
+    browser.open(&dev.inbox).await;
+    // The first provider gets JSON, and the second MIME.
+    for (choice, way) in [("works", "primary"), ("is down", "primary: 503, then backup")] {
+        browser.press_near("primary", choice).await;
+        let email = json!({
+            "from": { "address": "shop@example.com", "name": "<b>Shop</b>" },
+            "to": [{ "address": "ada@example.org" }],
+            "cc": [{ "address": "bob@example.org" }],
+            "bcc": [{ "address": "archive@example.com" }],
+            "html": format!("<img src='{}icon.svg'> Thank you.", dev.inbox),
+            "attachments": [{ "filename": "März.pdf", "contentType": "application/pdf", "content": "JVBERi0xLjc=" }],
+        });
+        let request = client.post(format!("{}/postrider.v1.EmailService/SendEmail", dev.caller.url()));
+        request.json(&json!({ "email": email })).send().await.unwrap().error_for_status().unwrap();
+        sees_newest(&browser, way, "Delivered").await;
+        let headers =
+            "From <b>Shop</b> <shop@example.com> To ada@example.org Cc bob@example.org Bcc archive@example.com";
+        browser.sees_in("#email", headers).await;
+
+        let pdf = client.get(browser.run::<String>("return control('März.pdf').href", &[]).await).send().await.unwrap();
+        assert!(pdf.headers()["content-disposition"].to_str().unwrap().starts_with("attachment; "));
+        assert_eq!(pdf.text().await.unwrap(), "%PDF-1.7");
+        browser.press("Open").await;
+        browser.wait("return document.images[0].naturalWidth > 0", &[]).await;
+        browser.open(&dev.inbox).await;
+    }
     browser.finish().await;
     assert!(terminate(&mut dev.process).await.success());
 }
@@ -104,6 +149,8 @@ async fn the_printed_link_signs_in_and_each_email_in_the_inbox_leads_to_its_mess
         browser.sees_in("dd", &id).await;
         browser.sees(&format!("{provider}: Accepted")).await;
     }
+    browser.press("Messages").await;
+    assert_eq!(browser.texts("[data-label=Way]").await, ["primary: 503, then backup", "primary"]);
 
     browser.use_phone().await;
     browser.open(&dev.inbox).await;

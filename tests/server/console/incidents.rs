@@ -29,10 +29,12 @@ async fn an_outage_is_one_card_that_counts_its_emails_and_can_end_it() {
     visitor.post("provider-mode", "provider=backup&mode=off").await;
     until("it is off", || async { system.app.mode_is("backup", "off") }).await;
     system.app.send_all(emails("a", 3)).await;
-    sees(&visitor, "Off or draining: backup, primary. Emails have to wait. 3 messages waiting.").await;
+    sees(&visitor, "Emails wait, since no other provider can take them. 3 messages waiting.").await;
     let overview = visitor.get("").await;
     overview.assert(200, "Overview No email is going out.");
     overview.assert(200, "(1) Overview");
+    assert!(!overview.body.contains("No provider can send"), "its causes stand in its place");
+    assert_eq!(overview.body.matches("messages waiting").count(), 1);
     assert_eq!(overview.body.matches(">Turn on</button>").count(), 2);
 
     visitor.post("provider-mode", "provider=backup&mode=on").await;

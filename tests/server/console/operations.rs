@@ -31,19 +31,22 @@ async fn a_provider_is_turned_off_and_on_while_emails_flow_and_each_arrives_once
         }
     };
     tokio::join!(sending, async {
-        browser.press_near("primary", "Turn off…").await;
+        browser.click("More about primary").await;
+        browser.press("Turn off…").await;
         browser.sees("Chain default continues with backup.").await;
         assert!(system.app.mode_is("primary", "on"));
         browser.press("Turn off primary").await;
         mode_takes_effect(&system, "off", "backup").await;
 
-        browser.press_near("backup", "Turn off…").await;
+        browser.click("More about backup").await;
+        browser.press("Turn off…").await;
         browser.sees("Chain default has no other available provider.").await;
         browser.press("Go back").await;
         browser.press("Turn on").await;
         mode_takes_effect(&system, "on", "primary").await;
 
-        browser.press_near("primary", "Drain…").await;
+        browser.click("More about primary").await;
+        browser.press("Drain…").await;
         browser.press("Drain primary").await;
         browser.sees_in("[aria-label=primary]", "Draining").await;
         mode_takes_effect(&system, "drain", "backup").await;
@@ -69,15 +72,16 @@ async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_immediately(
     let skipped = system.sent(email_to("second@example.net")).await;
 
     let browser = system.browser(Scripts::Off, "").await;
-    for text in ["Provider primary does not work (server error)", "Emails go through backup.", "Since "] {
+    for text in ["Provider primary is failing (server error)", "Emails go through backup.", "Since "] {
         browser.sees_in(".problems li", text).await;
     }
-    browser.press_near("Provider primary does not work", "Show providers").await;
-    browser.sees_in("[aria-label=primary]", "Open: it gets no calls").await;
+    browser.press_near("Provider primary is failing", "Show providers").await;
+    browser.sees_in("[aria-label=primary]", "primary Failing Test… Provider primary is failing (server error)").await;
     for (id, step, cause) in
         [(failed_over, "primary: Unavailable", "451 4.3.0"), (skipped, "primary: Skipped", "server error")]
     {
-        browser.press_near("backup Available", "Messages last tried here").await;
+        browser.click("More about backup").await;
+        browser.press("Messages last tried here").await;
         open_message(&browser, &id).await;
         assert_eq!(browser.texts(".timeline strong").await, ["Accepted by Postrider", step, "backup: Accepted"]);
         browser.sees_in(".timeline", cause).await;
@@ -85,7 +89,8 @@ async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_immediately(
     }
 
     system.set_fault("none");
-    browser.press("End the cooldown").await;
+    browser.click("More about primary").await;
+    browser.press("Try it again").await;
     let gets_email = || async {
         system.sent(email_to(&format!("{}@example.net", system.inbox.count()))).await;
         system.inbox.all().iter().any(|mail| &*mail.provider == "primary")
@@ -145,8 +150,8 @@ async fn a_suppressed_address_gets_no_email_until_it_is_removed() {
     browser.sees("ada@example.net All clients Manual asked by <phone>").await;
     let id = system.app.send(email_to("ada@example.net")).await;
     assert_eq!(system.app.wait_for(&id, Status::FailedNotRetryable).await.recipients[0].code, "SUPPRESSED");
-    browser.press("Overview").await;
-    browser.sees("Wrong addresses 0 rejected, 1 suppressed").await;
+    browser.press("Messages").await;
+    assert_eq!(column(&browser, "Way").await, ["SUPPRESSED"]);
     browser.press("Suppressions").await;
 
     browser.press("Clear").await;

@@ -277,7 +277,7 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
 }
 
 #[tokio::test]
-async fn wrong_addresses_are_a_figure_and_a_problem_only_above_a_rate() {
+async fn wrong_addresses_are_a_problem_only_above_a_rate() {
     let system = System::start().await;
     let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
     system.failed("shop", emails("rejected", 2)).await;
@@ -295,9 +295,8 @@ async fn wrong_addresses_are_a_figure_and_a_problem_only_above_a_rate() {
     };
     let overview = visitor.get("").await;
     overview.assert(200, "Nothing needs attention");
-    overview.assert(200, "19 Wrong addresses 2 rejected, 17 suppressed");
     assert!(!overview.body.contains("card bad"), "no figure is red");
-    let list = follow("Last 7 days").await;
+    let list = follow("Messages by status").await;
     assert!(list.contains("rejected-1@") && list.contains("listed-16@"), "{list}");
 
     system.failed("shop", last).await;
@@ -408,7 +407,8 @@ async fn a_half_open_provider_without_traffic_can_be_marked_as_available() {
     system.app.database.execute(half_open).await;
     let browser = system.browser(Scripts::Off, "").await;
     browser.press_near("Provider backup has failed, and has not yet shown", "Show providers").await;
-    browser.press("Mark as available").await;
+    browser.click("More about backup").await;
+    browser.press("Try it again").await;
     browser.press("Overview").await;
     browser.sees("Nothing needs attention.").await;
     browser.press("Audit log").await;

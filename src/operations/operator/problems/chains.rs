@@ -12,7 +12,7 @@ use super::{Snapshot, providers::RECENT_MINUTES};
 use crate::{
     email::delivery::HealthCause,
     monitoring::{
-        problem::{Problem, ProblemCode, ProblemSubject, Severity},
+        problem::{NO_PROVIDER, Problem, ProblemCode, ProblemSubject, Severity},
         wording,
     },
     operations::operator::{Operator, ProviderLabel, ProviderView},
@@ -106,16 +106,27 @@ fn provider_names(chain: &ChainCondition) -> BTreeSet<&String> {
     [&chain.working, &chain.failing, &chain.unknown, &chain.off].into_iter().flatten().collect()
 }
 
-/// Adds the number of waiting messages to each problem about chains that send nothing.
+/// Adds the number of waiting messages to each problem about chains that send nothing. If people see its causes in its
+/// place, the first of them gets the number too.
 pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backlog: &Backlog) {
-    for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
-        let chain = stopped.subject.chain.as_ref();
-        let lanes = snapshot.lanes.iter().filter(|due| chain.is_none_or(|chain| *chain == due.lane.chain));
+    let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
+    for (index, stopped) in problems.iter().enumerate().filter(|(_, problem)| problem.code == ProblemCode::NothingSent)
+    {
+        let covers = |chain: &String| stopped.subject.chain.as_ref().is_none_or(|own| own == chain);
+        let lanes = snapshot.lanes.iter().filter(|due| covers(&due.lane.chain));
         let waiting: u64 = lanes.map(|due| backlog.lane(due.lane.id).waiting).sum();
-        if waiting > 0 {
-            let detail = format!("{} {} waiting.", stopped.detail, wording::count(waiting, "message"));
-            stopped.detail = detail.trim_start().to_owned();
+        let members = snapshot.providers.iter().filter(|view| view.provider.chains.iter().any(covers));
+        let names = Vec::from_iter(members.map(|view| Some(&view.provider.name)));
+        let cause = problems
+            .iter()
+            .position(|other| stopped.is_implied_by(other) && names.contains(&other.subject.provider.as_ref()));
+        for index in cause.into_iter().chain([index]) {
+            *counts.entry(index).or_default() += waiting;
         }
+    }
+    for (index, waiting) in counts.into_iter().filter(|(_, waiting)| *waiting > 0) {
+        let detail = &mut problems[index].detail;
+        *detail = format!("{detail} {} waiting.", wording::count(waiting, "message")).trim_start().to_owned();
     }
 }
 
@@ -139,7 +150,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
 fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     if !chains.is_empty() && chains.iter().all(|(_, members)| is_stopped(members)) {
         let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
-        return vec![nothing_sent("No provider can send".to_owned(), &members)];
+        return vec![nothing_sent(format!("{NO_PROVIDER} can send"), &members)];
     }
 
     let mut problems = Vec::new();
@@ -148,7 +159,7 @@ fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
         let (sending, not_sending): (Vec<_>, Vec<_>) = members.iter().partition(|member| !member.is_out_of_order);
         let lacks_second_provider = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
-            nothing_sent(format!("No provider of chain {chain} can send"), &Vec::from_iter(members))
+            nothing_sent(format!("{NO_PROVIDER} of chain {chain} can send"), &Vec::from_iter(members))
         } else if lacks_second_provider && reported.insert((names(&sending), names(&not_sending))) {
             // Of several chains with the same providers, only the first is reported.
             no_second_provider(chain, &not_sending)
@@ -196,11 +207,11 @@ fn reason(view: &ProviderView) -> &'static str {
         ProviderLabel::Off | ProviderLabel::Draining => "Off or draining",
         _ if view.is_suspended() => "Suspended",
         ProviderLabel::AtDailyLimit => AT_DAILY_LIMIT,
-        _ => "Not working",
+        _ => "Failing",
     }
 }
 
-/// One sentence for each reason, such as "Not working: backup, primary."
+/// One sentence for each reason, such as "Failing: backup, primary."
 fn reasons(members: &[&Member<'_>]) -> String {
     let mut by_reason: BTreeMap<&str, Vec<&Member<'_>>> = BTreeMap::new();
     for &member in members {

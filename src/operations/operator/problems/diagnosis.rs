@@ -1,6 +1,6 @@
 //! Says why a provider is not fully available, and what to do about it.
 
-use super::{RESTART, some_names};
+use super::{RELOAD, some_names};
 use crate::{
     config::{self, ProviderKind},
     email::delivery::HealthCause,
@@ -60,7 +60,7 @@ impl Diagnosis {
         // A gateway's own code follows the status, and takes the place of our cause.
         if *cause == HealthCause::CREDENTIALS_REFUSED || cause.as_str().split(' ').next() == Some("401") {
             let (credential, setting) = credential(&view.provider.kind, settings);
-            Self::new(format!("refuses our {credential}"), format!("Correct `providers.{name}{setting}`, {RESTART}."))
+            Self::new(format!("refuses our {credential}"), format!("Correct `providers.{name}{setting}`, {RELOAD}."))
         } else if *cause == HealthCause::SENDER_NOT_VERIFIED {
             Self::new("has not verified our sender domain", "Verify the domain at the provider.")
         } else if *cause == HealthCause::ACCOUNT_BLOCKED {
@@ -69,12 +69,8 @@ impl Diagnosis {
             Self::new("does not let our IP address send", "Allow the IP address of Postrider at the provider.")
         } else if *cause == HealthCause::QUOTA_USED_UP {
             Self::quota_used_up()
-        } else if *cause == HealthCause::CERTIFICATE_ISSUER_UNKNOWN {
-            let action =
-                format!("If you trust the issuer, set `providers.{name}.ca_file` to its certificate, {RESTART}.");
-            Self::new("has a TLS certificate from an unknown issuer", action)
-        } else if *cause == HealthCause::CERTIFICATE_EXPIRED {
-            Self::new(format!("does not work ({cause})"), "Ask whoever runs the provider to renew its TLS certificate.")
+        } else if let Some(diagnosis) = Self::of_tls(name, cause) {
+            diagnosis
         } else if *cause == HealthCause::ALL_INVALID {
             let action = format!("Correct what its reply names, in the emails or in `providers.{name}`.");
             Self { without_fallback: "wait or fail", ..Self::new("rejects every email as invalid", action) }
@@ -86,14 +82,53 @@ impl Diagnosis {
         }
     }
 
+    fn of_tls(name: &str, cause: &HealthCause) -> Option<Self> {
+        let tls = format!("`providers.{name}.tls`");
+        let unusable =
+            [HealthCause::CERTIFICATE_EXPIRED, HealthCause::CERTIFICATE_REVOKED, HealthCause::CERTIFICATE_INVALID];
+        Some(if [HealthCause::CERTIFICATE_ISSUER_UNKNOWN, HealthCause::CA_CERTIFICATE].contains(cause) {
+            let action =
+                format!("If you trust the issuer, set `providers.{name}.ca_file` to its certificate, {RELOAD}.");
+            Self::new("has a TLS certificate that is self-signed or from an unknown issuer", action)
+        } else if *cause == HealthCause::CERTIFICATE_FOR_ANOTHER_NAME {
+            let action = format!("Use a host name of the certificate in `providers.{name}`, {RELOAD}.");
+            Self::new("has a TLS certificate for another host name", action)
+        } else if *cause == HealthCause::CERTIFICATE_NOT_YET_VALID {
+            Self::new("has a TLS certificate that is not valid yet", "Check the clock of Postrider's machine.")
+        } else if unusable.contains(cause) {
+            Self::new(format!("is failing ({cause})"), "Ask whoever runs the provider to renew its TLS certificate.")
+        } else if *cause == HealthCause::NO_TLS {
+            Self::new(
+                "answers without TLS on this port",
+                format!("If it expects STARTTLS, set {tls} to \"starttls\", {RELOAD}."),
+            )
+        } else if *cause == HealthCause::NO_STARTTLS {
+            let action =
+                format!("Use a port with TLS, or in a network that you trust set {tls} to \"none\", {RELOAD}.");
+            Self::new("offers no STARTTLS on this port", action)
+        } else if *cause == HealthCause::LOGIN_OR_TLS_REQUIRED {
+            let action =
+                format!("Set `providers.{name}.username` and its password, or {tls}, as its reply asks, {RELOAD}.");
+            Self::new("requires a login or TLS", action)
+        } else {
+            return None;
+        })
+    }
+
     fn of_other_fault(view: &ProviderView, cause: &HealthCause) -> Self {
         let name = &view.provider.name;
+        let has_worked = view.provider.assessment.worked_at.is_some();
+        if *cause == HealthCause::NO_GREETING && !has_worked {
+            let action =
+                format!("If it expects TLS from the start, set `providers.{name}.tls` to \"implicit\", {RELOAD}.");
+            return Self::new("sends no greeting on this port", action);
+        }
         let cause = if cause.is_reply_code() {
             "answers with an error".to_owned()
         } else if *cause == HealthCause::UNKNOWN {
-            "does not work".to_owned()
+            "is failing".to_owned()
         } else {
-            format!("does not work ({cause})")
+            format!("is failing ({cause})")
         };
         if view.provider.is_misconfigured {
             Self::new(
@@ -105,8 +140,8 @@ impl Diagnosis {
             )
         } else if view.problem().is_some_and(|problem| problem.origin == ProblemOrigin::TestEmail) {
             Self { without_fallback: "may be lost", ..Self::new(cause, "Look up the last test email at the provider.") }
-        } else if view.provider.assessment.worked_at.is_none() {
-            Self::new(cause, format!("Check its address and login in `providers.{name}`: it has never worked."))
+        } else if !has_worked {
+            Self::new(cause, format!("Check its address in `providers.{name}`: it has not worked with these settings."))
         } else {
             Self::new(cause, "Check its status page. Postrider keeps trying it, and uses it again when it works.")
         }

@@ -57,8 +57,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many clients or domains a problem lists by name. For the rest, it gives only their number.
 const MAX_NAMES: usize = 5;
 
-/// Ends an action that changes a setting. Unlike a reload, a restart also applies an environment variable.
-const RESTART: &str = "and restart Postrider";
+/// Ends an action that changes a setting.
+const RELOAD: &str = "and reload Postrider";
 
 /// An error that keeps the text of a store error for the log. `operator::Error` is not used, because it drops that text
 /// to hide it from callers.
@@ -97,6 +97,10 @@ impl Operator {
         problems.sort_by_key(|problem| (problem.severity, problem.code));
         let mut keys = HashSet::new();
         problems.retain(|problem| keys.insert(problem.key()));
+        let settings = self.settings();
+        for problem in &mut problems {
+            problem.next_step = with_variables(&problem.next_step, &settings);
+        }
         without_replaced(&problems)
     }
 
@@ -255,6 +259,17 @@ fn correct_rejection(settings: &Settings, provider: &str) -> String {
     } else {
         "Correct what the replies in the history of the emails name".to_owned()
     }
+}
+
+/// Replaces each setting that comes from the environment with its variable. Only a restart applies a variable.
+fn with_variables(next_step: &str, settings: &Settings) -> String {
+    let mut text = next_step.to_owned();
+    for path in next_step.split('`').skip(1).step_by(2).filter(|code| code.contains('.') && !code.contains(' ')) {
+        if let Some(variable) = settings.variables.describe(path) {
+            text = text.replace(&format!("`{path}`"), &variable).replace(RELOAD, "and restart Postrider");
+        }
+    }
+    text
 }
 
 fn has_database_problem(problems: &[Problem]) -> bool {

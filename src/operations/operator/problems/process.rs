@@ -113,7 +113,7 @@ pub(super) fn reload_failed(mut failures: Vec<ReloadFailure>) -> Option<Problem>
         1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
         processes => format!("{processes} processes could not reload their settings, and keep the previous ones"),
     };
-    let next_step = "Correct the settings, and send SIGHUP to each process. `postrider check-config` checks them.";
+    let next_step = "Correct the settings, and reload each process. `postrider check-config` checks them.";
     Some(Problem {
         detail: errors.collect::<Vec<_>>().join("; "),
         since: Some(oldest.at),

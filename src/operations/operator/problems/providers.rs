@@ -2,7 +2,7 @@
 
 use time::{Duration, OffsetDateTime};
 
-use super::{RESTART, Snapshot, command, correct_rejection, diagnosis::Diagnosis};
+use super::{RELOAD, Snapshot, command, correct_rejection, diagnosis::Diagnosis};
 use crate::{
     email::delivery::{HealthCause, Status, StepResult},
     monitoring::{
@@ -86,7 +86,7 @@ pub(super) fn near_daily_limit(operator: &Operator, snapshot: &Snapshot, view: &
     let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
     let reset = rfc3339::rounded_up(usage.resets_at());
     let effects = operator.chain_effects(&snapshot.providers, name, None);
-    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day`, {RESTART}.");
+    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day`, {RELOAD}.");
     Some(Problem {
         subject: ProblemSubject::provider(name),
         detail: format!("It gets no {stopped} until {reset}. {}", snapshot.describe_effects(&effects, "they", "wait")),
@@ -195,8 +195,12 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
         let turn_on = format!("Turn it on when it may send again. `postrider providers set {name} on` does that.");
         (ProblemCode::ProviderOff, format!("is {} at an operator's request", view.label.text()), turn_on)
     } else {
-        let next_step = format!("{} `postrider providers test {name}` tests the provider.", diagnosis.action);
-        (ProblemCode::ProviderFailing, diagnosis.cause, next_step)
+        let test = if view.needs_test_email() {
+            format!("`postrider providers test {name} --from SENDER --to RECIPIENT` sends a test email through it.")
+        } else {
+            format!("`postrider providers test {name}` tests the provider.")
+        };
+        (ProblemCode::ProviderFailing, diagnosis.cause, format!("{} {test}", diagnosis.action))
     };
     Problem {
         subject: ProblemSubject::provider(name),

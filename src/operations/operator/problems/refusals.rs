@@ -47,6 +47,8 @@ fn problem(lost: &[&RefusedEmail], is_complete: bool) -> Problem {
     let summary = format!("{emails} refused in the last 24 hours,{which} as {reason}");
     let action = if lost.iter().all(|refusal| refusal.is_temporary) {
         format!("Have the application send {them} again: the cause was temporary.")
+    } else if reason == "CREDENTIALS_UNKNOWN" {
+        format!("If your own application sent {them}, give it a valid key, and send {them} again.")
     } else {
         format!("Correct the application or the client's settings, and send {them} again.")
     };

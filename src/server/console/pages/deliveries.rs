@@ -1,27 +1,17 @@
-//! Renders the overview's section "Last 7 days": deliveries, bounces, complaints and wrong addresses. An address is
-//! wrong if a provider rejected it or it is suppressed.
+//! Renders the overview's section "Last 7 days": deliveries, bounces and complaints.
 
 use maud::{Markup, html};
 
 use crate::{
-    email::delivery::{DeliveryEventKind, OutcomeClass, Status},
+    email::delivery::DeliveryEventKind,
     operations::operator::{Deliveries, DeliveryFigure},
     server::console::{
         format::{self, Severity},
-        parameters::{Parameters, link},
+        parameters::link,
     },
-    store::Backlog,
 };
 
-/// The filter for messages whose recipients were all rejected by a provider or suppressed.
-pub(crate) fn wrong_address_filter() -> Parameters {
-    Parameters::from_pairs(&[
-        ("status", Status::FailedNotRetryable.as_str()),
-        ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
-    ])
-}
-
-pub(crate) fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
+pub(crate) fn section(deliveries: &Deliveries) -> Markup {
     let statistics = &deliveries.statistics;
     html! {
         div.heading {
@@ -37,10 +27,7 @@ pub(crate) fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
                 "No delivery, bounce or complaint was counted. " a href="providers" { "See each provider’s last event" } "."
             }
         }
-        div.tiles.figures {
-            @if deliveries.has_events() { @for figure in deliveries.figures { (event_tile(figure)) } }
-            (wrong_addresses(deliveries, backlog))
-        }
+        @if deliveries.has_events() { div.tiles.figures { @for figure in deliveries.figures { (event_tile(figure)) } } }
     }
 }
 
@@ -58,25 +45,6 @@ fn event_tile(figure: DeliveryFigure) -> Markup {
             } @else {
                 strong { "Unknown" } " " (label) " " small { "The providers in use do not report it" }
             }
-        }
-    }
-}
-
-fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
-    let mut rejected = 0;
-    let mut suppressed = 0;
-    for group in &backlog.wrong_addresses {
-        if group.provider.is_some() {
-            rejected += group.last_week;
-        } else {
-            suppressed += group.last_week;
-        }
-    }
-    let list = wrong_address_filter().with("accepted_after", &deliveries.statistics.start.date().to_string());
-    html! {
-        a.card.neutral href=(list.link("messages")) {
-            strong { (format::number(rejected + suppressed)) } " Wrong addresses "
-            small { (format::number(rejected)) " rejected, " (format::number(suppressed)) " suppressed" }
         }
     }
 }

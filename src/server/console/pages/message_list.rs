@@ -1,6 +1,6 @@
 //! Loads one page of a message list, and renders it as a table. The Messages page and the Address page both use it.
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
 use maud::{Markup, html};
 use time::OffsetDateTime;
@@ -11,8 +11,12 @@ use super::{
     message::{answer, delivery_event},
 };
 use crate::{
-    email::delivery::{DeliveryEventKind, OutcomeClass, Status},
+    email::{
+        delivery::{DeliveryEventKind, Status},
+        message::MessageId,
+    },
     monitoring::wording::SEARCHED_FIELDS,
+    operations::status::way,
     server::console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
     store::{ListQuery, PageCursor, SearchText, Summary},
 };
@@ -24,6 +28,7 @@ const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(1_200);
 /// The messages of one page.
 pub(crate) struct MessageList {
     messages: Vec<Summary>,
+    ways: HashMap<MessageId, String>,
     next: Option<PageCursor>,
     search: Option<SearchText>,
     /// For a search that can be continued: all matches newer than this time have been found.
@@ -39,6 +44,7 @@ impl MessageList {
         let mut has_exact_matches = false;
         let mut list = Self {
             messages: Vec::new(),
+            ways: HashMap::new(),
             next: cursor(context)?,
             search: query.search.clone(),
             searched_back_to: None,
@@ -58,6 +64,7 @@ impl MessageList {
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
             if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
                 list.messages.sort_by_key(|message| message.matched.is_partial);
+                list.ways = ways(context, &list.messages).await?;
                 return Ok(list);
             }
         }
@@ -134,9 +141,9 @@ impl MessageList {
                     @if rows == Rows::Selectable { th { span.visually-hidden { "Select" } } }
                     th { "State" }
                     @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
-                    th { "Client" } th { "Accepted" } th { "Last answer" }
+                    th { "Client" } th { "Accepted" } th { "Way" }
                 } }
-                tbody { @for message in &self.messages { (row(context, message, rows)) } }
+                tbody { @for message in &self.messages { (row(context, message, self.ways.get(&message.id), rows)) } }
             }
         }
     }
@@ -156,6 +163,12 @@ pub(crate) fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageEr
     Ok(Some(cursor))
 }
 
+async fn ways(context: &PageContext, messages: &[Summary]) -> Result<HashMap<MessageId, String>, PageError> {
+    let ids = Vec::from_iter(messages.iter().map(|message| message.id));
+    let found = Box::pin(context.operator().statuses.find_all(&ids, None)).await?;
+    Ok(found.into_iter().filter_map(|(id, status)| Some((id, way(&status.ok()?, None)))).collect())
+}
+
 fn is_undelivered(message: &Summary) -> bool {
     let latest_event = message.delivery.as_ref().map(|event| event.kind);
     message.status == Some(Status::SuccessSent)
@@ -166,7 +179,7 @@ fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
-fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
+fn row(context: &PageContext, message: &Summary, way: Option<&String>, rows: Rows) -> Markup {
     let id = message.id.to_string();
     let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
     html! {
@@ -199,7 +212,13 @@ fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
                 (format::time(message.accepted_at))
                 @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
             }
-            td data-label="Last answer" { (last_answer(context, message)) }
+            td data-label="Way" {
+                @if let Some(way) = way.filter(|way| !way.is_empty()) {
+                    (way) (receiver_answer(context, message).unwrap_or_default())
+                } @else if let Some(code) = &message.last_code {
+                    span.code { (context.hide_if_address(code)) }
+                }
+            }
         }
     }
 }
@@ -242,31 +261,9 @@ fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [Str
     recipients.iter().find(|recipient| recipient.to_lowercase().contains(&text))
 }
 
-/// Renders the column "Last answer": the delivery event if a sent message has bounced or is delayed, and otherwise the
-/// outcome of the last attempt.
-fn last_answer(context: &PageContext, message: &Summary) -> Markup {
-    if message.status == Some(Status::SuccessSent)
-        && let Some(event) = &message.delivery
-        && matches!(event.kind, DeliveryEventKind::Bounced | DeliveryEventKind::Delayed)
-    {
-        let (_, headline) = delivery_event(event);
-        return html! {
-            (event.provider) ": " (headline) " "
-            small.reply { (answer(context, &event.code, &event.detail)) }
-        };
-    }
-    last_attempt(context, message)
-}
-
-fn last_attempt(context: &PageContext, message: &Summary) -> Markup {
-    html! {
-        @if let Some(outcome) = message.last_outcome {
-            @if let Some(provider) = &message.last_provider { (provider) ": " }
-            (format::label(outcome.as_str()))
-            @if let Some(code) = message.last_code.as_deref().filter(|_| outcome != OutcomeClass::Accepted) {
-                " " span.code { (context.hide_if_address(code)) }
-            }
-            @if message.attempts > 1 { small { (message.attempts) " attempts" } }
-        }
-    }
+/// The receiver's answer, if a sent message has bounced or is delayed.
+fn receiver_answer(context: &PageContext, message: &Summary) -> Option<Markup> {
+    let event = message.delivery.as_ref().filter(|_| is_undelivered(message))?;
+    let (_, headline) = delivery_event(event);
+    Some(html! { ": " (headline) " " small.reply { (answer(context, &event.code, &event.detail)) } })
 }

@@ -134,8 +134,9 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Mark
     let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
     let may_match_failed = statuses.is_empty() || statuses.iter().any(|status| status.is_failed());
     let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
-    let offers_all = may_have_unfinished && query.search.is_none();
-    let all = context.parameters().without(&["page"]).with("all", "1");
+    let filter = context.parameters().without(&["page"]);
+    let offers_all = may_have_unfinished && query.search.is_none() && filter.pairs().next().is_some();
+    let all = filter.with("all", "1");
     html! {
         @if list.has_unfinished() || offers_all {
             input type="hidden" name="back" value=(context.parameters().link("messages"));

@@ -49,7 +49,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         section #setup .stack data-live { (setup::steps(context, &providers)) }
         (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_WEEK))
         div #chart data-live { (chart) }
-        section #deliveries .stack data-live { (deliveries::section(&week, &backlog)) }
+        section #deliveries .stack data-live { (deliveries::section(&week)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         div #clients .columns data-live { (clients.busiest()) (charts::backlog(&statistics)) }
     };

@@ -8,6 +8,7 @@ use crate::{
     email::delivery::Status,
     monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation},
     operations::operator::{ProviderLabel, ProviderView},
+    provider::health::ProviderMode,
     server::console::{
         format::{self, Severity},
         forms,
@@ -23,6 +24,20 @@ const MAX_PER_KIND: usize = 5;
 
 /// How many problems one card shows. Without a dispatcher, every lane may be delayed.
 const MAX_PER_CARD: usize = 10;
+
+/// The problems that the Providers page is about. A provider's card shows the first of these that it has.
+const PROVIDER_CODES: [ProblemCode; 10] = [
+    ProblemCode::ProviderOff,
+    ProblemCode::ProviderFailing,
+    ProblemCode::ProviderDemoted,
+    ProblemCode::ProviderDailyLimit,
+    ProblemCode::ProviderSlow,
+    ProblemCode::SenderDomainMissing,
+    ProblemCode::MappingMissing,
+    ProblemCode::EventsRefused,
+    ProblemCode::EventsMissing,
+    ProblemCode::NoSecondProvider,
+];
 
 pub(crate) async fn list(
     context: &PageContext,
@@ -54,7 +69,7 @@ pub(crate) async fn list(
             @if incidents.is_empty() {
                 " Nothing needs attention."
                 @if untested.is_empty() {
-                    " All providers are available, and no lane is paused or delayed."
+                    " All providers are working, and no lane is paused or delayed."
                 } @else {
                     " No lane is paused or delayed. " a href="providers" { "Not known to work yet" } ": " (untested) "."
                 }
@@ -111,14 +126,10 @@ fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>
 
 /// One problem. The sentences of its next step that have a command are folded away, below the buttons.
 fn entry(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
-    let sentences = problem.next_step.split_inclusive(". ").flat_map(problem::steps);
-    let (commands, advice): (Vec<_>, Vec<_>) = sentences.partition(|step| step.command.is_some());
+    let commands = Vec::from_iter(steps(problem).filter(|step| step.command.is_some()));
     html! {
         div.heading {
-            div {
-                (description(context, problem, recipients))
-                p.next-step { @for step in &advice { (with_code(&step.text)) } }
-            }
+            div { (description(context, problem, recipients)) }
             div.buttons { (buttons(context, problem)) }
             @if !commands.is_empty() {
                 details {
@@ -146,7 +157,26 @@ fn description(context: &PageContext, problem: &Problem, recipients: Option<&str
         @if let Some(since) = problem.since {
             small { "Since " (format::time_and_age(since, context.now)) }
         }
+        p.next-step { @for step in steps(problem).filter(|step| step.command.is_none()) { (with_code(&step.text)) } }
     }
+}
+
+/// The sentences of the next step.
+fn steps(problem: &Problem) -> impl Iterator<Item = problem::Step> {
+    problem.next_step.split_inclusive(". ").flat_map(problem::steps)
+}
+
+/// The problem that says most about the state of a provider.
+pub(crate) fn of_provider<'a>(problems: &'a [Problem], name: &str) -> Option<&'a Problem> {
+    let own = problems.iter().filter(|problem| problem.subject.provider.as_deref() == Some(name));
+    let ranked =
+        own.filter_map(|problem| Some((PROVIDER_CODES.iter().position(|code| *code == problem.code)?, problem)));
+    ranked.min_by_key(|(rank, _)| *rank).map(|(_, problem)| problem)
+}
+
+/// A problem on the card of its provider.
+pub(crate) fn notice(context: &PageContext, problem: &Problem) -> Markup {
+    html! { div.notice.(color(problem).class()) { (description(context, problem, None)) } }
 }
 
 /// Renders the parts of a text that are between backticks as code.
@@ -166,7 +196,7 @@ fn overflow_entry(rest: &[&Problem]) -> Markup {
         ProblemCode::MessagesFailed => ("more group", status.map(|status| link("messages", &[("status", status)]))),
         ProblemCode::LanePaused | ProblemCode::LaneDelayed => ("more lane", Some("lanes".to_owned())),
         ProblemCode::ProviderDemoted => ("more demotion", Some("providers".to_owned())),
-        _ if is_about_providers(first.code) => ("more provider problem", Some("providers".to_owned())),
+        _ if PROVIDER_CODES.contains(&first.code) => ("more provider problem", Some("providers".to_owned())),
         _ => ("similar problem", None),
     };
     let messages = rest.iter().filter_map(|problem| problem.messages.as_ref()).map(|messages| messages.count).sum();
@@ -181,20 +211,6 @@ fn overflow_entry(rest: &[&Problem]) -> Markup {
             div.buttons { @if let Some(list) = list { a.button href=(list) { "Show all" } } }
         }
     }
-}
-
-fn is_about_providers(code: ProblemCode) -> bool {
-    matches!(
-        code,
-        ProblemCode::ProviderFailing
-            | ProblemCode::ProviderOff
-            | ProblemCode::NoSecondProvider
-            | ProblemCode::EventsRefused
-            | ProblemCode::EventsMissing
-            | ProblemCode::MappingMissing
-            | ProblemCode::SenderDomainMissing
-            | ProblemCode::ProviderDailyLimit
-    )
 }
 
 fn buttons(context: &PageContext, problem: &Problem) -> Markup {
@@ -217,7 +233,11 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
                 (lanes::resume_button(context, &problem.subject))
             }
             ProblemCode::ManyEmailsToOneAddress => (lanes::pause_client_button(context, &problem.subject)),
-            ProblemCode::ProviderFailing | ProblemCode::ProviderOff => (providers::problem_buttons(context, problem)),
+            ProblemCode::ProviderFailing | ProblemCode::ProviderOff => {
+                @let mode = if problem.code == ProblemCode::ProviderOff { ProviderMode::Off } else { ProviderMode::On };
+                a.button href="providers" { "Show providers" }
+                (providers::main_button(context, problem.subject.provider.as_deref().unwrap_or_default(), mode))
+            }
             ProblemCode::EmailsRefused | ProblemCode::RecentRefusals => {
                 @if let Some(client) = &problem.subject.client {
                     a.button href=(link("refused", &[("client", client.as_str())])) { "Show refused emails" }
@@ -231,7 +251,7 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
                 @if context.may(Access::Inspect) { a.button href="webhooks" { "Show webhooks" } }
             }
             _ => {
-                @if is_about_providers(problem.code) { a.button href="providers" { "Show providers" } }
+                @if PROVIDER_CODES.contains(&problem.code) { a.button href="providers" { "Show providers" } }
             }
         }
     }

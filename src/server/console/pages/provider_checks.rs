@@ -1,13 +1,11 @@
-//! Shows whether providers work: the check results on each provider's card, and the page that tests a provider.
+//! Shows whether providers work: the failed attempts on each provider's card, and the page that tests a provider.
 
 use http::StatusCode;
 use maud::{Markup, html};
-use time::OffsetDateTime;
 
 use crate::{
     email::delivery::StepResult,
-    operations::operator::{ProviderSummary, ProviderTest},
-    provider::health::{ChainCondition, ProviderProblem},
+    operations::operator::ProviderTest,
     server::console::{
         error::PageError,
         format::{self, Severity},
@@ -18,40 +16,6 @@ use crate::{
     },
     store::FailedAttempt,
 };
-
-/// Describes a provider's problem in sentences. The provider's reply is hidden from users with only the scope
-/// `monitor`.
-pub(crate) fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String {
-    let summary = format::capitalized(&problem.summary);
-    match context.hide_from_monitor(problem.reply.trim_end_matches('.')) {
-        "" => format!("{summary}."),
-        reply => format!("{summary}. Reply: {reply}."),
-    }
-}
-
-/// The entries of a provider's card that say when it last worked, accepted an email, posted an event and was checked.
-pub(crate) fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
-    let settings = context.settings.providers.get(&provider.name);
-    let lacks_events = settings.is_some_and(|settings| settings.events.is_none());
-    let no_event = if lacks_events { "Events are not set up" } else { "None recorded" };
-    html! {
-        dt { "Last worked" } dd { (time_or(context, provider.assessment.worked_at, "Not known to have worked")) }
-        dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "Not used yet")) }
-        dt { "Last event" } dd { (time_or(context, provider.last_event_at, no_event)) }
-        dt { "Last check" }
-        dd {
-            @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }
-            (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
-        }
-    }
-}
-
-fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Markup {
-    match time {
-        Some(time) => format::time_and_age(time, context.now),
-        None => html! { (fallback) },
-    }
-}
 
 pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
     html! {
@@ -72,14 +36,6 @@ pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt])
     }
 }
 
-pub(crate) fn second_provider(chain: &ChainCondition) -> Markup {
-    match &chain.working[..] {
-        [] => Severity::Warning.badge("No provider is known to work"),
-        [_] => Severity::Warning.badge("No working second provider"),
-        _ => Severity::Good.badge("Has a working second provider"),
-    }
-}
-
 pub(crate) fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
     let name = context.parameters().get("provider");
     let fields = Fields { values: context.parameters(), invalid };
@@ -88,7 +44,7 @@ pub(crate) fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -
             (fields.error())
             p {
                 "Postrider connects and logs in. With both addresses, it also sends an email through this provider "
-                "alone. Only that shows whether the sender's domain is set up."
+                "alone. Only that shows whether the account and the sender may send."
             }
             (fields.text("from", "From (optional)"))
             (fields.text("to", "To (optional)"))

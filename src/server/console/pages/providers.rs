@@ -2,13 +2,14 @@
 //! or drain it. A draining provider gets only messages that it has deferred or may have accepted.
 
 use maud::{Markup, html};
+use time::OffsetDateTime;
 
-use super::{period, provider_checks};
+use super::{period, problems, provider_checks};
 use crate::{
     config::{self, WhenBusy},
-    monitoring::problem::{Problem, ProblemCode},
+    monitoring::problem::Problem,
     operations::operator::{ProviderLabel, ProviderView},
-    provider::health::{CircuitState, DailyUsage, Demotion, ProviderMode},
+    provider::health::{DailyUsage, Demotion, ProviderMode},
     server::console::{
         charts,
         error::PageError,
@@ -19,22 +20,20 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    store::{FailedAttempt, ProviderTotals, Statistics},
+    store::{FailedAttempt, Statistics},
 };
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context, period::UP_TO_A_DAY)?;
     let providers = context.operator().provider_views().await?;
-    let statistics = context.store().statistics.read(1).await?;
+    let problems = context.operator().problems().await;
     let mut cards = Vec::new();
     for view in &providers {
         let name = &view.provider.name;
-        let totals = statistics.provider_totals(name);
         let failed_attempts = context.store().checks.failed_attempts(name).await?;
-        cards.push(card(context, view, &totals, &failed_attempts));
+        cards.push(card(context, view, problems::of_provider(&problems, name), &failed_attempts));
     }
-    let statistics = if hours == 1 { statistics } else { context.store().statistics.read(hours).await? };
-    let chains = context.operator().chains(providers.iter().map(|view| &view.provider));
+    let statistics = context.store().statistics.read(hours).await?;
     let body = html! {
         h1 { "Providers" }
         div #providers .columns data-live {
@@ -43,19 +42,8 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             }
             @for card in cards { (card) }
         }
-        section #chains .card data-live {
-            h2 { "Chains" }
-            dl {
-                @for chain in &chains {
-                    dt { (chain.chain) }
-                    dd {
-                        @if let Some(settings) = context.settings.chains.get(&chain.chain) {
-                            (chain_order_text(settings)) " "
-                        }
-                        (provider_checks::second_provider(chain))
-                    }
-                }
-            }
+        @for (name, chain) in &context.settings.chains {
+            p { "Chain " strong { (name) } " tries " (chain_order_text(chain)) "." }
         }
         (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_DAY))
         div #attempts .stack data-live {
@@ -89,64 +77,68 @@ fn attempts(statistics: &Statistics) -> Markup {
     }
 }
 
-fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, failed: &[FailedAttempt]) -> Markup {
+fn card(context: &PageContext, view: &ProviderView, problem: Option<&Problem>, failed: &[FailedAttempt]) -> Markup {
     let provider = &view.provider;
-    let attempts = format!("{}, {} failed", format::count(totals.attempts, "attempt"), format::number(totals.failures));
+    let badge = Severity::for_provider(view.label).badge(&format::capitalized(view.label.text()));
     html! {
         section.card aria-label=(provider.name) {
-            div.heading {
-                div.buttons {
-                    h2 { (provider.name) } (severity(view.label).badge(&format::capitalized(view.label.text())))
+            div.stack {
+                div.heading {
+                    div.buttons { h2 { (provider.name) } (badge) }
+                    (main_button(context, &provider.name, provider.mode))
                 }
-                @if context.may(Access::Operate) { (buttons(context, view)) }
+                @if let Some(problem) = problem { (problems::notice(context, problem)) }
             }
-            @if !provider.reason.is_empty() {
-                p.notice.(severity(view.label).class()) {
-                    (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) "."
-                }
-            }
-            @if let Some(problem) = view.problem() {
-                p.notice.bad { (provider_checks::problem_text(context, problem)) }
-            }
-            @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
-            @if let Some(gap) = &provider.watch.gap { p { small { (gap) } } }
             dl {
-                @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
-                @if let Some(end) = provider.availability.known_end() {
-                    dt { "Tried again" } dd { "In " (format::age(end, context.now)) }
-                }
-                (provider_checks::times(context, provider))
-                (dl_item("Kind", &provider.kind))
-                (dl_item("Circuit", match provider.circuit {
-                    CircuitState::Open => "Open: it gets no calls",
-                    CircuitState::HalfOpen => "Half-open: the next calls test it",
-                    CircuitState::Closed => "Closed (normal)",
-                }))
-                (dl_item("Last hour", &attempts))
-                @if let Some(usage) = provider.daily_usage { (dl_item("Daily limit", &daily_usage_text(usage))) }
-                @if let (Some(median), Some(p95)) = (totals.median, totals.p95) {
-                    dt { "Latency" }
-                    dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
-                }
-                @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
+                dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "Not used yet")) }
+                dt { "URL for its events" }
                 @if let Some((url, remark)) = context.settings.events_url(&provider.name) {
-                    dt { "URL for its events" }
                     dd { code { (url) } @if let Some(remark) = remark { " (" (remark) ")" } }
+                } @else if context.settings.providers.get(&provider.name).is_none_or(|own| own.events.is_some()) {
+                    dd { code { "/events/" (provider.name) } " on the port of " code { "events.listen" } }
+                } @else {
+                    dd { a href="setup#events" { "Events are not set up" } }
                 }
             }
-            (provider_checks::failed_attempts(context, failed))
-            p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }
+            details {
+                summary { "More about " (provider.name) }
+                div.stack { (details(context, view)) (provider_checks::failed_attempts(context, failed)) }
+            }
         }
     }
 }
 
-fn severity(label: ProviderLabel) -> Severity {
-    match label {
-        ProviderLabel::Available => Severity::Good,
-        ProviderLabel::Untested => Severity::Neutral,
-        ProviderLabel::Unavailable | ProviderLabel::Failing | ProviderLabel::Demoted => Severity::Bad,
-        _ => Severity::Warning,
+/// The part of a card that is folded away.
+fn details(context: &PageContext, view: &ProviderView) -> Markup {
+    let provider = &view.provider;
+    html! {
+        div.buttons {
+            a.button href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" }
+            @if context.may(Access::Operate) { (other_buttons(context, view)) }
+        }
+        dl {
+            @if !provider.reason.is_empty() {
+                dt { "Why it is skipped" }
+                dd { (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) }
+            }
+            @if let Some(since) = view.since { dt { "Since" } dd { (format::time(since)) } }
+            dt { "Last event" } dd { (time_or(context, provider.last_event_at, "None recorded")) }
+            dt { "Last check" }
+            dd {
+                @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }
+                (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
+            }
+            (dl_item("Kind", &provider.kind))
+            @if let Some(usage) = provider.daily_usage { (dl_item("Daily limit", &daily_usage_text(usage))) }
+            @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
+        }
+        @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
+        @if let Some(gap) = &provider.watch.gap { p { small { (gap) } } }
     }
+}
+
+fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Markup {
+    time.map_or_else(|| html! { (fallback) }, |time| format::time_and_age(time, context.now))
 }
 
 fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
@@ -206,55 +198,36 @@ fn position_text(position: &config::Position) -> String {
     }
 }
 
-fn buttons(context: &PageContext, view: &ProviderView) -> Markup {
-    let name = &view.provider.name;
-    let mode = view.provider.mode;
-    let turn_on = mode_parameters(name, ProviderMode::On);
+/// Turns on a provider that is not, and tests any other.
+pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode) -> Markup {
     html! {
-        div.buttons {
-            @if mode != ProviderMode::On {
-                (mode_form(context, &turn_on, "Turn on"))
-            } @else if let Some(text) = reset_button_text(view.label) {
-                (mode_form(context, &turn_on.with("only_if_on", "1"), text))
-            }
-            a.button href=(link("test-provider", &[("provider", name)])) { "Test…" }
-            @if mode != ProviderMode::Drain {
-                a.button href=(mode_parameters(name, ProviderMode::Drain).link("provider-mode")) { "Drain…" }
-            }
-            @if mode != ProviderMode::Off {
-                a.button href=(mode_parameters(name, ProviderMode::Off).link("provider-mode")) { "Turn off…" }
-            }
-        }
-    }
-}
-
-/// The buttons on the overview for a provider that is off or fails.
-pub(crate) fn problem_buttons(context: &PageContext, problem: &Problem) -> Markup {
-    let name = problem.subject.provider.as_deref().unwrap_or_default();
-    html! {
-        a.button href="providers" { "Show providers" }
         @if context.may(Access::Operate) {
-            @if problem.code == ProblemCode::ProviderOff {
-                (mode_form(context, &mode_parameters(name, ProviderMode::On), "Turn on"))
+            @if mode == ProviderMode::On {
+                (test_button(name))
             } @else {
-                a.button href=(link("test-provider", &[("provider", name)])) { "Test…" }
+                (mode_form(context, &mode_parameters(name, ProviderMode::On), html! { button.primary { "Turn on" } }))
             }
         }
     }
 }
 
-/// The label of the button that resets the health of a provider that is on; `None` if there is nothing to reset.
-fn reset_button_text(label: ProviderLabel) -> Option<&'static str> {
-    match label {
-        ProviderLabel::Unavailable | ProviderLabel::InCooldown | ProviderLabel::PartlyAvailable => {
-            Some("End the cooldown")
+fn test_button(name: &str) -> Markup {
+    html! { a.button href=(link("test-provider", &[("provider", name)])) { "Test…" } }
+}
+
+fn other_buttons(context: &PageContext, view: &ProviderView) -> Markup {
+    use ProviderLabel::{AtDailyLimit, Available, Untested};
+    let (name, mode) = (&view.provider.name, view.provider.mode);
+    html! {
+        @if mode != ProviderMode::On {
+            (test_button(name))
+        } @else if ![Available, Untested, AtDailyLimit].contains(&view.label) {
+            @let reset = mode_parameters(name, ProviderMode::On).with("only_if_on", "1");
+            (mode_form(context, &reset, html! { button { "Try it again" } }))
         }
-        ProviderLabel::Failing => Some("Clear the problem"),
-        ProviderLabel::Demoted | ProviderLabel::PartlyDemoted => Some("End the demotion"),
-        // Probing ends when calls succeed. A provider that is not first in any chain may get no calls, so an operator
-        // can end its probing.
-        ProviderLabel::Probing => Some("Mark as available"),
-        _ => None,
+        @for (other, text) in [(ProviderMode::Drain, "Drain…"), (ProviderMode::Off, "Turn off…")] {
+            @if other != mode { a.button href=(mode_parameters(name, other).link("provider-mode")) { (text) } }
+        }
     }
 }
 
@@ -262,8 +235,8 @@ fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
     Parameters::from_pairs(&[("provider", provider), ("mode", mode.as_str())])
 }
 
-fn mode_form(context: &PageContext, hidden: &Parameters, text: &str) -> Markup {
-    forms::post(&context.session, "provider-mode", hidden, html! { button.primary { (text) } })
+fn mode_form(context: &PageContext, hidden: &Parameters, button: Markup) -> Markup {
+    forms::post(&context.session, "provider-mode", hidden, button)
 }
 
 fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
@@ -309,7 +282,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
 
 pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
-    // The reset buttons (see `reset_button_text`) work by setting the mode `on` again. Another operator may have set
+    // The button "Try it again" works by setting the mode `on` again. Another operator may have set
     // `off` or `drain` since the page was loaded, and a reset must not undo that.
     let is_reset = context.parameters().has("only_if_on");
     if is_reset {

@@ -82,8 +82,9 @@ fn has_two(chain: &ChainCondition, providers: &[&str]) -> bool {
 pub(crate) fn page() -> Page {
     let body = html! {
         p {
-            "Adapt these examples, add them to the settings file, and restart Postrider. In the environment, "
-            code { "alerts.to" } " is " code { "POSTRIDER_ALERTS__TO" } "."
+            "Adapt these examples, add them to the settings file, and reload Postrider: "
+            code { "systemctl reload postrider" } ". In the environment, "
+            code { "alerts.to" } " is " code { "POSTRIDER_ALERTS__TO" } ". A variable or a port needs a restart instead."
         }
         @for (anchor, heading, text, example) in SETTINGS {
             section.stack id=(anchor) { h2 { (heading) } p { (text) } pre { (example) } }

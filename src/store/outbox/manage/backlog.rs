@@ -17,7 +17,6 @@ use crate::{
         day::Day,
         error::{interval, unreadable},
         outbox::dispatch::history::read_provider,
-        statistics::first_of_last_seven_days,
     },
 };
 
@@ -90,8 +89,6 @@ pub(crate) struct WrongAddresses {
     pub last_hour: u64,
     /// How many of these messages were accepted today or yesterday (UTC).
     pub since_yesterday: u64,
-    /// How many of these messages were accepted today or in the 6 days before.
-    pub last_week: u64,
 }
 
 struct BacklogRow {
@@ -106,7 +103,6 @@ struct BacklogRow {
     retryable: i64,
     last_hour: i64,
     since_yesterday: i64,
-    last_week: i64,
     failed_at: Option<OffsetDateTime>,
     last_failed_at: Option<OffsetDateTime>,
     wanted_at: OffsetDateTime,
@@ -175,22 +171,14 @@ impl Backlog {
     /// Like `add_failed`, for wrong addresses.
     fn add_wrong_addresses(&mut self, row: BacklogRow) {
         let (client, provider) = (row.client, read_provider(row.last_provider.as_deref()));
-        let [last_hour, since_yesterday, last_week] =
-            [row.last_hour, row.since_yesterday, row.last_week].map(i64::unsigned_abs);
+        let [last_hour, since_yesterday] = [row.last_hour, row.since_yesterday].map(i64::unsigned_abs);
         let Some(last) =
             self.wrong_addresses.last_mut().filter(|last| last.client == client && last.provider == provider)
         else {
-            return self.wrong_addresses.push(WrongAddresses {
-                client,
-                provider,
-                last_hour,
-                since_yesterday,
-                last_week,
-            });
+            return self.wrong_addresses.push(WrongAddresses { client, provider, last_hour, since_yesterday });
         };
         last.last_hour += last_hour;
         last.since_yesterday += since_yesterday;
-        last.last_week += last_week;
     }
 }
 
@@ -285,10 +273,9 @@ impl BacklogCache {
     async fn count(&self) -> Result<Backlog, StoreError> {
         let Database { slow_query_pool, clock, .. } = &*self.outbox.database;
         let yesterday = Day::from_time(clock.now()).plus(-1).first_id();
-        let week = first_of_last_seven_days(clock.now()).first_id();
         let statement = || {
             let longest_wait = interval(self.outbox.longest_wait.unwrap_or_default());
-            sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week, longest_wait)
+            sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, longest_wait)
                 .fetch_all(slow_query_pool)
         };
         let rows: Vec<BacklogRow> = slow_query_pool.with_retries("backlog", statement).await?;

@@ -1,8 +1,8 @@
 -- Counts the unfinished messages of each lane: waiting, scheduled and failed. Failed messages are grouped by status and
 -- last attempt. It scans all of `pending`.
 --
---  $1, $2  the lowest possible id of yesterday, and the lowest possible id of the day 6 days ago
---  $3      `retry.longest_wait`, for rows that do not store it
+--  $1  the lowest possible id of yesterday
+--  $2  `retry.longest_wait`, for rows that do not store it
 with counted as (
     select
         lane,
@@ -22,7 +22,6 @@ with counted as (
         -- These counts are used only for messages that failed because of wrong addresses.
         count(*) filter (where failed_at > now() - interval '1 hour') as last_hour,
         count(*) filter (where id >= $1) as since_yesterday,
-        count(*) filter (where id >= $2) as last_week,
         min(failed_at) as failed_at,
         max(failed_at) as last_failed_at,
         min(wait.wanted_at) as wanted_at,
@@ -31,7 +30,7 @@ with counted as (
         min(array[timestamptz_send(wait.wanted_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
     cross join lateral (
-        select give_up_at - coalesce(longest_wait_ms * interval '1 millisecond', $3::interval) as wanted_at
+        select give_up_at - coalesce(longest_wait_ms * interval '1 millisecond', $2::interval) as wanted_at
     ) as wait
     group by 1, 2, 3, 4, 5, 6
 )
@@ -43,7 +42,7 @@ select
     counted.last_class::text as "last_class?",
     counted.count as "count!",
     counted.retryable as "retryable!", counted.failed_at as "failed_at?", counted.last_failed_at as "last_failed_at?",
-    counted.last_hour as "last_hour!", counted.since_yesterday as "since_yesterday!", counted.last_week as "last_week!",
+    counted.last_hour as "last_hour!", counted.since_yesterday as "since_yesterday!",
     counted.wanted_at as "wanted_at!",
     encode(counted.oldest[2], 'hex')::uuid as "oldest?"
 from counted
