@@ -254,7 +254,7 @@ paths:
                   x-postrider: QUOTA_USED_UP / Cooldown
                   value: {"error": {"class": "quota_used_up", "detail": "10,000 a day"}}
         '403':
-          description: Not allowed; with the scope `sender_domain` only for the domain of `from`.
+          description: Not allowed; with the scope `sender_domain` only for the address in `from`.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Answer'}
@@ -533,7 +533,9 @@ components:
           enum: [recipient_rejected, message_rejected, unfit_here, deferred, unavailable, throttled, quota_used_up, misconfigured, outcome_unknown]
         scope:
           type: string
-          description: For the class `misconfigured`. Only the domain of `from` is not set up.
+          description: >-
+            For the class `misconfigured`. Only the sender is not set up. Postrider holds back the address in `from`,
+            and its whole domain once 20 addresses are refused.
           enum: [sender_domain]
         code:
           type: string
