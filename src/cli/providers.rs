@@ -237,11 +237,13 @@ fn condition(provider: &Provider) -> Condition {
     }
 }
 
-/// The condition in the words of the console. The mode and the circuit breaker have their own columns.
+/// The state in the words of the console.
 fn state(provider: &Provider) -> ProviderLabel {
     let seen_at = provider.problem.as_ref().and_then(|problem| problem.seen_at);
     let is_problem_a_demotion = provider.demotions.iter().any(|demotion| demotion.demoted_at == seen_at);
     match condition(provider) {
+        _ if provider.mode() == ProviderMode::Off => ProviderLabel::Off,
+        _ if provider.mode() == ProviderMode::Drain => ProviderLabel::Draining,
         Condition::Failing if is_problem_a_demotion => ProviderLabel::Demoted,
         Condition::Failing => ProviderLabel::Failing,
         _ if has_daily_limit(provider) && provider.messages_today >= provider.messages_per_day => {
@@ -331,9 +333,8 @@ fn demotion_row(demotion: &ProviderDemotion) -> [String; 5] {
 /// Formats the table of providers, followed by their problems, their demotions, their daily limits and the chains.
 fn providers_text(response: &ListProvidersResponse) -> String {
     let ListProvidersResponse { providers, chains } = response;
-    let headers =
-        ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "LAST EVENT", "WHY SKIPPED"];
-    let mut parts = vec![table(headers, providers.iter().map(provider_row))];
+    let mut parts =
+        vec![table(["NAME", "KIND", "STATE", "LAST EMAIL", "LAST EVENT"], providers.iter().map(provider_row))];
 
     let problems: String = providers.iter().filter_map(problem_text).collect();
     if !problems.is_empty() {
@@ -355,24 +356,21 @@ fn providers_text(response: &ListProvidersResponse) -> String {
     parts.join("\n")
 }
 
-fn provider_row(provider: &Provider) -> [String; 9] {
-    // An older server reports no condition, so a missing `accepted_at` proves nothing there.
-    let is_unused = provider.accepted_at.is_none() && provider.condition() != ProviderCondition::Unspecified;
+fn provider_row(provider: &Provider) -> [String; 5] {
     [
         provider.name.clone(),
         provider.kind.clone(),
-        provider_mode(provider),
-        circuit_name(provider),
         state(provider).text().to_owned(),
-        cell(&time_to_second(provider.worked_at)),
-        if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
+        cell(&time_to_second(provider.accepted_at)),
         cell(&time_to_second(provider.last_event_at)),
-        cell(&provider.reason),
     ]
 }
 
+/// Its problem, or else why it is skipped.
 fn problem_text(provider: &Provider) -> Option<String> {
-    let problem = provider.problem.as_ref()?;
+    let Some(problem) = &provider.problem else {
+        return (!provider.reason.is_empty()).then(|| format!("{}\n", provider.reason));
+    };
     let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
     Some(format!("{}: {}{reply}\n", provider.name, problem.summary))
 }
@@ -423,9 +421,9 @@ mod tests {
         let chain =
             ProviderChain { name: "default".into(), working_providers: vec!["primary".into()], ..Default::default() };
         let expected = "\
-NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            LAST EVENT            WHY SKIPPED
-primary  http  on    half-open  working    2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  -
-backup   http  on    half-open  failing    -                     not used yet          -                     -
+NAME     KIND  STATE    LAST EMAIL            LAST EVENT
+primary  http  working  2026-12-01T12:00:00Z  2026-12-01T12:00:00Z
+backup   http  failing  -                     -
 
 backup: emails fail: 503
   503 Maintenance

@@ -9,8 +9,8 @@ async fn providers_are_shown_and_turned_off_and_on() {
     let (gateway, program) = service().await;
     let shown = program.run(["providers"]).await;
     let lines: Vec<Vec<&str>> = shown.expect_success().lines().map(|line| line.split_whitespace().collect()).collect();
-    assert_eq!(lines[0][..4], ["NAME", "KIND", "MODE", "CIRCUIT"]);
-    assert_eq!(lines[1].join(" "), "gateway http on closed unknown - not used yet - -");
+    assert_eq!(lines[0][..3], ["NAME", "KIND", "STATE"]);
+    assert_eq!(lines[1].join(" "), "gateway http not known to work - -");
 
     let set = program.run(["providers", "set", "gateway", "off"]).await;
     assert!(set.expect_success().contains("provider gateway is turned off by an operator"), "{set:?}");

@@ -64,7 +64,7 @@ impl Setup {
         self
     }
 
-    /// Sets an environment variable of a program.
+    /// Sets an environment variable.
     pub fn env(mut self, name: &str, value: &str) -> Self {
         self.environment.push((name.to_owned(), value.to_owned()));
         self
@@ -130,7 +130,7 @@ impl Setup {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("postrider.toml");
         self.write(database.url.expose_secret(), &file);
-        config::load::<&str, &str>(Some(&file), []).unwrap_or_else(|errors| panic!("{errors}"))
+        config::load(Some(&file), self.environment.clone()).unwrap_or_else(|errors| panic!("{errors}"))
     }
 
     /// Writes the file.

@@ -272,14 +272,10 @@ fn layout(title: &str, sign_in_url: Option<&Url>, body: &Markup) -> Markup {
 fn explanation(choice: Choice) -> &'static str {
     match choice {
         Choice::Works => "It delivers every email. Each choice also makes Postrider try this provider again.",
-        Choice::Down => "It refuses every email, so Postrider asks the next provider immediately.",
-        Choice::Hangs => {
-            "It never answers. An email that tries it waits about 20 s for timeouts. Others skip it for a while."
-        }
-        Choice::Holds => {
-            "Its emails arrive only when you choose “works”. If it has delivered before, four late ones get it demoted."
-        }
-        Choice::Blocked => "Its emails bounce, and a copy takes the other provider. After three, it is demoted.",
+        Choice::Down => "It refuses every email, so Postrider asks the other provider.",
+        Choice::Hangs => "It never answers. An email that tries it waits 10 to 25 s for timeouts.",
+        Choice::Holds => "Its emails arrive only when you choose “works”. Four late ones can get it demoted.",
+        Choice::Blocked => "Its emails bounce, and copies take the other provider within 10 s. Three get it demoted.",
     }
 }
 

@@ -98,6 +98,7 @@ impl InboxServer {
             .route("/style.css", get(([(header::CONTENT_TYPE, "text/css; charset=utf-8")], inbox_page::STYLE)))
             .route("/script.js", get(([(header::CONTENT_TYPE, "text/javascript; charset=utf-8")], inbox_page::SCRIPT)))
             .route("/icon.svg", get(([(header::CONTENT_TYPE, "image/svg+xml")], inbox_page::ICON)))
+            .route("/favicon.ico", get(Redirect::to("/icon.svg")))
             .route("/inbox", get(list_emails).delete(delete_emails))
             .route("/empty", post(empty_from_page))
             .route("/inbox/{number}", get(show_email))

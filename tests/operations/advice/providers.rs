@@ -34,7 +34,7 @@ async fn assert_shown_as_off(code: &str, names: &[&str]) {
     }
     let [show] = system.advice(code).await;
     let shown = system.run(&show).await;
-    let off = shown.expect_success().lines().filter(|row| row.contains(" off "));
+    let off = shown.expect_success().lines().filter(|row| row.contains("  off  "));
     let mut off = Vec::from_iter(off.filter_map(|row| row.split(' ').next()));
     off.sort_unstable();
     assert_eq!(off, names, "{shown:#?}");
@@ -136,13 +136,16 @@ pub async fn a_refusal_that_no_check_sees_is_tested_with_an_email(code: &str) {
     let system = System::start().await;
     set_fault(&system.primary, "status:mail:550 5.7.1 Sender address is not verified");
     system.send("failed-over", 1, Status::SuccessSent).await;
-    let [test] = system.advice(code).await;
+    let problem = listed(&system.app, code, |problem| problem.summary.contains("refuses a sender address")).await;
+    let [test, end_warning] = commands(&problem);
     let checked = system.run("postrider providers test primary").await;
     assert!(checked.expect_success().contains("inconclusive  not sent; it has failed with an email"), "{checked:#?}");
     let tested = system.run(&test).await;
     assert!(tested.code == 1 && tested.out.contains("is not verified"), "{tested:#?}");
     set_fault(&system.primary, "none");
     system.run(&test).await.expect_success();
+    system.run(&end_warning).await.expect_success();
+    not_listed(&system.app, code).await;
     system.app.finish().await;
 }
 

@@ -49,10 +49,7 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
     assert_eq!(call("operate", &["test", ""]).await.code, 2);
 
     let shown = call("operate", &[]).await;
-    assert_lines(
-        shown.expect_success(),
-        &["bad smtp on closed failing - not used yet", "bad: the check failed", "default no good"],
-    );
+    assert_lines(shown.expect_success(), &["bad smtp failing - -", "bad: the check failed", "default no good"]);
     for (key, sees_reply) in [("operate", true), ("monitor", false)] {
         let json: Value = serde_json::from_str(call(key, &["--json"]).await.expect_success()).unwrap();
         assert_eq!(

@@ -5,10 +5,17 @@ use serde_json::json;
 
 use super::accessibility::check_page;
 use crate::support::{
-    browser::Browser, caller::email_to, chromium::Scripts, dev::Dev, json_caller::client_builder, program::terminate,
+    browser::Browser,
+    caller::email_to,
+    chromium::Scripts,
+    dev::Dev,
+    http_peer::{Behaviour, HttpPeer, response},
+    json_caller::client_builder,
+    program::terminate,
 };
 
 const SEND: &str = "Send a sample email";
+const LOGO: &str = r#"<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>"#;
 const FRAME_URL: &str = "return document.querySelector('#email iframe').src";
 
 /// Waits until the newest email has taken this way, with this result.
@@ -101,12 +108,14 @@ async fn an_invoice_has_its_logo_its_pdf_and_its_blind_copy() {
     // The first provider gets JSON, and the second MIME.
     for (choice, way) in [("works", "primary"), ("is down", "primary: 503, then backup")] {
         browser.press_near("primary", choice).await;
+        let image = response(200, "content-type: image/svg+xml\r\n", LOGO);
+        let mut site = HttpPeer::start(&[Behaviour::Answer(image)]).await;
         let email = json!({
             "from": { "address": "shop@example.com", "name": "<b>Shop</b>" },
             "to": [{ "address": "ada@example.org" }],
             "cc": [{ "address": "bob@example.org" }],
             "bcc": [{ "address": "archive@example.com" }],
-            "html": format!("<img src='{}icon.svg'> Thank you.", dev.inbox),
+            "html": format!("<img src='{}/logo.svg'> Thank you.", site.base().replace("localhost", "127.0.0.1")),
             "attachments": [{ "filename": "März.pdf", "contentType": "application/pdf", "content": "JVBERi0xLjc=" }],
         });
         let request = client.post(format!("{}/postrider.v1.EmailService/SendEmail", dev.caller.url()));
@@ -115,6 +124,7 @@ async fn an_invoice_has_its_logo_its_pdf_and_its_blind_copy() {
         let headers =
             "From <b>Shop</b> <shop@example.com> To ada@example.org Cc bob@example.org Bcc archive@example.com";
         browser.sees_in("#email", headers).await;
+        site.request().await;
 
         let pdf = client.get(browser.run::<String>("return control('März.pdf').href", &[]).await).send().await.unwrap();
         assert!(pdf.headers()["content-disposition"].to_str().unwrap().starts_with("attachment; "));

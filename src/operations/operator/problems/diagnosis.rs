@@ -107,8 +107,7 @@ impl Diagnosis {
                 format!("Use a port with TLS, or in a network that you trust set {tls} to \"none\", {RELOAD}.");
             Self::new("offers no STARTTLS on this port", action)
         } else if *cause == HealthCause::LOGIN_OR_TLS_REQUIRED {
-            let action =
-                format!("Set `providers.{name}.username` and its password, or {tls}, as its reply asks, {RELOAD}.");
+            let action = format!("As its reply asks, set {tls} to \"starttls\" or add a login, {RELOAD}.");
             Self::new("requires a login or TLS", action)
         } else {
             return None;

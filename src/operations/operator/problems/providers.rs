@@ -200,7 +200,12 @@ fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderVi
         } else {
             format!("`postrider providers test {name}` tests the provider.")
         };
-        (ProblemCode::ProviderFailing, diagnosis.cause, format!("{} {test}", diagnosis.action))
+        let mut next_step = format!("{} {test}", diagnosis.action);
+        // Only an application's email ends the refusal of a sender, and a backup may get none.
+        if view.label == ProviderLabel::PartlyAvailable {
+            next_step += &format!(" Once that passes, `postrider providers set {name} on` ends the warning.");
+        }
+        (ProblemCode::ProviderFailing, diagnosis.cause, next_step)
     };
     Problem {
         subject: ProblemSubject::provider(name),

@@ -97,7 +97,7 @@ fn card(context: &PageContext, view: &ProviderView, problem: Option<&Problem>, f
                 } @else if context.settings.providers.get(&provider.name).is_none_or(|own| own.events.is_some()) {
                     dd { code { "/events/" (provider.name) } " on the port of " code { "events.listen" } }
                 } @else {
-                    dd { a href="setup#events" { "Events are not set up" } }
+                    dd { "Events are not set up" }
                 }
             }
             details {
