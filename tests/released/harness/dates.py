@@ -6,6 +6,9 @@ from datetime import datetime, timedelta, timezone
 # The setting `from` of a relay. Its emails begin with X-Postrider-Id too, but are written when they are sent.
 REPLACING_SENDER = "office@example.com"
 
+# Turns tracking off in a submitted email. A relay gets this header before the stored bytes.
+SUBMITTED_OPT_OUT = "X-PM-TrackLinks: None"
+
 
 def time_in(**delay: float) -> str:
     return (datetime.now(timezone.utc) + timedelta(**delay)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
@@ -13,6 +16,7 @@ def time_in(**delay: float) -> str:
 
 def is_original(email: str) -> bool:
     """Whether an email is as it was submitted. It is stored as bytes, so its dates and its id were not moved."""
+    email = email.removeprefix(f"{SUBMITTED_OPT_OUT}\r\n")
     return email.startswith("X-Postrider-Id:") and f"<{REPLACING_SENDER}>" not in email
 
 
