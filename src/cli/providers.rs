@@ -14,13 +14,12 @@ use super::{
 };
 use crate::{
     email::delivery::CheckStep,
-    operations::operator::ProviderLabel,
     proto::v1::{
         EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
         ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
         TestStep, TestStepResult,
     },
-    provider::health::Condition,
+    provider::health::{Condition, label::ProviderLabel},
 };
 
 /// How often a full test asks for the delivery of its email.

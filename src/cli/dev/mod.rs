@@ -25,6 +25,7 @@ use crate::{
         inbox_service::{InboxService, SampleEmail},
     },
     monitoring::telemetry::{self, log},
+    server::clients::DEFAULT_CLIENT,
 };
 pub(super) use system::{BACKUP, LocalSystem, PRIMARY, SPARE};
 use welcome::Welcome;
@@ -90,7 +91,10 @@ impl Dev {
         let system = Box::pin(LocalSystem::start_dev(self, settings.clone())).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
         let sign_in_link = system.sign_in_link(&console_key);
-        let sample = SampleEmail::allowed_for(example_client(&settings), &settings.policy);
+        let sample = match example_client(&settings) {
+            Some((name, client)) => SampleEmail::new(name, &client.policy.applied_to(&settings.policy)),
+            None => SampleEmail::new(DEFAULT_CLIENT, &settings.policy),
+        };
         let service = InboxService::new(system.app.intake().clone(), system.app.operator().clone(), sample);
         let inbox =
             InboxServer::start(Some(self.inbox), system.inbox.clone(), switches, sign_in_link, Some(service)).await?;

@@ -14,7 +14,10 @@ use crate::{
         message::MessageId,
     },
     monitoring::wording::label,
-    operations::status::{recipients, way, worst_delivery},
+    operations::{
+        operator::way::way,
+        status::{recipients, worst_delivery},
+    },
     store::MessageStatus,
 };
 

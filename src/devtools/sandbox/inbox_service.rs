@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{inbox::Mail, inbox_filter::InboxFilter};
 use crate::{
-    config::{Client, Policy},
+    config::Policy,
     email::message::{ClientId, MessageId, TraceContext},
     intake::{self, Caller, Intake},
     operations::{
@@ -27,7 +27,7 @@ use crate::{
         status::Disclosure,
     },
     provider::health::ProviderMode,
-    server::{clients::DEFAULT_CLIENT, contract::json_request},
+    server::contract::json_request,
     store::{Actor, AuditSource, ListQuery, MessageStatus, Summary},
 };
 
@@ -148,12 +148,11 @@ impl InboxService {
 }
 
 impl SampleEmail {
-    /// An email that this client's policy allows, or else the general one.
-    pub(crate) fn allowed_for(client: Option<(&String, &Client)>, general: &Policy) -> Self {
-        let policy = client.map_or_else(|| general.clone(), |(_, client)| client.policy.applied_to(general));
+    /// An email of this client that its policy allows.
+    pub(crate) fn new(client: &str, policy: &Policy) -> Self {
         let to = address_matching("ada", policy.recipients.first().map_or("example.org", String::as_str));
         Self {
-            client: ClientId::new(client.map_or(DEFAULT_CLIENT, |(name, _)| name.as_str())),
+            client: ClientId::new(client),
             from: address_matching("shop", policy.sender_domains.first().map_or("example.com", String::as_str)),
             is_only_address: policy.recipients.first() == Some(&to),
             to,

@@ -27,6 +27,7 @@ mod resend;
 mod resend_refusal;
 mod suppressed_recipients;
 mod suppressions;
+pub(crate) mod way;
 mod webhooks;
 
 use std::{sync::Arc, time::Duration};

@@ -5,7 +5,6 @@ mod history;
 mod matching;
 mod pending_reason;
 mod summary;
-mod way;
 
 use std::{collections::HashMap, time::Duration};
 
@@ -22,7 +21,6 @@ pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_deli
 pub use matching::matching_recipients;
 pub(crate) use pending_reason::is_scheduled;
 pub(crate) use summary::Disclosure;
-pub(crate) use way::way;
 
 /// Looks up the status of messages.
 #[derive(Clone)]

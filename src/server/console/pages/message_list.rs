@@ -16,7 +16,7 @@ use crate::{
         message::MessageId,
     },
     monitoring::wording::SEARCHED_FIELDS,
-    operations::status::way,
+    operations::operator::way::way,
     server::console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
     store::{ListQuery, PageCursor, SearchText, Summary},
 };
