@@ -175,6 +175,11 @@ pub(super) fn unreadable(reason: impl fmt::Display) -> StoreError {
     StoreError::Unreadable(reason.to_string())
 }
 
+/// Whether the SQLSTATE says that the connection failed, or that the server ended it, has crashed or is starting.
+fn is_unreachable(code: &str) -> bool {
+    code.starts_with("08") || matches!(code, "57P01" | "57P02" | "57P03" | "57P05")
+}
+
 /// Classifies by SQLSTATE (PostgreSQL documentation, appendix A).
 fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
     let code = error.code().unwrap_or_default();
@@ -195,9 +200,7 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
         // A timeout configured on the server: for a statement, a lock or a transaction.
         "57014" | "55P03" | "25P03" | "25P04" => FaultKind::TimedOut,
         OUT_OF_CONNECTIONS => FaultKind::OutOfConnections,
-        // The server is shutting down, has crashed, is starting, or has ended an idle session.
-        "57P01" | "57P02" | "57P03" | "57P05" => FaultKind::Unreachable,
-        code if code.starts_with("08") => FaultKind::Unreachable,
+        code if is_unreachable(code) => FaultKind::Unreachable,
         _ => FaultKind::Other,
     };
     match code.get(..2).unwrap_or_default() {
@@ -331,7 +334,7 @@ impl ConnectError {
 
     /// Whether another try may succeed soon: the server is unreachable, starting, read-only or out of connections.
     pub(super) fn may_succeed_soon(&self) -> bool {
-        self.code.starts_with("08") || [READ_ONLY, OUT_OF_CONNECTIONS, "57P03"].contains(&&*self.code)
+        is_unreachable(&self.code) || [READ_ONLY, OUT_OF_CONNECTIONS].contains(&&*self.code)
     }
 }
 

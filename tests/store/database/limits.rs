@@ -1,4 +1,4 @@
-//! A server that has no connection left, or that its host has made read-only.
+//! A server that has no connection left, that ends connections, or that its host has made read-only.
 
 use std::{
     iter::zip,
@@ -11,11 +11,12 @@ use postrider::{
     store::{FaultKind, Store},
 };
 use secrecy::ExposeSecret as _;
+use tokio::time::{sleep, timeout};
 
 use crate::{
     store::outbox::Draft,
     support::{
-        caller::{email_to, emails, until},
+        caller::{PATIENCE, email_to, emails, until},
         own_server::own_server,
         postgres::Database,
         process::Process,
@@ -41,6 +42,30 @@ async fn calls_share_the_connections_that_the_server_allows() {
         store.close().await;
     }
     assert_eq!(database.count("message").await, 120);
+}
+
+#[tokio::test]
+async fn a_call_succeeds_if_the_server_ends_a_connection_that_is_being_opened() {
+    let server = own_server().await;
+    let database = Database::on(&server).await;
+    let store = database.another_process().await;
+    // Every login reads this table, and the first email opens a connection.
+    let mut lock = database.sql.begin().await.unwrap();
+    sqlx::raw_sql("lock table pg_db_role_setting").execute(&mut *lock).await.unwrap();
+    let end_the_login = async {
+        let terminate = "select pg_terminate_backend(pid) from pg_locks
+            where relation = 'pg_db_role_setting'::regclass and not granted";
+        while sqlx::raw_sql(terminate).fetch_all(&mut *lock).await.unwrap().is_empty() {
+            sleep(Duration::from_millis(10)).await;
+        }
+        lock.rollback().await.unwrap();
+    };
+    let draft = Draft::default();
+    let (_, ended) = tokio::join!(draft.accept(&store.outbox, 1), timeout(PATIENCE, end_the_login));
+
+    ended.expect("a login waits for the lock");
+    assert_eq!(database.count("message").await, 1);
+    store.close().await;
 }
 
 /// A second wait for a connection would take twice the timeout.
