@@ -268,8 +268,11 @@ async fn statements_per_email(site: &mut Site, app: &TestApp, to: &str, place: u
         }
         counts.push(statements.take() - own_statements);
     }
-    counts.sort_unstable();
-    counts[counts.len() / 4]
+    // An email's last statement can be counted with the next email, since its commit shows before its reply arrives.
+    // So a group of emails lacks at most one statement.
+    let mut means: Vec<_> = counts.chunks(4).map(|group| (group.iter().sum::<usize>() + 1) / group.len()).collect();
+    means.sort_unstable();
+    means[means.len() / 4]
 }
 
 #[tokio::test]
