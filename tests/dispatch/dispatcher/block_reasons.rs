@@ -137,18 +137,21 @@ async fn messages_of_a_refused_sender_domain_wait_until_a_probe_succeeds() {
 #[tokio::test]
 async fn a_message_bound_to_one_provider_is_sent_as_soon_as_that_is_turned_on() {
     let (database, first, second) = (Arc::new(Database::new().await), gateway().await, gateway().await);
-    // The provider must be turned off before the first retry, also on a busy machine.
-    let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("retry.pause", "6s");
+    let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("retry.pause", "1h");
     let one = TestApp::start_on(database.clone(), &setup).await;
-    let other = TestApp::start_on(database.clone(), &setup).await;
     first.set_fault(Fault::DropAfterAccept).unwrap();
-    let in_a_while = Some((SystemTime::now() + Duration::from_secs(2 * 60 * 60)).into());
+    // After a lost reply the first provider is failing, so an email goes there only if there is no other.
+    one.set_provider_mode("second", ProviderMode::Off).await.unwrap();
     let stays = one.send(held(email_to("stays@example.net"))).await;
+    one.wait_for(&stays, Status::RequiredResend).await;
+    let in_a_while = Some((SystemTime::now() + Duration::from_secs(2 * 60 * 60)).into());
     let expires = one.send(SendEmailRequest { expire_at: in_a_while, ..held(email_to("ends@example.net")) }).await;
-    for id in [&stays, &expires] {
-        one.wait(id, |status| !status.events.is_empty()).await;
-    }
+    one.wait_for(&expires, Status::RequiredResend).await;
+
+    one.set_provider_mode("second", ProviderMode::On).await.unwrap();
     one.set_provider_mode("first", ProviderMode::Off).await.unwrap();
+    let other = TestApp::start_on(database.clone(), &setup).await;
+    database.end_retry_delays().await;
     until("both wait for it", || async { database.count(BEHIND).await == 2 }).await;
     first.set_fault(Fault::None).unwrap();
     let words = "provider first is turned off by an operator";
