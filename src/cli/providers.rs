@@ -15,11 +15,14 @@ use super::{
 use crate::{
     email::delivery::CheckStep,
     proto::v1::{
-        EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
-        ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
-        TestStep, TestStepResult,
+        CircuitState, EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider,
+        ProviderChain, ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest,
+        TestProviderRequest, TestStep, TestStepResult,
     },
-    provider::health::{Condition, label::ProviderLabel},
+    provider::health::{
+        Condition,
+        label::{ProviderLabel, REFUSES_SENDER},
+    },
 };
 
 /// How often a full test asks for the delivery of its email.
@@ -249,6 +252,9 @@ fn state(provider: &Provider) -> ProviderLabel {
             ProviderLabel::AtDailyLimit
         }
         _ if provider.resting_until.is_some() => ProviderLabel::InCooldown,
+        _ if provider.circuit() == CircuitState::HalfOpen => ProviderLabel::Probing,
+        _ if provider.reason.contains(REFUSES_SENDER) => ProviderLabel::PartlyAvailable,
+        _ if !provider.demotions.is_empty() => ProviderLabel::PartlyDemoted,
         Condition::Working => ProviderLabel::Available,
         Condition::Unknown => ProviderLabel::Untested,
     }
@@ -390,14 +396,14 @@ pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::v1::{CircuitState, ProviderProblem};
+    use crate::proto::v1::ProviderProblem;
 
     fn provider(name: &str, condition: ProviderCondition) -> Provider {
         Provider {
             name: name.into(),
             kind: "http".into(),
             mode: ProviderMode::On.into(),
-            circuit: CircuitState::HalfOpen.into(),
+            circuit: CircuitState::Closed.into(),
             condition: condition.into(),
             ..Provider::default()
         }
@@ -434,6 +440,19 @@ default  no                       primary
     }
 
     #[test]
+    fn a_provider_that_works_only_in_part_has_the_state_that_the_console_shows() {
+        let working = || provider("primary", ProviderCondition::Working);
+        let reason = "provider primary refuses a sender address at shop.example, and is tried again".into();
+        for (provider, expected) in [
+            (Provider { circuit: CircuitState::HalfOpen.into(), ..working() }, "being tested"),
+            (Provider { reason, ..working() }, "refusing a sender"),
+            (Provider { demotions: vec![ProviderDemotion::default()], ..working() }, "demoted for some emails"),
+        ] {
+            assert_eq!(state(&provider).text(), expected);
+        }
+    }
+
+    #[test]
     fn a_demotion_is_printed_with_its_scope_times_and_evidence() {
         let at = |seconds: i64| Some(prost_types::Timestamp { seconds: 1_796_126_400 + seconds, nanos: 0 });
         let demotion = ProviderDemotion {
@@ -459,7 +478,8 @@ primary   emails to example.net  2026-12-01T12:01:00Z  2026-12-01T12:00:00Z  3 a
 
     #[test]
     fn missing_values_are_null_in_json() {
-        let json = provider_json(&provider("primary", ProviderCondition::Unspecified), &[]);
+        let provider = provider("primary", ProviderCondition::Unspecified);
+        let json = provider_json(&Provider { circuit: CircuitState::HalfOpen.into(), ..provider }, &[]);
         assert_eq!((&json["circuit"], &json["condition"]), (&json!("half-open"), &json!("unknown")));
         assert!(["resting_until", "reason", "worked_at", "problem"].iter().all(|key| json[key].is_null()));
     }

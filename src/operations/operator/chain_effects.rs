@@ -57,7 +57,7 @@ impl Operator {
             let others = members.iter().filter(|member| **member != name).filter_map(|other| find_view(views, other));
             let alternative = best_alternative(others, &scope);
             let text = match &alternative {
-                None => "has no other available provider".to_owned(),
+                None => "has no other provider that can send".to_owned(),
                 Some(Alternative { label: ProviderLabel::Available, names, .. }) => format!("continues with {names}"),
                 Some(Alternative { label, names, .. }) => format!("depends on {names}, which is {}", label.text()),
             };

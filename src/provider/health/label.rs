@@ -1,5 +1,8 @@
 //! The names of the states of a provider. The inbox, the console and the commands share them.
 
+/// How the API's field `reason` says that a provider is [`ProviderLabel::PartlyAvailable`]. No other field shows that.
+pub(crate) const REFUSES_SENDER: &str = "refuses a sender address";
+
 /// The state of a provider as people are shown it, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ProviderLabel {

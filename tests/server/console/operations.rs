@@ -40,7 +40,7 @@ async fn a_provider_is_turned_off_and_on_while_emails_flow_and_each_arrives_once
 
         browser.click("More about backup").await;
         browser.press("Turn off…").await;
-        browser.sees("Chain default has no other available provider.").await;
+        browser.sees("Chain default has no other provider that can send.").await;
         browser.press("Go back").await;
         browser.press("Turn on").await;
         mode_takes_effect(&system, "on", "primary").await;
