@@ -47,6 +47,10 @@ impl Situation {
             (Code::RoleMissing, Code::FewPartitions | Code::ContentStoreNotSwept) => {
                 lead_subject.name.as_deref() == Some(Role::Maintain.as_str())
             }
+            (Code::NothingSent, Code::NothingSent) => {
+                [lead, problem].iter().all(|stop| stop.summary.starts_with(NO_PROVIDER))
+                    && self.providers_of(problem).any(|name| self.providers_of(lead).any(|other| other == name))
+            }
             (Code::NothingSent, Code::LaneDelayed) => lead.supersedes(problem),
             // Only an outage in which emails are rejected has messages of its own.
             (Code::NothingSent, Code::MessagesFailed) => lead.messages.is_some() && self.is_in_chain(problem, lead),
@@ -68,9 +72,14 @@ impl Situation {
 
     /// Whether the provider of one problem is in the chain of another. A problem without a chain is about all chains.
     fn is_in_chain(&self, of_provider: &Problem, of_chain: &Problem) -> bool {
-        let Some(chain) = &of_chain.subject.chain else { return true };
-        let mut routes = self.routes.iter().filter(|route| route.chain == *chain);
-        routes.any(|route| of_provider.subject.provider.as_ref().is_some_and(|name| route.providers.contains(name)))
+        of_chain.subject.chain.is_none()
+            || self.providers_of(of_chain).any(|name| of_provider.subject.provider.as_ref() == Some(name))
+    }
+
+    /// The providers in the chain that a problem names.
+    fn providers_of(&self, problem: &Problem) -> impl Iterator<Item = &String> {
+        let routes = self.routes.iter().filter(|route| problem.subject.chain.as_ref() == Some(&route.chain));
+        routes.flat_map(|route| &route.providers)
     }
 }
 

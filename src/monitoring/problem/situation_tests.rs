@@ -96,6 +96,17 @@ fn problems_with_one_cause_are_one_incident() {
 }
 
 #[test]
+fn a_provider_that_stops_several_chains_is_shown_alone() {
+    let situation = Situation::new(&[], vec![route("a", &[], &[]), route("b", &[], &[])]);
+    let mut problems = problems(&["!NOTHING_SENT chain=a", "!NOTHING_SENT chain=b", "!PROVIDER_FAILING provider=p"]);
+    problems[0].summary = "No provider of chain a can send".to_owned();
+    problems[1].summary = "No provider of chain b can send".to_owned();
+    let incidents = situation.incidents(&problems);
+    let shown = Vec::from_iter(incidents.iter().flat_map(|incident| incident.problems()).map(|problem| problem.code));
+    assert_eq!(shown, [ProblemCode::ProviderFailing]);
+}
+
+#[test]
 fn a_command_follows_the_sentence_that_refers_to_it() {
     for (next_step, expected) in [
         ("", ""),
