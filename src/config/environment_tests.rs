@@ -170,15 +170,21 @@ fn the_environment_alone_gives_the_same_settings_as_a_file_with_every_key() {
 
 #[test]
 fn a_table_from_the_environment_has_its_settings_named_as_variables() {
+    let folder = tempfile::tempdir().unwrap();
+    let password_file = folder.path().join("password");
+    std::fs::write(&password_file, "s3cret").unwrap();
     let variables = [
         ("DATABASE_URL", "postgres://postrider@127.0.0.1/postrider"),
         ("POSTRIDER_PROVIDERS__MAIN__KIND", "smtp"),
         ("POSTRIDER_PROVIDERS__MAIN__HOST", "127.0.0.1"),
+        ("POSTRIDER_PROVIDERS__MAIN__USERNAME", "shop"),
+        ("POSTRIDER_PROVIDERS__MAIN__PASSWORD_FILE", password_file.to_str().unwrap()),
     ];
-    let settings = super::load_in(tempfile::tempdir().unwrap().path(), None, variables).unwrap();
+    let settings = super::load_in(folder.path(), None, variables).unwrap();
     for (path, expected) in [
         ("providers.main", Some("`POSTRIDER_PROVIDERS__MAIN__*`")),
         ("providers.main.ca_file", Some("`POSTRIDER_PROVIDERS__MAIN__CA_FILE`")),
+        ("providers.main.password", Some("the file that `POSTRIDER_PROVIDERS__MAIN__PASSWORD_FILE` names")),
         ("database.schema", None),
     ] {
         assert_eq!(settings.variables.describe(path).as_deref(), expected);

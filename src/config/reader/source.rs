@@ -183,7 +183,11 @@ impl Variables {
     /// Says where in the environment a setting or table is changed, with names in backticks; `None` if it belongs in
     /// the file. A setting that is not given belongs where its table is.
     pub(crate) fn describe(&self, path: &str) -> Option<String> {
-        let own = self.0.get(path).or_else(|| self.0.get(&format!("{path}_file")));
+        let file = self.0.get(&format!("{path}_file"));
+        if let Some(variable) = file.filter(|variable| variable.contains(SEPARATOR)) {
+            return Some(format!("the file that `{variable}` names"));
+        }
+        let own = self.0.get(path).or(file);
         let variable = own.or_else(|| path.rmatch_indices('.').find_map(|(end, _)| self.0.get(&path[..end])))?;
         let by_path = table_variable(&path.replace('.', SEPARATOR).replace('-', "_"));
         Some(if !variable.contains(SEPARATOR) {

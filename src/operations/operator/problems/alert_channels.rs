@@ -20,8 +20,8 @@ pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, ReadError>
     }
     for failing in operator.store.cluster.failing_channels().await? {
         let (way, causes) = match Channel::parse(&failing.channel).filter(|channel| channels.contains(channel)) {
-            Some(Channel::Email) => ("by email", "that a provider works, and then alerts.from and alerts.to"),
-            Some(Channel::Webhook) => ("to the webhook", "alerts.webhook_url and alerts.webhook_format"),
+            Some(Channel::Email) => ("by email", "that a provider works, and then `alerts.from` and `alerts.to`"),
+            Some(Channel::Webhook) => ("to the webhook", "`alerts.webhook_url` and `alerts.webhook_format`"),
             None => continue,
         };
         let summary = format!("Notices about problems could not be sent {way}");

@@ -2,7 +2,7 @@
 
 use super::{RELOAD, some_names};
 use crate::{
-    config::{self, ProviderKind},
+    config::{self, ProviderKind, SmtpTls},
     email::delivery::HealthCause,
     operations::operator::{ProviderLabel, ProviderView},
     provider::health::{ProblemOrigin, UnavailableReason},
@@ -78,7 +78,7 @@ impl Diagnosis {
             let cause = "has our account in a sandbox, which delivers to few addresses or none";
             Self { without_fallback: "may be lost", ..Self::new(cause, "Switch to a live account at the provider.") }
         } else {
-            Self::of_other_fault(view, cause)
+            Self::of_other_fault(view, cause, settings)
         }
     }
 
@@ -103,8 +103,10 @@ impl Diagnosis {
                 format!("If it expects STARTTLS, set {tls} to \"starttls\", {RELOAD}."),
             )
         } else if *cause == HealthCause::NO_STARTTLS {
-            let action =
-                format!("Use a port with TLS, or in a network that you trust set {tls} to \"none\", {RELOAD}.");
+            let action = format!(
+                "Set `providers.{name}.port` to a port with STARTTLS, {RELOAD}. Without a login, and in a network \
+                 that you trust, you can set {tls} to \"none\" instead."
+            );
             Self::new("offers no STARTTLS on this port", action)
         } else if *cause == HealthCause::LOGIN_OR_TLS_REQUIRED {
             let action = format!("As its reply asks, set {tls} to \"starttls\" or add a login, {RELOAD}.");
@@ -114,10 +116,12 @@ impl Diagnosis {
         })
     }
 
-    fn of_other_fault(view: &ProviderView, cause: &HealthCause) -> Self {
+    fn of_other_fault(view: &ProviderView, cause: &HealthCause, settings: Option<&config::Provider>) -> Self {
         let name = &view.provider.name;
         let has_worked = view.provider.assessment.worked_at.is_some();
-        if *cause == HealthCause::NO_GREETING && !has_worked {
+        let kind = settings.map(|settings| &settings.kind);
+        let has_implicit_tls = matches!(kind, Some(ProviderKind::Smtp(smtp)) if smtp.tls == SmtpTls::Implicit);
+        if *cause == HealthCause::NO_GREETING && !has_worked && !has_implicit_tls {
             let action =
                 format!("If it expects TLS from the start, set `providers.{name}.tls` to \"implicit\", {RELOAD}.");
             return Self::new("sends no greeting on this port", action);
