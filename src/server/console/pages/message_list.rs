@@ -214,7 +214,7 @@ fn row(context: &PageContext, message: &Summary, way: Option<&String>, rows: Row
             }
             td data-label="Way" {
                 @if let Some(way) = way.filter(|way| !way.is_empty()) {
-                    (way) (receiver_answer(context, message).unwrap_or_default())
+                    (way) (receiver_answer(context, message, way).unwrap_or_default())
                 } @else if let Some(code) = &message.last_code {
                     span.code { (context.hide_if_address(code)) }
                 }
@@ -262,8 +262,12 @@ fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [Str
 }
 
 /// The receiver's answer, if a sent message has bounced or is delayed.
-fn receiver_answer(context: &PageContext, message: &Summary) -> Option<Markup> {
+fn receiver_answer(context: &PageContext, message: &Summary, way: &str) -> Option<Markup> {
     let event = message.delivery.as_ref().filter(|_| is_undelivered(message))?;
     let (_, headline) = delivery_event(event);
-    Some(html! { ": " (headline) " " small.reply { (answer(context, &event.code, &event.detail)) } })
+    let is_from_last = way.rsplit(' ').next() == Some(event.provider.as_str());
+    Some(html! {
+        @if !is_from_last { "; " (event.provider) }
+        ": " (headline) " " small.reply { (answer(context, &event.code, &event.detail)) }
+    })
 }
