@@ -11,7 +11,7 @@ use postrider::{
 };
 use time::OffsetDateTime;
 
-use super::{Draft, attempt, begin, claim, claimed_one, let_leases_run_out, settlement};
+use super::{Draft, attempt, begin, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement};
 use crate::{operations::events::reports::record, support::postgres::Database};
 
 const POLICIES: [UnknownOutcome; 2] = [UnknownOutcome::Resend, UnknownOutcome::Hold];
@@ -87,6 +87,28 @@ async fn every_kind_of_event_settles_a_timeout_whichever_is_stored_first() {
                 assert_eq!(status(&db, &claimed).await, Status::SuccessSent, "{case}");
             }
         }
+    }
+}
+
+#[tokio::test]
+async fn an_event_that_overtakes_the_reply_of_the_backup_is_not_credited_to_the_first_provider() {
+    let db = Database::new().await;
+    for is_during_attempt in [true, false] {
+        let first = claimed_one(&db, &Draft::default()).await;
+        settle(&db, &first, &[OutcomeClass::OutcomeUnknown]).await;
+        let_delays_pass(&db).await;
+        let second = ClaimedMessage { provider: ProviderName::new("backup"), ..claim(&db.outbox, 1).await.remove(0) };
+        begin(&db, &second).await;
+        if !is_during_attempt {
+            db.execute("update pending set begun_at = now() + interval '1 hour'").await;
+        }
+        report(&db, &second, "backup", DeliveryEventKind::Delivered, "").await;
+        let expected = if is_during_attempt { Status::InProcess } else { Status::SuccessSent };
+        assert_eq!(status(&db, &second).await, expected);
+
+        db.outbox.settle(&[settlement(&second, 1, vec![attempt("backup", &[OutcomeClass::Accepted])])]).await.unwrap();
+        assert_eq!(status(&db, &second).await, Status::SuccessSent);
+        assert_eq!(db.count("event where code = 'event'").await, i64::from(!is_during_attempt));
     }
 }
 

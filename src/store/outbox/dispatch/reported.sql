@@ -4,12 +4,15 @@
 --  $1, $2, $3  the messages, and the lowest and the highest id, so that only the partitions between them are read
 --  $4          whether an attempt in progress counts as unknown. It always does once its lease has expired
 with unsettled as materialized (
-    select found.id, found.open_recipients, found.is_failed, found.rounds, found.provider, found.interrupted_at
+    select
+        found.id, found.open_recipients, found.is_failed, found.rounds, found.provider, found.begun_at,
+        found.interrupted_at
     from unnest($1::uuid[]) as wanted (id)
     -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     cross join lateral (
         select
             pending.id, pending.open_recipients, pending.rounds, pending.provider, pending.unknown_since,
+            pending.begun_at,
             pending.failed_at is not null as is_failed,
             case when $4::boolean or pending.due_at <= now() then pending.begun_at end as interrupted_at
         from pending
@@ -54,8 +57,15 @@ cross join lateral (
         and report.recipient_index = recipient.index
     -- An email that has arrived needs no further proof. A bounce or a delay must fit the attempt, because providers
     -- also report emails that they have refused in another attempt.
-    where report.kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED')
-        or (report.provider = attempt.provider and report.received_at >= attempt.at)
+    where (
+            report.kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED')
+            or (report.provider = attempt.provider and report.received_at >= attempt.at)
+        )
+        -- An event can overtake the reply to the current attempt. It says nothing about an earlier provider.
+        and (
+            report.provider = attempt.provider
+            or (report.provider = unsettled.provider and report.received_at >= unsettled.begun_at) is not true
+        )
     order by report.provider = attempt.provider desc, report.received_at, attempt.at
     limit 1
 ) as shown
