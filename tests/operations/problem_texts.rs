@@ -107,6 +107,15 @@ async fn a_fault_of_tls_names_its_cause_and_its_setting() {
 }
 
 #[tokio::test]
+async fn an_api_without_tls_at_an_https_url_names_the_url() {
+    let plain = relay("none").await;
+    let problem = problem_after_test(&Setup::new().http("main", &format!("https://{}", plain.address()))).await;
+    assert_eq!(problem.summary, "Provider main answers without TLS on this port");
+    assert!(problem.next_step.starts_with("Correct `providers.main.url`"), "{problem:#?}");
+    assert!(!problem.reply.contains("InvalidContentType"), "{problem:#?}");
+}
+
+#[tokio::test]
 async fn a_gateway_that_refuses_its_token_with_a_code_of_its_own_names_the_token() {
     let refusal = response(401, "", &json!({"error": {"code": "BAD_TOKEN"}}).to_string());
     let peer = HttpPeer::start(&[Behaviour::Answer(refusal)]).await.scripting_checks();

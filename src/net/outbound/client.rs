@@ -226,6 +226,13 @@ impl RequestFailure {
             return failure;
         }
 
+        let no_tls = rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType);
+        if error_chain(error).any(|cause| cause.downcast_ref() == Some(&no_tls)) && matches!(step, FailedStep::Connect)
+        {
+            let detail = "the server answers without TLS".to_owned();
+            return Self::Broken { code: "tls", detail, cause: Some(HealthCause::NO_TLS) };
+        }
+
         let (code, cause) = match step {
             FailedStep::Resolve => ("dns", Some(HealthCause::new("host name not found"))),
             FailedStep::Exchange => ("connection_lost", Some(HealthCause::new("connection lost"))),

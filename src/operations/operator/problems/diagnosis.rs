@@ -69,6 +69,8 @@ impl Diagnosis {
             Self::new("does not let our IP address send", "Allow the IP address of Postrider at the provider.")
         } else if *cause == HealthCause::QUOTA_USED_UP {
             Self::quota_used_up()
+        } else if *cause == HealthCause::NO_TLS && view.provider.kind != "smtp" {
+            Self::new("answers without TLS on this port", format!("Correct `providers.{name}.url`, {RELOAD}."))
         } else if let Some(diagnosis) = Self::of_tls(name, cause) {
             diagnosis
         } else if *cause == HealthCause::ALL_INVALID {
