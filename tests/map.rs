@@ -39,7 +39,7 @@ operations::alerts: operations::operator operations::notice store monitoring::pr
 operations::operator: operations::status operations::notice operations::checks operations::suppression_csv intake
     store provider provider::health net monitoring::problem monitoring::readiness monitoring::wording email::eml
     email::policy email::delivery email::message
-operations::status: intake store provider::health email::delivery email::message
+operations::status: intake store provider::health monitoring::wording email::delivery email::message
 operations::notice: operations::webhooks operations::checks dispatch::chain store provider provider::health
     monitoring::problem email::delivery email::message
 operations::webhooks: store net::outbound email::delivery email::message

@@ -11,7 +11,7 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
     providers::{exit_status_of_tests, time_to_second},
-    table::line_width,
+    table::{line_width, wrapped},
     values::{enum_name, or_null},
 };
 use crate::{
@@ -177,12 +177,6 @@ fn problem_text(label: &str, problem: &Problem, width: usize) -> String {
         text += &format!("{name:<9} {}\n", value.replace('\n', &format!("\n{INDENT}")));
     }
     text
-}
-
-/// Breaks lines only at spaces, so that names, options and URLs can be copied.
-fn wrapped(text: &str, width: usize, line_break: &str) -> String {
-    let options = textwrap::Options::new(width).break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
-    textwrap::wrap(text, options).join(line_break)
 }
 
 #[cfg(test)]

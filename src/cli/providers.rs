@@ -10,6 +10,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient, seconds_parser},
     output::{Format, cell, clear_progress, show_progress, table},
+    table::{line_width, wrapped},
     values::{enum_name, or_null, time_text},
 };
 use crate::{
@@ -351,7 +352,8 @@ fn providers_text(response: &ListProvidersResponse) -> String {
         parts.push(table(["PROVIDER", "USED TODAY (UTC)", "DAILY LIMIT"], rows));
     }
     let unwatched = providers.iter().filter(|provider| !provider.not_watched.is_empty());
-    let notes: String = unwatched.map(|provider| format!("{}: {}\n", provider.name, provider.not_watched)).collect();
+    let notes: String =
+        unwatched.map(|provider| note(&format!("{}: {}", provider.name, provider.not_watched))).collect();
     if !notes.is_empty() {
         parts.push(notes);
     }
@@ -374,10 +376,15 @@ fn provider_row(provider: &Provider) -> [String; 5] {
 /// Its problem, or else why it is skipped.
 fn problem_text(provider: &Provider) -> Option<String> {
     let Some(problem) = &provider.problem else {
-        return (!provider.reason.is_empty()).then(|| format!("{}\n", provider.reason));
+        return (!provider.reason.is_empty()).then(|| note(&provider.reason));
     };
-    let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
-    Some(format!("{}: {}{reply}\n", provider.name, problem.summary))
+    let text = format!("{}: {}\n{}", provider.name, problem.summary, problem.reply);
+    Some(note(text.trim_end()))
+}
+
+/// Fits a text to the terminal, and indents all lines but the first.
+fn note(text: &str) -> String {
+    wrapped(text, line_width().unwrap_or(usize::MAX).saturating_sub(2), "\n  ") + "\n"
 }
 
 fn daily_limit_row(provider: &Provider) -> [String; 3] {

@@ -6,7 +6,10 @@ use super::{
     ExitStatus, output,
     values::{enum_name, or_null, status_name, time_cell, time_text},
 };
-use crate::proto::v1::{self, GetStatusResponse};
+use crate::{
+    monitoring::wording,
+    proto::v1::{self, GetStatusResponse},
+};
 
 pub(super) fn exit_status(status: v1::Status) -> ExitStatus {
     match status {
@@ -97,8 +100,8 @@ pub(super) fn change_text(before: Option<&GetStatusResponse>, message: &GetStatu
     let printed_events = before.map(|before| before.events.as_slice()).unwrap_or_default();
     let new_events = message.events.iter().filter(|event| !printed_events.contains(event));
     let mut lines: Vec<String> = new_events.map(event_line).collect();
-    let waiting_for = enclosed("  waiting for ", &message.waiting_for, "");
-    lines.push(headline(message) + &waiting_for);
+    let waiting = if message.waiting_for.is_empty() { String::new() } else { wording::waiting(&message.waiting_for) };
+    lines.push(headline(message) + &enclosed("  ", &waiting, ""));
     lines.join("\n") + "\n"
 }
 

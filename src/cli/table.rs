@@ -115,6 +115,12 @@ pub(super) fn line_width() -> Option<usize> {
     from_variable.or_else(|| terminal_size_of(io::stdout()).map(|(width, _)| width.0.into()))
 }
 
+/// Breaks lines only at spaces, so that names, options and URLs can be copied.
+pub(super) fn wrapped(text: &str, width: usize, line_break: &str) -> String {
+    let options = textwrap::Options::new(width).break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::wrap(text, options).join(line_break)
+}
+
 fn line(row: &[String], widths: &[Option<usize>]) -> String {
     let cells: Vec<String> = row.iter().zip(widths).filter_map(|(text, width)| Some(fit(text, (*width)?))).collect();
     format!("{}\n", cells.join(GAP).trim_end())

@@ -36,6 +36,13 @@ pub(crate) fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
+/// Introduces the API's field `waiting_for`, which names a thing or is a clause about a provider: "waiting for a free
+/// dispatcher", "waiting because provider main is turned off".
+pub(crate) fn waiting(reason: &str) -> String {
+    let is_thing = ["a ", "the ", "its ", "round ", "manual action"].iter().any(|start| reason.starts_with(start));
+    format!("waiting {} {reason}", if is_thing { "for" } else { "because" })
+}
+
 /// Formats a number with thousands separators: "1,234,567".
 pub(crate) fn number(number: u64) -> String {
     if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
@@ -107,6 +114,13 @@ mod tests {
     fn durations_are_written_in_their_largest_units() {
         let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
         assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn a_message_waits_for_a_thing_or_because_of_a_state() {
+        assert_eq!(waiting("a free dispatcher"), "waiting for a free dispatcher");
+        assert_eq!(waiting("provider main is turned off"), "waiting because provider main is turned off");
+        assert_eq!(waiting("quota of provider main is used up"), "waiting because quota of provider main is used up");
     }
 
     #[test]

@@ -106,6 +106,8 @@ async fn a_list_fits_the_columns_and_is_whole_in_a_pipe() {
             assert!(shown.contains(kept) && shown.lines().all(|line| line.width() <= width), "{width}:\n{shown}");
         }
     }
+    let providers = list("providers", "40").await;
+    assert!(providers.contains("gateway: Deliveries are not watched:\n  its events are not set up.\n"), "{providers}");
     let shown = list("list", "80").await;
     assert!(shown.contains("Z  anna@example.com  ご注文") && shown.ends_with("…\n"), "{shown}");
     assert_eq!((shown.lines().count(), list("list", "160").await.lines().count()), (4, 2));

@@ -7,6 +7,7 @@ use crate::{
     email::delivery::{
         BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code,
     },
+    monitoring::wording,
     primitives::rfc3339,
     store::MessageStatus,
 };
@@ -91,13 +92,14 @@ fn describe_not_sent(
     disclosure: Disclosure,
 ) -> String {
     let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
+    let waiting = wording::waiting(waiting_for);
     let text = match (message.status, reply) {
         (Status::Canceled, _) => "Canceled before it was sent".to_owned(),
         (Status::Expired, _) => "Expired before it could be sent".to_owned(),
-        (Status::InProcess, _) => format!("Being sent: waiting for {waiting_for}"),
+        (Status::InProcess, _) => format!("Being sent: {waiting}"),
         (status, reply) if status.is_failed() => format!("Needs {waiting_for}{}", reply.unwrap_or_default()),
-        (_, Some(reply)) => format!("The last attempt failed{reply}; waiting for {waiting_for}"),
-        (_, None) => format!("Not sent yet: waiting for {waiting_for}"),
+        (_, Some(reply)) => format!("The last attempt failed{reply}; {waiting}"),
+        (_, None) => format!("Not sent yet: {waiting}"),
     };
     match all {
         [only] => match only.delivery {

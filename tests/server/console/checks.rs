@@ -12,9 +12,11 @@ use crate::support::{
 async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     let system = System::start_unchecked().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    visitor.get("").await.assert(200, "Not known to work yet : primary, backup.");
+    let overview = visitor.get("").await;
+    overview.assert(200, "Not known to work yet : primary, backup.");
+    overview.assert(200, "A backup provider Test the providers…");
     let page = visitor.get("providers").await;
-    for text in ["backup Not known to work", "Last email accepted Not used yet"] {
+    for text in ["backup Not known to work", "Last email accepted None yet"] {
         page.assert(200, text);
     }
     visitor.get("test-provider?provider=backup").await.assert(200, "Test provider backup");

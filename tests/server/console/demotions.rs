@@ -36,6 +36,18 @@ fn link_to(body: &str, page: &str) -> String {
 }
 
 #[tokio::test]
+async fn a_block_says_so_if_its_emails_are_sent_again_automatically() {
+    let system = System::start_on(Database::new().await, |setup| setup.set("policy.resend_blocked", true)).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    for (reason, is_automatic) in [(BLOCKED, true), (DemotionReason::Silent, false)] {
+        set_demotions(&system, "primary", &[demotion(reason, None)]).await;
+        let text = visitor.get("").await.text();
+        assert_eq!(text.contains("sends bounced emails again by itself"), is_automatic, "{text}");
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others_go() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
@@ -64,6 +76,7 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
         overview.assert(200, " go through backup.");
         overview.assert(200, "Since 2020-01-02 10:00:00");
         overview.assert(200, "(1) Overview");
+        assert!(!overview.text().contains("again by itself"), "{}", overview.text());
         let filter = format!("provider=primary&{filter}&accepted_after=2020-01-02T10%3A00%3A00");
         for (page, text) in [("messages", "No message matches"), ("resend-all", "Nothing to send again")] {
             assert_eq!(link_to(&overview.body, page), format!("{page}?{filter}"));

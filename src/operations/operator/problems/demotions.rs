@@ -230,6 +230,10 @@ fn demotion_problem(
              since `checks.to` names no address for test emails."
         ));
     }
+    let has_bounces = reported_cause(demotion).is_some() && !demotion.is_deferral;
+    if should_resend && has_bounces && snapshot.settings.policy.resend_blocked {
+        sentences.push("Postrider sends bounced emails again by itself, so few or none may be left.".to_owned());
+    }
     // The emails of a sender domain without a webhook have no event either.
     if should_resend && demotion.is_silence() && watch.has_unwatched_senders {
         let text =

@@ -90,7 +90,7 @@ fn card(context: &PageContext, view: &ProviderView, problem: Option<&Problem>, f
                 @if let Some(problem) = problem { (problems::notice(context, problem)) }
             }
             dl {
-                dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "Not used yet")) }
+                dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "None yet")) }
                 dt { "URL for its events" }
                 @if let Some((url, remark)) = context.settings.events_url(&provider.name) {
                     dd { code { (url) } @if let Some(remark) = remark { " (" (remark) ")" } }

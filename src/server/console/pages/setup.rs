@@ -42,14 +42,17 @@ pub(crate) fn steps(context: &PageContext, views: &[ProviderView]) -> Markup {
     let providers = Vec::from_iter(views.iter().map(|view| &view.provider));
     let working = Vec::from_iter(providers.iter().filter(|one| has_worked(one)).map(|one| one.name.as_str()));
     let has_sent = providers.iter().any(|provider| provider.accepted_at.is_some());
-    let has_backup = context.operator().chains(providers.iter().copied()).iter().any(|chain| has_two(chain, &working));
+    let chains = context.operator().chains(providers.iter().copied());
+    let has_backup = chains.iter().any(|chain| has_two(chain, &working));
+    let all = Vec::from_iter(providers.iter().map(|provider| provider.name.as_str()));
+    let is_backup_added = chains.iter().any(|chain| has_two(chain, &all));
     let has_events = providers.iter().any(|provider| provider.last_event_at.is_some());
     let test_email = link("test-provider", &[("provider", working.first().copied().unwrap_or_default())]);
     let (test, add) = (("Test the providers…", "test-provider"), "setup#providers");
     let steps = [
         ("A working provider", !working.is_empty(), if providers.is_empty() { ("Add a provider", add) } else { test }),
         ("The first email", has_sent, ("Send a test email…", test_email.as_str())),
-        ("A backup provider", has_backup, ("Add a backup", add)),
+        ("A backup provider", has_backup, if is_backup_added { test } else { ("Add a backup", add) }),
         ("Delivery events", has_events, ("Receive events", "setup#events")),
         ("Alerts", context.settings.alerts.is_enabled(), ("Set up alerts", "setup#alerts")),
     ];
