@@ -244,7 +244,7 @@ impl Worker {
             self.block_reasons.record(block_reason);
         }
         for (lane, due_at) in batch.due_times_for_others {
-            self.notifier.add_due_for_others(lane, due_at);
+            self.notifier.hand_over(lane, due_at);
         }
         for (lane, due_at) in batch.due_times {
             self.notifier.add_due(lane, due_at);

@@ -35,6 +35,8 @@ struct Shared {
     /// The notifications that are still to be sent to other processes.
     for_others: Mutex<PeerMessage>,
     peer_message_ready: Notify,
+    /// The due times that only other processes are to act on. A process also receives its own notifications.
+    handed_over: Mutex<BTreeSet<(OffsetDateTime, LaneId)>>,
     listening: AtomicBool,
     /// The notifications from other processes that this one has not read yet.
     received: Mutex<PeerEvents>,
@@ -107,8 +109,18 @@ impl Notifier {
         self.add_due_for_others(lane, due_at);
     }
 
-    /// Tells only the dispatchers of other processes that a message is due in that lane.
-    pub(crate) fn add_due_for_others(&self, lane: LaneId, due_at: OffsetDateTime) {
+    /// Tells only the dispatchers of other processes when a message will be due in that lane.
+    pub(crate) fn hand_over(&self, lane: LaneId, due_at: OffsetDateTime) {
+        let now = self.shared.clock.now();
+        let mut handed_over = self.shared.handed_over.lock();
+        handed_over.retain(|(due_at, _)| *due_at > now);
+        // A notification has only milliseconds.
+        handed_over.insert((due_at.truncate_to_millisecond(), lane));
+        drop(handed_over);
+        self.add_due_for_others(lane, due_at);
+    }
+
+    fn add_due_for_others(&self, lane: LaneId, due_at: OffsetDateTime) {
         let mut for_others = self.shared.for_others.lock();
         let earliest = for_others.lanes.entry(lane).or_insert(due_at);
         *earliest = due_at.min(*earliest);
@@ -248,6 +260,12 @@ impl Notifier {
         received.providers |= events.providers;
         drop(received);
         self.shared.has_received.notify_one();
+    }
+
+    pub(in crate::store) fn receive_due(&self, lane: LaneId, due_at: OffsetDateTime) {
+        if !self.shared.handed_over.lock().remove(&(due_at, lane)) {
+            self.add_due(lane, due_at);
+        }
     }
 
     pub(in crate::store) fn receive_test_request(&self) {

@@ -106,7 +106,7 @@ fn decode(payload: &str, notifier: &Notifier) {
             (MEMBERSHIP, _) => notifier.receive(PeerEvents { membership: true, ..PeerEvents::default() }),
             (PROVIDERS, _) => notifier.receive(PeerEvents { providers: true, ..PeerEvents::default() }),
             (TEST_REQUEST, _) => notifier.receive_test_request(),
-            (_, Some((lane, due_at))) => notifier.add_due(lane, due_at),
+            (_, Some((lane, due_at))) => notifier.receive_due(lane, due_at),
             (_, None) => notifier.rescan(),
         }
     }
@@ -195,6 +195,17 @@ mod tests {
             let notifier = Notifier::new(Clock::default());
             decode(strange, &notifier);
             assert!(notifier.take().rescan, "{strange}");
+        }
+    }
+
+    #[test]
+    fn a_handover_wakes_the_other_processes_and_not_its_sender() {
+        let (sender, other) = (Notifier::default(), Notifier::default());
+        sender.hand_over(LaneId::new(7), OffsetDateTime::now_utc() + Duration::HOUR);
+        let payload = encode(&sender.take_for_others()).expect("a notification");
+        for (notifier, due_times) in [(sender, 0), (other, 1)] {
+            decode(&payload, &notifier);
+            assert_eq!(notifier.take().later.len(), due_times);
         }
     }
 }
