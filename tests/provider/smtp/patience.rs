@@ -27,6 +27,12 @@ fn adapter(relay: &SmtpPeer) -> SmtpProvider {
     provider(&Settings { command_timeout: None, data_timeout: None, username, ..settings(relay.address) })
 }
 
+/// A relay that greets only its first connection. Otherwise a second one could send the email before the patience ends.
+async fn silent_after(first: Script) -> SmtpPeer {
+    let silent = Script::default().on("banner", Action::Silence);
+    SmtpPeer::start([first].into_iter().chain(vec![silent; 10])).await
+}
+
 fn with_patience(request: SendRequest) -> SendRequest {
     let patience = Patience { before_content: Some(BEFORE_CONTENT), after_content: Some(AFTER_CONTENT) };
     SendRequest { patience, deadline: Instant::now() + Duration::from_hours(1), ..request }
@@ -59,7 +65,7 @@ fn assert_not_sent(outcome: &Outcome, moment: &str) {
 #[tokio::test]
 async fn silence_before_the_content_means_not_sent() {
     for moment in ["banner", "EHLO", "AUTH", "MAIL", "RCPT", "DATA"] {
-        let relay = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
+        let relay = silent_after(Script::default().on(moment, Action::Silence)).await;
         let has_seen =
             |seen: &ServerLog| if moment == "banner" { !seen.commands.is_empty() } else { count(seen, moment) > 0 };
         assert_not_sent(&send_and_skip(&adapter(&relay), &relay, has_seen, BEFORE_CONTENT).await, moment);
@@ -68,7 +74,7 @@ async fn silence_before_the_content_means_not_sent() {
 
 #[tokio::test]
 async fn silence_on_a_pooled_connection_means_not_sent() {
-    let relay = SmtpPeer::start([Script::default().on("MAIL", Action::Usual).on("MAIL", Action::Silence)]).await;
+    let relay = silent_after(Script::default().on("MAIL", Action::Usual).on("MAIL", Action::Silence)).await;
     let adapter = adapter(&relay);
     assert_eq!(classes(&adapter.send(message()).await), [OutcomeClass::Accepted]);
     let outcome = send_and_skip(&adapter, &relay, |seen| count(seen, "MAIL") == 2, BEFORE_CONTENT).await;
