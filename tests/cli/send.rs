@@ -15,7 +15,10 @@ use tokio::{
 use uuid::Uuid;
 
 use super::{EMAIL, service};
-use crate::support::program::{NOBODY, Program, postrider, run, run_with_input};
+use crate::support::{
+    port::ReservedPort,
+    program::{NOBODY, Program, postrider, run, run_with_input},
+};
 
 const PDF: &[u8] = b"%PDF-1.7\n\0\xff\r\n.\r\n%%EOF";
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR";
@@ -309,8 +312,8 @@ async fn wrong_arguments_and_files_are_named_and_exit_with_2() {
 
 #[tokio::test]
 async fn an_unreachable_service_may_be_retried() {
-    let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
-    let address = format!("http://{free}");
+    let closed = ReservedPort::any();
+    let address = format!("http://{}", closed.address);
     for arguments in [&EMAIL[..], &["status", "01a231ab-bfb8-7e39-84bf-7aabb408eade"]] {
         let output = run(postrider([arguments, &["--address", &address]].concat())).await;
         assert_eq!((output.code, output.out.as_str()), (3, ""), "{output:?}");

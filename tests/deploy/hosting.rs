@@ -2,7 +2,7 @@
 //!
 //! The platform is nginx, which speaks HTTP/1.1 to Postrider, and a PgBouncer that an application uses too.
 
-use std::{collections::BTreeMap, env, fs, net::TcpListener, process::Stdio, str::FromStr as _};
+use std::{collections::BTreeMap, env, fs, process::Stdio, str::FromStr as _};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider::config::Pooling;
@@ -25,6 +25,7 @@ use crate::support::{
     json_caller::client_builder,
     nginx::Nginx,
     pgbouncer::Pgbouncer,
+    port::ReservedPort,
     postgres::Database,
     program::{CommandOutput, NOBODY, Program, postrider, run, terminate},
 };
@@ -43,6 +44,7 @@ struct Platform {
     /// The operator's computer.
     home: TempDir,
     proxy: Nginx,
+    _port: ReservedPort,
     variables: BTreeMap<String, String>,
     /// What stands in the page, and what the test uses instead.
     replacements: Vec<(&'static str, String)>,
@@ -55,7 +57,8 @@ impl Platform {
     async fn new(database_url: &str) -> Self {
         let (home, ca) = (tempfile::tempdir().unwrap(), TestCa::new());
         fs::write(home.path().join("ca.crt"), ca.pem()).unwrap();
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let reserved = ReservedPort::any();
+        let port = reserved.number();
         let location = format!("location / {{ proxy_pass http://127.0.0.1:{port}; proxy_http_version 1.1; }}");
         let proxy = Nginx::start_with(&location, Some(&ca.issue("127.0.0.1")), "http2").await;
         let replacements = vec![
@@ -68,7 +71,7 @@ impl Platform {
             ("SIGNING-SECRET", format!("whsec_{}", BASE64_STANDARD.encode(SIGNING_KEY))),
         ];
         let variables = BTreeMap::from([("PORT".to_owned(), port.to_string())]);
-        Self { home, proxy, variables, replacements, service: None, exports: String::new() }
+        Self { home, proxy, _port: reserved, variables, replacements, service: None, exports: String::new() }
     }
 
     fn localized(&self, text: &str) -> String {

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::support::{
     caller::{email_to, emails, until},
+    port::ReservedPort,
     setup::Setup,
     smtp_client::SmtpClient,
 };
@@ -149,7 +150,7 @@ async fn a_retry_after_a_restart_belongs_to_the_same_trace() {
 async fn emails_are_sent_without_a_collector_and_with_one_that_hangs_or_refuses() {
     let hanging = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let closing = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let closed = ReservedPort::any();
     let [hangs, closes] = [&hanging, &closing].map(|listener| listener.local_addr().unwrap());
     let peers = tokio::spawn(async move {
         let mut held = Vec::new();
@@ -160,7 +161,7 @@ async fn emails_are_sent_without_a_collector_and_with_one_that_hangs_or_refuses(
             }
         }
     });
-    for collector in [free, hangs, closes] {
+    for collector in [closed.address, hangs, closes] {
         let few = |setup: Setup| {
             let setup = setup.env("OTEL_BSP_MAX_QUEUE_SIZE", "64").env("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "32");
             exported_to(&format!("http://{collector}"))(setup)

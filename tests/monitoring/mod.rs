@@ -20,10 +20,7 @@ mod traffic;
 mod trust;
 mod waits;
 
-use std::{
-    net::TcpListener,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use collector::attribute;
 use http::HeaderMap;
@@ -38,6 +35,8 @@ use service::{
     settings,
 };
 use time::macros::datetime;
+
+use crate::support::port::ReservedPort;
 
 #[tokio::test]
 async fn attempts_belong_to_the_callers_trace() {
@@ -273,9 +272,8 @@ async fn an_unreachable_collector_does_not_delay_work() {
     if is_service() {
         return work_and_end().await;
     }
-    // A port that was free a moment ago.
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let endpoint = format!("http://{address}");
+    let closed = ReservedPort::any();
+    let endpoint = format!("http://{}", closed.address);
     for protocol in protocols::BOTH {
         let environment =
             [("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint.as_str()), ("OTEL_BSP_SCHEDULE_DELAY", "10"), protocol];

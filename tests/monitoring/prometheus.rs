@@ -16,11 +16,13 @@ use crate::support::{
     caller::{PATIENCE, until},
     documents::read,
     installed::{installed, repository},
+    port::ReservedPort,
 };
 
 /// A Prometheus that scrapes one service twice a second, with the alerts of `deploy`.
 struct Prometheus {
     url: String,
+    _port: ReservedPort,
     _process: Child,
     _folder: TempDir,
 }
@@ -36,14 +38,14 @@ impl Prometheus {
         );
         let file = folder.path().join("prometheus.yml");
         fs::write(&file, settings).unwrap();
-        let port = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap().port();
+        let port = ReservedPort::any();
         let mut command = tokio::process::Command::new(installed("/usr/bin/prometheus"));
         command
             .arg(format!("--config.file={}", file.display()))
             .arg(format!("--storage.tsdb.path={}", folder.path().join("data").display()))
-            .arg(format!("--web.listen-address=127.0.0.1:{port}"));
+            .arg(format!("--web.listen-address={}", port.address));
         let process = command.stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
-        Self { url: format!("http://127.0.0.1:{port}/api/v1/query"), _process: process, _folder: folder }
+        Self { url: format!("http://{}/api/v1/query", port.address), _port: port, _process: process, _folder: folder }
     }
 
     /// The result of a query: the labels and the value of each series. Empty while Prometheus does not answer yet.

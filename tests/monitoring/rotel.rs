@@ -5,7 +5,7 @@ use std::{net::SocketAddr, process::Stdio};
 use tempfile::TempDir;
 use tokio::{net::TcpStream, process::Child};
 
-use crate::support::{caller::until, installed::installed};
+use crate::support::{caller::until, installed::installed, port::ReservedPort};
 
 /// The collector of the package `rotel`. It stops when it is dropped.
 pub struct Rotel {
@@ -20,8 +20,8 @@ impl Rotel {
     pub async fn start(to: SocketAddr) -> Self {
         let program = installed("target/peers/pip/rotel/rotel-agent");
         let folder = tempfile::tempdir().unwrap();
-        let port = || std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap();
-        let (grpc, http) = (port(), port());
+        let ports = [ReservedPort::any(), ReservedPort::any()];
+        let [grpc, http] = ports.each_ref().map(|port| port.address);
         let mut command = tokio::process::Command::new(program);
         command
             .args(["start", "--exporter", "otlp", "--otlp-exporter-endpoint", &format!("http://{to}")])

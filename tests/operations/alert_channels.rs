@@ -1,6 +1,6 @@
 //! Each chat service gets a notice in its format, and a channel that fails is reported.
 
-use std::{net::TcpListener as FreePort, process::Stdio, sync::Arc};
+use std::{process::Stdio, sync::Arc};
 
 use axum::{
     Json, Router,
@@ -21,6 +21,7 @@ use crate::{
         caller::until,
         installed::installed,
         json_caller::client_builder,
+        port::ReservedPort,
         postgres::Database,
         process::Process,
         program::{NOBODY, Program},
@@ -131,7 +132,8 @@ async fn each_service_shows_the_test_and_a_real_notice() {
 async fn ntfy_shows_notices_as_text_and_refuses_the_test_in_json() {
     let folder = tempfile::tempdir().unwrap();
     let settings = folder.path().join("server.yml");
-    let address = FreePort::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let port = ReservedPort::any();
+    let address = port.address;
     std::fs::write(&settings, format!("listen-http: {address}\nvisitor-request-limit-burst: 100000\n")).unwrap();
     let mut ntfy = Command::new(installed("target/peers/conda-ntfy/bin/ntfy"));
     ntfy.env_clear().args(["serve", "--config"]).arg(&settings).stderr(Stdio::null());

@@ -14,10 +14,10 @@ use crate::{
     support::{
         caller::{email_to, emails, until},
         database_relay::DatabaseRelay,
+        port::ReservedPort,
         postgres::Database,
         process::Process,
         setup::Setup,
-        socket_relay::ReservedPort,
     },
 };
 

@@ -28,6 +28,7 @@ pub mod original;
 pub mod other_version;
 pub mod own_server;
 pub mod pgbouncer;
+pub mod port;
 pub mod postfix;
 pub mod postfix_daemons;
 pub mod postgres;

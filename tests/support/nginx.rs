@@ -2,7 +2,7 @@
 
 use std::{
     fs,
-    net::TcpListener,
+    net::SocketAddr,
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -10,7 +10,7 @@ use std::{
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
-use super::{caller::PATIENCE, certificates::Pair, installed::installed};
+use super::{caller::PATIENCE, certificates::Pair, installed::installed, port::ReservedPort};
 
 const PROGRAM: &str = "/usr/sbin/nginx";
 
@@ -30,20 +30,15 @@ impl Nginx {
 
     /// The same with further parameters of `listen`, such as `http2`.
     pub async fn start_with(locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
-        loop {
-            let mut nginx = Self::spawn(locations, tls, parameters);
-            if timeout(PATIENCE, nginx.listens()).await.expect("nginx starts in time") {
-                return nginx;
-            }
-            // Another test may have taken the port in the meantime.
-            let log = fs::read_to_string(nginx.folder.path().join("error.log")).unwrap();
-            assert!(log.contains("Address already in use"), "{log}");
-        }
+        let port = ReservedPort::any();
+        let mut nginx = Self::spawn(port.address, locations, tls, parameters);
+        let listens = timeout(PATIENCE, nginx.listens()).await.expect("nginx starts in time");
+        assert!(listens, "{}", fs::read_to_string(nginx.folder.path().join("error.log")).unwrap());
+        nginx
     }
 
-    fn spawn(locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
+    fn spawn(address: SocketAddr, locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let address = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap();
         let root = folder.path().display();
         let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {root}/{kind};"))

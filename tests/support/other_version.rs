@@ -5,7 +5,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Stdio};
 use sqlx::{Connection as _, PgConnection};
 use tokio::process::Command;
 
-use super::{caller::until, installed::installed, program::run};
+use super::{caller::until, installed::installed, port::ReservedPort, program::run};
 
 /// A server of conda-forge. It stops when it is dropped.
 pub struct OtherVersion {
@@ -19,7 +19,8 @@ impl OtherVersion {
         let programs = installed(&format!("target/peers/{set}/bin"));
         let folder = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
         fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o777)).unwrap();
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let reserved = ReservedPort::any();
+        let port = reserved.number();
         let mut initdb = unprivileged(&programs.join("initdb"), folder.path());
         initdb.args(["-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]);
         initdb.stdout(Stdio::piped()).stderr(Stdio::piped());

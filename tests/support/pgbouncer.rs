@@ -21,7 +21,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, postgres::PgConnectOp
 use tempfile::TempDir;
 use tokio::{net::TcpStream, time::sleep};
 
-use super::{installed::installed, postgres::Database};
+use super::{installed::installed, port::ReservedPort, postgres::Database};
 
 const PROGRAM: &str = "/usr/sbin/pgbouncer";
 
@@ -29,13 +29,10 @@ const PROGRAM: &str = "/usr/sbin/pgbouncer";
 pub const SHARED: usize = 3;
 const OWN: usize = 100;
 
-/// How often another port is tried if one is taken.
-const PORTS: u32 = 5;
-
 /// A pgbouncer of its own folder, in front of the server of the tests. It stops when it is dropped.
 pub struct Pgbouncer {
     pooling: Pooling,
-    port: u16,
+    port: ReservedPort,
     folder: TempDir,
     process: Child,
 }
@@ -57,22 +54,17 @@ impl Pgbouncer {
     }
 
     pub fn port(&self) -> u16 {
-        self.port
+        self.port.number()
     }
 
     async fn launch(clients: u32, pooling: Pooling, server: &str, logins: &[&str]) -> Self {
-        for _ in 0..PORTS {
-            let free = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr());
-            let port = free.expect("a free port").port();
-            let folder = tempfile::Builder::new().prefix("postrider-pgbouncer-").tempdir_in("/tmp").expect("a folder");
-            write_settings(folder.path(), port, clients, pooling, server, logins);
-            let process = spawn(folder.path());
-            let mut pgbouncer = Self { pooling, port, folder, process };
-            if pgbouncer.listens().await {
-                return pgbouncer;
-            }
-        }
-        panic!("pgbouncer does not start");
+        let port = ReservedPort::any();
+        let folder = tempfile::Builder::new().prefix("postrider-pgbouncer-").tempdir_in("/tmp").expect("a folder");
+        write_settings(folder.path(), port.number(), clients, pooling, server, logins);
+        let process = spawn(folder.path());
+        let mut pgbouncer = Self { pooling, port, folder, process };
+        pgbouncer.wait_until_it_listens().await;
+        pgbouncer
     }
 
     /// The same database, reached through it. Transaction mode needs no setting.
@@ -88,7 +80,7 @@ impl Pgbouncer {
 
     /// The URL of a database.
     pub fn url(&self, database: Option<&str>) -> SecretString {
-        format!("postgres://postgres@127.0.0.1:{}/{}", self.port, database.unwrap_or("postgres")).into()
+        format!("postgres://postgres@127.0.0.1:{}/{}", self.port(), database.unwrap_or("postgres")).into()
     }
 
     /// Runs a command on its console, and returns the figure of that name in the row of that database, if it has one.
@@ -106,7 +98,7 @@ impl Pgbouncer {
     pub async fn restart(&mut self) {
         self.kill();
         self.process = spawn(self.folder.path());
-        assert!(self.listens().await, "pgbouncer does not start again: {}", self.log());
+        self.wait_until_it_listens().await;
     }
 
     /// What it wrote.
@@ -114,16 +106,11 @@ impl Pgbouncer {
         fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
-    /// Waits until it takes connections; `false` if it ended.
-    async fn listens(&mut self) -> bool {
-        while TcpStream::connect(("127.0.0.1", self.port)).await.is_err() {
-            if self.process.try_wait().expect("it can be asked for").is_some() {
-                return false;
-            }
+    async fn wait_until_it_listens(&mut self) {
+        while TcpStream::connect(self.port.address).await.is_err() {
+            assert!(self.process.try_wait().expect("it can be asked for").is_none(), "pgbouncer does not start");
             sleep(Duration::from_millis(5)).await;
         }
-        // Another process may be listening there.
-        self.process.try_wait().expect("it can be asked for").is_none()
     }
 
     fn kill(&mut self) {

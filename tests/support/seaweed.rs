@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::{caller::until, installed::installed, socket_relay::ReservedPort};
+use super::{caller::until, installed::installed, port::ReservedPort};
 
 const PROGRAM: &str = "target/peers/conda/bin/weed";
 
@@ -113,15 +113,15 @@ impl Node {
         let folder = tempfile::tempdir().expect("a folder");
         let [http, grpc] = &server.ports[0];
         let mut command = weed("volume", folder.path());
-        command.arg("-max=30").arg(format!("-master={}.{}", http.address, grpc.address.port()));
+        command.arg("-max=30").arg(format!("-master={}.{}", http.address, grpc.number()));
         Self::start(command, &["port".to_owned()], folder)
     }
 
     fn start(mut command: Command, port_options: &[String], folder: TempDir) -> Self {
         let ports: Vec<_> = port_options.iter().map(|_| [ReservedPort::any(), ReservedPort::any()]).collect();
         for (option, [http, grpc]) in port_options.iter().zip(&ports) {
-            command.arg(format!("-{option}={}", http.address.port()));
-            command.arg(format!("-{option}.grpc={}", grpc.address.port()));
+            command.arg(format!("-{option}={}", http.number()));
+            command.arg(format!("-{option}.grpc={}", grpc.number()));
         }
         Self { process: command.spawn().expect("weed runs"), ports, folder }
     }

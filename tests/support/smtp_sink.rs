@@ -8,7 +8,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::installed::installed;
+use super::{installed::installed, port::ReservedPort};
 
 const PROGRAM: &str = "/usr/sbin/smtp-sink";
 
@@ -21,8 +21,8 @@ pub struct SmtpSink {
 impl SmtpSink {
     /// Starts it with those options.
     pub async fn start(options: &[&str]) -> Self {
-        let free = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr());
-        let address = free.expect("a port");
+        let port = ReservedPort::any();
+        let address = port.address;
         let mut command = Command::new(installed(PROGRAM));
         if rustix::process::getuid().is_root() {
             command.args(["-u", "nobody"]);

@@ -10,10 +10,12 @@ use std::{
 
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
-    net::{TcpListener, TcpSocket, TcpStream, UnixStream},
+    net::{TcpListener, TcpStream, UnixStream},
     sync::watch,
     task::{AbortHandle, JoinSet},
 };
+
+use super::port::ReservedPort;
 
 /// A relay on a port of its own. It ends, and its connections with it, when it is dropped.
 pub struct SocketRelay {
@@ -22,12 +24,6 @@ pub struct SocketRelay {
     state: watch::Sender<State>,
     /// The task that serves, and a copy of its listener.
     serving: Option<(AbortHandle, OwnedFd)>,
-}
-
-/// A port of loopback that the system gives to nobody else. A server that sets `SO_REUSEADDR` can listen on it.
-pub struct ReservedPort {
-    pub address: SocketAddr,
-    _socket: TcpSocket,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -76,7 +72,7 @@ impl SocketRelay {
     /// Accepts connections.
     pub fn open(&mut self) {
         if self.serving.is_none() {
-            let listener = bind(self.address()).listen(1024).expect("the port is reserved");
+            let listener = self.port.socket().listen(1024).expect("the port is reserved");
             let copy = listener.as_fd().try_clone_to_owned().expect("a copy");
             let task = tokio::spawn(serve(listener, self.socket.clone(), self.state.clone()));
             self.serving = Some((task.abort_handle(), copy));
@@ -88,20 +84,6 @@ impl Drop for SocketRelay {
     fn drop(&mut self) {
         self.close();
     }
-}
-
-impl ReservedPort {
-    pub fn any() -> Self {
-        let socket = bind(SocketAddr::from(([127, 0, 0, 1], 0)));
-        Self { address: socket.local_addr().expect("an address"), _socket: socket }
-    }
-}
-
-fn bind(address: SocketAddr) -> TcpSocket {
-    let socket = TcpSocket::new_v4().expect("a socket");
-    socket.set_reuseaddr(true).expect("the option exists");
-    socket.bind(address).expect("a free port");
-    socket
 }
 
 async fn serve(listener: TcpListener, socket: PathBuf, state: watch::Sender<State>) {

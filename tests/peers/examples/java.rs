@@ -26,11 +26,11 @@ use crate::{
         dev::Dev,
         documents::blocks,
         own_server::own_server,
+        port::ReservedPort,
         postgres::Database,
         process::Process,
         program::{run, terminate},
         setup::Setup,
-        socket_relay::ReservedPort,
     },
 };
 
@@ -279,7 +279,7 @@ struct Shop {
 impl Shop {
     async fn start(command: &mut Command) -> Self {
         let (port, log) = (ReservedPort::any(), NamedTempFile::new().unwrap());
-        command.env("SERVER_PORT", port.address.port().to_string()).env("JAVA_TOOL_OPTIONS", QUICK_JVM);
+        command.env("SERVER_PORT", port.number().to_string()).env("JAVA_TOOL_OPTIONS", QUICK_JVM);
         let output = || log.as_file().try_clone().unwrap();
         // Maven starts the application as a further process, which must end too.
         let process = command.process_group(0).stdout(output()).stderr(output()).spawn().unwrap();

@@ -2,7 +2,7 @@
 //!
 //! One service has all providers. The domain of the sender chooses among them.
 
-use std::{net::TcpListener, process::Stdio, time::Duration};
+use std::{process::Stdio, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders};
@@ -16,6 +16,7 @@ use crate::{
         app::TestApp,
         http_peer::{Behaviour, HttpPeer, Received},
         installed::{PYTHON, installed, repository},
+        port::ReservedPort,
         postfix::Postfix,
         program::run,
         setup::Setup,
@@ -73,7 +74,8 @@ async fn an_alert_with_30_long_labels_arrives() {
         "receivers": [{"name": "email", "email_configs": emails}],
     });
     folder.write("alertmanager.yml", settings.to_string());
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let port = ReservedPort::any();
+    let address = port.address;
     let mut alertmanager = folder.command(installed("/usr/bin/prometheus-alertmanager"));
     alertmanager.args(["--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address="]);
     alertmanager.args([format!("--web.listen-address={address}"), format!("--web.external-url=http://{address}")]);
