@@ -1,15 +1,17 @@
 //! Debian's postfix, from its smtpd through its queue into mailboxes.
 
 use std::{
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::Duration,
 };
 
+use rustix::process::{Pid, Signal, kill_process_group};
 use tempfile::TempDir;
 
-use super::installed::installed;
+use super::{installed::installed, port::ReservedPort};
 
 const PROGRAM: &str = "/usr/sbin/postfix";
 
@@ -17,25 +19,29 @@ const PROGRAM: &str = "/usr/sbin/postfix";
 pub struct Postfix {
     folder: TempDir,
     pub port: u16,
+    /// The process that leads the group of all its daemons. `None` until it has started.
+    master: Option<Pid>,
 }
 
 impl Drop for Postfix {
     fn drop(&mut self) {
-        self.control("stop");
+        // `postfix stop` first writes to the log, and waits for ever if the log daemon does not read.
+        if let Some(master) = self.master {
+            kill_process_group(master, Signal::KILL).ok();
+        }
     }
 }
 
 impl Postfix {
-    /// Starts it with those lines added to its settings, in which `{root}` stands for its folder.
+    /// Starts it with those settings, one a line, which replace those of the same name. `{root}` stands for its folder.
     pub fn start(settings: &str) -> Self {
         installed(PROGRAM);
         assert!(rustix::process::geteuid().is_root(), "only root can start postfix");
         let folder = tempfile::Builder::new().prefix("postrider-postfix-").tempdir_in("/tmp").expect("a folder");
-        let port =
-            std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port").port();
-        let postfix = Self { folder, port };
+        let reserved = ReservedPort::any();
+        let mut postfix = Self { folder, port: reserved.number(), master: None };
         postfix.write_settings(settings);
-        assert!(postfix.control("start"), "postfix does not start: {}", postfix.log());
+        postfix.master = Some(postfix.start_master());
         postfix
     }
 
@@ -53,7 +59,7 @@ impl Postfix {
             assert!(status.is_ok_and(|status| status.success()), "chown {folder}");
         }
         let more = more.replace("{root}", &root.display().to_string());
-        fs::write(root.join("main.cf"), self.main() + &more).expect("the settings are written");
+        fs::write(root.join("main.cf"), without_repeats(&(self.main() + &more))).expect("the settings are written");
         fs::write(root.join("master.cf"), self.master()).expect("the settings are written");
     }
 
@@ -96,10 +102,13 @@ impl Postfix {
         smtpd + daemons
     }
 
-    fn control(&self, verb: &str) -> bool {
+    fn start_master(&self) -> Pid {
         let mut postfix = Command::new(PROGRAM);
-        postfix.arg("-c").arg(self.folder.path()).arg(verb).stdin(Stdio::null());
-        postfix.stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+        postfix.arg("-c").arg(self.folder.path()).arg("start").stdin(Stdio::null());
+        let status = postfix.stdout(Stdio::null()).stderr(Stdio::null()).status();
+        assert!(status.is_ok_and(|status| status.success()), "postfix does not start: {}", self.log());
+        let pid = fs::read_to_string(self.folder.path().join("spool/pid/master.pid")).expect("it writes its ID");
+        pid.trim().parse().ok().and_then(Pid::from_raw).expect("a process ID")
     }
 
     /// The certificate, which is not trusted by default.
@@ -129,6 +138,14 @@ impl Postfix {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
+}
+
+/// Keeps the last value of each setting. Every daemon logs a warning for a repeated one, and the log daemon sends it to
+/// its own socket. If the others have filled that socket before, all of them wait for ever.
+fn without_repeats(settings: &str) -> String {
+    let pairs = settings.lines().map(|line| line.split_once('=').expect("a name and a value"));
+    let last: BTreeMap<&str, &str> = pairs.map(|(name, value)| (name.trim(), value)).collect();
+    last.iter().flat_map(|(name, value)| [name, " =", value, "\n"]).collect()
 }
 
 fn files(folder: &Path) -> Vec<PathBuf> {
