@@ -44,7 +44,7 @@ struct Platform {
     /// The operator's computer.
     home: TempDir,
     proxy: Nginx,
-    _port: ReservedPort,
+    _service_port: ReservedPort,
     variables: BTreeMap<String, String>,
     /// What stands in the page, and what the test uses instead.
     replacements: Vec<(&'static str, String)>,
@@ -71,7 +71,7 @@ impl Platform {
             ("SIGNING-SECRET", format!("whsec_{}", BASE64_STANDARD.encode(SIGNING_KEY))),
         ];
         let variables = BTreeMap::from([("PORT".to_owned(), port.to_string())]);
-        Self { home, proxy, _port: reserved, variables, replacements, service: None, exports: String::new() }
+        Self { home, proxy, _service_port: reserved, variables, replacements, service: None, exports: String::new() }
     }
 
     fn localized(&self, text: &str) -> String {

@@ -143,8 +143,8 @@ async fn refused_emails_are_told_by_a_process_that_cannot_reach_a_provider() {
     let sender = site.setup("10s").unset("alerts.webhook_url");
     let api = with_email(site.setup("10s"))
         .set("process.roles", ["api"])
-        .set("providers.primary.port", closed.address.port())
-        .set("providers.backup.port", closed.address.port());
+        .set("providers.primary.port", closed.number())
+        .set("providers.backup.port", closed.number());
     let processes = [site.start(&sender).await, site.start(&api).await];
     for (index, process) in processes.iter().cycle().take(6).enumerate() {
         process.try_send(with_key(index % 2, email_to("no address"))).await.unwrap_err();

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tokio::net::TcpSocket;
 
 /// A port of loopback that the system gives to nobody else. A server that sets `SO_REUSEADDR` can listen on it. While
-/// none does, connections are refused.
+/// none does, connections are refused. Keep it until the server listens, or for as long as the server may restart.
 pub struct ReservedPort {
     pub address: SocketAddr,
     _socket: TcpSocket,

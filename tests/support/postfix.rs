@@ -20,28 +20,29 @@ pub struct Postfix {
     folder: TempDir,
     pub port: u16,
     /// The process that leads the group of all its daemons. `None` until it has started.
-    master: Option<Pid>,
+    master_pid: Option<Pid>,
 }
 
 impl Drop for Postfix {
     fn drop(&mut self) {
-        // `postfix stop` first writes to the log, and waits for ever if the log daemon does not read.
-        if let Some(master) = self.master {
+        // Kills the daemons, because `postfix stop` writes to the log, and waits for ever if postlogd does not read.
+        if let Some(master) = self.master_pid {
             kill_process_group(master, Signal::KILL).ok();
         }
     }
 }
 
 impl Postfix {
-    /// Starts it with those settings, one a line, which replace those of the same name. `{root}` stands for its folder.
+    /// Starts it with those settings, which replace those of the same name. Each line is `name = value`, and `{root}`
+    /// stands for its folder.
     pub fn start(settings: &str) -> Self {
         installed(PROGRAM);
         assert!(rustix::process::geteuid().is_root(), "only root can start postfix");
         let folder = tempfile::Builder::new().prefix("postrider-postfix-").tempdir_in("/tmp").expect("a folder");
         let reserved = ReservedPort::any();
-        let mut postfix = Self { folder, port: reserved.number(), master: None };
+        let mut postfix = Self { folder, port: reserved.number(), master_pid: None };
         postfix.write_settings(settings);
-        postfix.master = Some(postfix.start_master());
+        postfix.master_pid = Some(postfix.start_master());
         postfix
     }
 
@@ -59,7 +60,7 @@ impl Postfix {
             assert!(status.is_ok_and(|status| status.success()), "chown {folder}");
         }
         let more = more.replace("{root}", &root.display().to_string());
-        fs::write(root.join("main.cf"), without_repeats(&(self.main() + &more))).expect("the settings are written");
+        fs::write(root.join("main.cf"), without_duplicates(&(self.main() + &more))).expect("the settings are written");
         fs::write(root.join("master.cf"), self.master()).expect("the settings are written");
     }
 
@@ -140,10 +141,10 @@ impl Postfix {
     }
 }
 
-/// Keeps the last value of each setting. Every daemon logs a warning for a repeated one, and the log daemon sends it to
-/// its own socket. If the others have filled that socket before, all of them wait for ever.
-fn without_repeats(settings: &str) -> String {
-    let pairs = settings.lines().map(|line| line.split_once('=').expect("a name and a value"));
+/// Keeps the last value of each setting. Each daemon logs a warning for a duplicate setting. postlogd writes its
+/// warning to its own socket, and deadlocks if that socket is full.
+fn without_duplicates(settings: &str) -> String {
+    let pairs = settings.lines().map(|line| line.split_once('=').expect(line));
     let last: BTreeMap<&str, &str> = pairs.map(|(name, value)| (name.trim(), value)).collect();
     last.iter().flat_map(|(name, value)| [name, " =", value, "\n"]).collect()
 }

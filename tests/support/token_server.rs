@@ -3,7 +3,6 @@
 
 use std::{
     collections::BTreeMap,
-    net::SocketAddr,
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
@@ -17,7 +16,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::json;
 use tokio::{net::TcpListener, task::JoinHandle, time::sleep};
 
-use super::smtp_peer::Script;
+use super::{port::ReservedPort, smtp_peer::Script};
 
 pub const PATH: &str = "/tenant/oauth2/v2.0/token";
 pub const CLIENT_ID: &str = "535fb089-9ff3-47b6-9bfb-4f1264799865";
@@ -40,7 +39,7 @@ pub enum TokenServerMode {
 
 /// The token server. It stops when it is dropped.
 pub struct TokenServer {
-    pub address: SocketAddr,
+    port: ReservedPort,
     pub tokens: Tokens,
     serving: JoinHandle<()>,
 }
@@ -63,13 +62,12 @@ impl TokenServer {
     pub async fn start(lifetime: Duration) -> Self {
         let state =
             State { mode: TokenServerMode::Usual, lifetime, length: 1_500, issued: BTreeMap::new(), requests: 0 };
-        Self::start_at(([127, 0, 0, 1], 0).into(), Tokens(Arc::new(Mutex::new(state)))).await
+        let (port, tokens) = (ReservedPort::any(), Tokens(Arc::new(Mutex::new(state))));
+        Self { serving: Self::serve(&port, &tokens).await, port, tokens }
     }
 
-    /// Starts one that knows those tokens, at that address.
-    pub async fn start_at(address: SocketAddr, tokens: Tokens) -> Self {
-        let listener = TcpListener::bind(address).await.expect("a port of this machine");
-        let address = listener.local_addr().expect("its address");
+    async fn serve(port: &ReservedPort, tokens: &Tokens) -> JoinHandle<()> {
+        let listener = TcpListener::bind(port.address).await.expect("the port is reserved");
         let of_server = tokens.clone();
         let answer = async move |method: Method, uri: Uri, headers: HeaderMap, body: String| {
             let mode = of_server.0.lock().unwrap().mode;
@@ -89,19 +87,21 @@ impl TokenServer {
                 .into_response()
         };
         let router = Router::new().fallback(answer);
-        let serving = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-        Self { address, tokens, serving }
+        tokio::spawn(async move { axum::serve(listener, router).await.unwrap() })
     }
 
     pub fn url(&self) -> String {
-        format!("http://{}{PATH}", self.address)
+        format!("http://{}{PATH}", self.port.address)
     }
 
-    /// Stops it, and returns what it needs to start again.
-    pub async fn stop(mut self) -> (SocketAddr, Tokens) {
+    /// Refuses connections until [`TokenServer::start_again`].
+    pub async fn stop(&mut self) {
         self.serving.abort();
         drop((&mut self.serving).await);
-        (self.address, self.tokens.clone())
+    }
+
+    pub async fn start_again(&mut self) {
+        self.serving = Self::serve(&self.port, &self.tokens).await;
     }
 }
 

@@ -1,6 +1,7 @@
 //! Outcomes without a response.
 
 use super::*;
+use crate::support::port::ReservedPort;
 
 #[tokio::test]
 async fn trickling_headers_are_ended_by_the_timeout() {
@@ -63,13 +64,9 @@ async fn after_the_deadline_no_request_is_sent() {
 
 #[tokio::test]
 async fn without_a_connection_the_email_was_definitely_not_sent() {
-    let gone = HttpPeer::start(&[Behaviour::Silent]).await.url();
-    // Dropping the peer closes its listener when its task has ended.
-    while tokio::net::TcpStream::connect(gone[7..].split_once('/').unwrap().0).await.is_ok() {
-        tokio::task::yield_now().await;
-    }
+    let closed = ReservedPort::any();
     let hold = || send_request(bare(UnknownOutcome::Hold), &[0]);
-    let outcome = provider(&gone).send(hold()).await;
+    let outcome = provider(&format!("http://{}/", closed.address)).send(hold()).await;
     assert_outcome(&outcome, OutcomeClass::Unavailable, OutcomeScope::Provider, "connect", FAILING);
 
     // A label of more than 63 bytes: the resolver refuses it without a query.

@@ -226,14 +226,14 @@ async fn the_newest_refresh_token_is_used() {
 
 #[tokio::test]
 async fn a_token_server_that_works_again_is_asked_again() {
-    let server = TokenServer::start(HOUR).await;
+    let mut server = TokenServer::start(HOUR).await;
     let relay = relay(&server, "XOAUTH2").await;
     let provider = provider(&with_tokens(&relay, &server));
-    let (address, tokens) = server.stop().await;
+    server.stop().await;
     let outcome = provider.send(message()).await;
     let expected = "the token server does not answer, connection refused";
     assert_eq!((verdict(&outcome).0, cause(&outcome)), (OutcomeClass::Unavailable, expected));
-    let _server = TokenServer::start_at(address, tokens).await;
+    server.start_again().await;
     assert_eq!(verdict(&provider.send(message()).await).0, OutcomeClass::Accepted);
 }
 
