@@ -38,6 +38,9 @@ const README: &str = "deploy/examples/java/README.md";
 const PDF: &[u8] = b"%PDF-1.7\n";
 /// Starts a short-lived JVM with less CPU time.
 const QUICK_JVM: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
+/// Runs a program in a session and a process group of its own. Linux shares the CPU among sessions, and each PostgreSQL
+/// backend has one. In the session of the tests, a JVM can take minutes to start.
+const OWN_SESSION: &str = "setsid";
 
 #[tokio::test]
 #[ignore = "needs java and maven"]
@@ -59,7 +62,7 @@ async fn the_readme_works(example: &Example, dev: &Dev) {
     let [start, calls] = &blocks(README, "sh")[..] else { panic!("the README has two blocks of commands") };
     let (_, rest) = dev.printed.split_once("postgres://shop:shop@").expect("the URL of the database");
     let database = rest.split_whitespace().next().unwrap();
-    let mut maven = example.command(&["sh", "-c", start]);
+    let mut maven = example.command(&[OWN_SESSION, "sh", "-c", start]);
     maven.env("SPRING_DATASOURCE_URL", format!("jdbc:postgresql://{database}"));
     let shop = Shop::start(maven.env("POSTRIDER_ADDRESS", dev.caller.url())).await;
 
@@ -233,7 +236,7 @@ impl System {
     }
 
     fn java(&self) -> Command {
-        let mut java = self.example.command(&["java", "-jar", "target/shop-1.0.jar"]);
+        let mut java = self.example.command(&[OWN_SESSION, "java", "-jar", "target/shop-1.0.jar"]);
         java.env("SPRING_DATASOURCE_URL", format!("jdbc:postgresql://127.0.0.1:{}/postgres", self.server.port()));
         // A call that held this connection until its deadline of 20 s would make the other requests fail.
         java.args([
@@ -277,12 +280,12 @@ struct Shop {
 }
 
 impl Shop {
+    /// The command must begin with [`OWN_SESSION`].
     async fn start(command: &mut Command) -> Self {
         let (port, log) = (ReservedPort::any(), NamedTempFile::new().unwrap());
         command.env("SERVER_PORT", port.number().to_string()).env("JAVA_TOOL_OPTIONS", QUICK_JVM);
         let output = || log.as_file().try_clone().unwrap();
-        // Maven starts the application as a further process, which must end too.
-        let process = command.process_group(0).stdout(output()).stderr(output()).spawn().unwrap();
+        let process = command.stdout(output()).stderr(output()).spawn().unwrap();
         let client = reqwest::Client::builder().timeout(PATIENCE).build().unwrap();
         let shop = Self { process, port, log, client };
         until("the application starts", || async { shop.log().contains("Started ShopApplication") }).await;
@@ -313,6 +316,7 @@ impl Shop {
 
 impl Drop for Shop {
     fn drop(&mut self) {
+        // Maven starts the application as a further process, which must end too.
         let group = self.process.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)).unwrap();
         kill_process_group(group, Signal::KILL).ok();
         if std::thread::panicking() {
