@@ -99,10 +99,16 @@ impl Incident {
 async fn the_backup_takes_over_while_a_provider_refuses() {
     let (service, mut chains) = start(KINDS, 4).await;
     let replays = chains.iter_mut().map(async |chain| {
+        // On a busy machine, a refusal can take a second. Then all emails rightly stay away.
+        let slow_refusals = format!("event where provider = '{}' and duration_us >= 1000000", chain.name);
         // Urgent emails would stay away after the first refusal.
         for place in [BACKUP, BACKUP, BACKUP, BACKUP, PRIMARY] {
             let email = chain.email(None);
-            assert_eq!(chain.send(&service, email).await.place, place, "{}", chain.name);
+            let route = chain.send(&service, email).await;
+            assert_eq!(route.place, place, "{}: {route:?}", chain.name);
+            if service.database.count(&slow_refusals).await > 0 {
+                break;
+            }
         }
     });
     join_all(replays).await;
