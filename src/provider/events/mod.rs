@@ -92,7 +92,7 @@ pub enum EventRefusal {
     /// A mapping has failed on an authenticated request, and the provider should retry it.
     #[error("the mapping's `events` (line {line}) failed: {reason}")]
     MappingFailed {
-        /// The line in which the function begins.
+        /// The line of the mistake, or else the one in which the function begins.
         line: usize,
         /// The error without its values.
         reason: String,

@@ -64,9 +64,15 @@ impl MappedEvents {
         Ok(Some(Self { passwords: Passwords::new(settings), mapping, function }))
     }
 
-    fn refusal(&self, error: &CallError) -> EventRefusal {
+    fn line_of(&self, request: &EventRequest<'_>, error: &CallError) -> Option<usize> {
+        let locator = self.mapping.events_locator.as_ref()?;
+        let body = parse_body(request).ok()?;
+        error.line(&self.mapping.call(locator, body).err()?)
+    }
+
+    fn refusal(&self, request: &EventRequest<'_>, error: &CallError) -> EventRefusal {
         EventRefusal::MappingFailed {
-            line: self.function.line,
+            line: self.line_of(request, error).unwrap_or(self.function.line),
             reason: error.without_values(),
             detail: format!("{:.1000}", self.mapping.without_token(&error.to_string())),
         }
@@ -82,8 +88,8 @@ impl EventSource for MappedEvents {
         Box::pin(async move {
             self.passwords.verify(request)?;
             // The provider posts the events again, so none is lost if the mapping is corrected in time.
-            let results =
-                self.mapping.call(&self.function, parse_body(request)?).map_err(|error| self.refusal(&error))?;
+            let results = self.mapping.call(&self.function, parse_body(request)?);
+            let results = results.map_err(|error| self.refusal(request, &error))?;
             let events = results.into_iter().flat_map(|result| match result {
                 Value::Array(events) => events,
                 Value::Object(mut body) if body.contains_key("events") => match body.remove("events") {

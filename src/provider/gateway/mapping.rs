@@ -36,6 +36,8 @@ pub(super) struct Mapping {
     pub(super) response: Option<Function>,
     pub(super) check: Option<Function>,
     pub(super) events: Option<Function>,
+    /// A copy of `events` that finds the line of a failure.
+    pub(super) events_locator: Option<Function>,
     token: Option<SecretString>,
     /// Whether the mapping puts the token into its requests, so that it is not sent as a bearer token.
     pub(super) places_token: bool,
@@ -60,6 +62,7 @@ impl Mapping {
             response: program.function("response").map_err(invalid)?,
             check: program.function("check").map_err(invalid)?,
             events: program.function("events").map_err(invalid)?,
+            events_locator: program.locator("events").map_err(invalid)?,
             token: token.cloned(),
         })
     }

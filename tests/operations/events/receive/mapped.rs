@@ -153,6 +153,34 @@ async fn a_failure_is_logged_with_its_line_and_only_the_sender_sees_the_values()
     process.finish().await;
 }
 
+#[tokio::test]
+async fn a_failure_names_the_line_of_the_mistake() {
+    let mapping = r#"def lower:
+        ascii_downcase;
+    def place: .text;
+    def events:
+        if .line == 2 then [.text, 1] | map(lower)
+        elif .line == 4 then place = 1 | .text.field
+        elif .line == 8 then {kind: .text,
+            recipient: (.missing | ascii_downcase),
+            id: .text}
+        elif .line == 11 then {text} | del(.a) | .b = 1 | (try error catch .)
+            | .text.field
+        elif .line == 12 then .text + 1
+        elif .line == 13 then "\(.text | fromjson)"
+        else error("no") end;"#;
+    let settings =
+        |setup: Setup| setup.set("providers.mail.mapping", mapping).set("providers.mail.events.secret", SECRET);
+    let account = Account::start_with(Kind::Smtp, settings).await;
+    // After an update through a function, only the first line of `events` is known.
+    for line in [2, 4, 8, 11, 12, 13, 14] {
+        let (status, answer) = account.post(&Post::new(json!({"line": line, "text": "x"})).with_password(SECRET)).await;
+        assert_eq!(status, 503, "{answer}");
+        assert!(answer["error"].as_str().unwrap().contains(&format!("(line {line})")), "{line}: {answer}");
+    }
+    account.app.finish().await;
+}
+
 #[test]
 fn a_mistake_in_the_settings_is_named() {
     let (mapping, secret) = ("providers.mail.mapping", "providers.mail.events.secret");

@@ -3,6 +3,8 @@
 //! A function sees only its input and `$token`. It cannot read the environment or files, print or halt. One that does
 //! not end is stopped. Its memory is not limited, and neither is the time of a single operation.
 
+mod locator;
+
 use std::{
     cell::Cell,
     panic::{self, AssertUnwindSafe},
@@ -130,7 +132,7 @@ impl<'s> Program<'s> {
 
     fn compile(&self, main: &'static str, variables: &[&'static str]) -> Result<Filter<Limited>, SyntaxError> {
         let arena = Arena::default();
-        let replacements = Program::parse(include_str!("jq_library.jq"))?.definitions;
+        let replacements = Program::parse(include_str!("library.jq"))?.definitions;
         let library = jaq_core::defs().chain(jaq_std::defs()).chain(jaq_json::defs()).chain(replacements);
         let library: Vec<Def<&'static str>> = library.filter(|def| !FORBIDDEN.contains(&def.name)).collect();
         let mut definitions: Vec<Def<&str>> = library;
