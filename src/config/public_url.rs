@@ -21,7 +21,7 @@ impl Settings {
     /// Says where a provider must post its events, and what it still needs. `None` without a public URL.
     pub(crate) fn events_url(&self, name: &str) -> Option<(String, Option<String>)> {
         let (base, provider) = (self.server.public_url.as_ref()?, self.providers.get(name)?);
-        let has_password = matches!(provider.kind.as_str(), "postmark" | "brevo");
+        let has_password = provider.posts_events_with_password();
         let base = if has_password { base.replacen("://", "://postrider:SECRET@", 1) } else { base.clone() };
         let remark = match &provider.events {
             None => Some(format!("it answers once providers.{name}.events is set")),

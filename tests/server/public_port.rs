@@ -229,6 +229,28 @@ async fn without_a_public_url_the_port_has_only_the_api() {
 }
 
 #[tokio::test]
+async fn the_url_for_events_has_a_password_if_a_mapping_reads_them() {
+    let database = Database::new().await;
+    let nowhere = ([127, 0, 0, 1], 1).into();
+    let mut setup = public().smtp("relay", nowhere).smtp("plain-relay", nowhere);
+    setup = setup.http("api", "http://127.0.0.1:1").http("plain-api", "http://127.0.0.1:1");
+    for name in ["relay", "api"] {
+        setup = setup.set(&format!("providers.{name}.mapping"), "def events: .;");
+        setup = setup.set(&format!("providers.{name}.events.secret"), PASSWORD);
+    }
+    let process = Process::start_as_is(&database, &setup).await;
+    let operator = Visitor::of_console(format!("{}/console/", process.url())).await.sign_in("ada-key").await;
+    for name in ["relay", "api"] {
+        operator
+            .get("providers")
+            .await
+            .assert(200, &format!("https://postrider:SECRET@mail.example.com/events/{name}"));
+        operator.get("providers").await.assert(200, &format!("https://mail.example.com/events/plain-{name}"));
+    }
+    process.finish().await;
+}
+
+#[tokio::test]
 async fn strangers_lock_out_neither_operators_nor_applications_nor_events() {
     let database = Database::new().await;
     // This leaves 4 MiB for events, and room for 32 posts.

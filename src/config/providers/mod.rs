@@ -145,6 +145,15 @@ impl Provider {
         self.events.is_some() && !is_plain_relay && !self.kind.is_graph()
     }
 
+    /// Whether the URL of its webhook needs a password, because its events are not signed.
+    pub(super) fn posts_events_with_password(&self) -> bool {
+        match &self.kind {
+            ProviderKind::Http(http) => mapping::defines(http.mapping.as_ref(), "events"),
+            ProviderKind::Smtp(smtp) => smtp.mapping.is_some(),
+            ProviderKind::Api(_) => matches!(self.kind.as_str(), "postmark" | "brevo"),
+        }
+    }
+
     /// Whether a misconfigured account is checked to find out when it works again. These checks run even if the regular
     /// checks are off. The kinds `smtp` and `http` do not get them.
     pub(crate) fn has_account_checks(&self) -> bool {
