@@ -16,14 +16,11 @@ use super::{
 use crate::{
     email::delivery::CheckStep,
     proto::v1::{
-        CircuitState, EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider,
-        ProviderChain, ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest,
-        TestProviderRequest, TestStep, TestStepResult,
+        EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
+        ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
+        TestStep, TestStepResult,
     },
-    provider::health::{
-        Condition,
-        label::{ProviderLabel, REFUSES_SENDER},
-    },
+    provider::health::Condition,
 };
 
 /// How often a full test asks for the delivery of its email.
@@ -240,24 +237,14 @@ fn condition(provider: &Provider) -> Condition {
     }
 }
 
-/// The state in the words of the console.
-fn state(provider: &Provider) -> ProviderLabel {
-    let seen_at = provider.problem.as_ref().and_then(|problem| problem.seen_at);
-    let is_problem_a_demotion = provider.demotions.iter().any(|demotion| demotion.demoted_at == seen_at);
-    match condition(provider) {
-        _ if provider.mode() == ProviderMode::Off => ProviderLabel::Off,
-        _ if provider.mode() == ProviderMode::Drain => ProviderLabel::Draining,
-        Condition::Failing if is_problem_a_demotion => ProviderLabel::Demoted,
-        Condition::Failing => ProviderLabel::Failing,
-        _ if has_daily_limit(provider) && provider.messages_today >= provider.messages_per_day => {
-            ProviderLabel::AtDailyLimit
-        }
-        _ if provider.resting_until.is_some() => ProviderLabel::InCooldown,
-        _ if provider.circuit() == CircuitState::HalfOpen => ProviderLabel::Probing,
-        _ if provider.reason.contains(REFUSES_SENDER) => ProviderLabel::PartlyAvailable,
-        _ if !provider.demotions.is_empty() => ProviderLabel::PartlyDemoted,
-        Condition::Working => ProviderLabel::Available,
-        Condition::Unknown => ProviderLabel::Untested,
+/// An older server names no state, so its mode or its condition stands in.
+fn state(provider: &Provider) -> String {
+    if !provider.state.is_empty() {
+        provider.state.clone()
+    } else if provider.mode() == ProviderMode::On {
+        condition(provider).as_str().to_owned()
+    } else {
+        provider_mode(provider)
     }
 }
 
@@ -367,7 +354,7 @@ fn provider_row(provider: &Provider) -> [String; 5] {
     [
         provider.name.clone(),
         provider.kind.clone(),
-        state(provider).text().to_owned(),
+        state(provider),
         cell(&time_to_second(provider.accepted_at)),
         cell(&time_to_second(provider.last_event_at)),
     ]
@@ -403,7 +390,7 @@ pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::v1::ProviderProblem;
+    use crate::proto::v1::{CircuitState, ProviderProblem};
 
     fn provider(name: &str, condition: ProviderCondition) -> Provider {
         Provider {
@@ -447,15 +434,14 @@ default  no                       primary
     }
 
     #[test]
-    fn a_provider_that_works_only_in_part_has_the_state_that_the_console_shows() {
-        let working = || provider("primary", ProviderCondition::Working);
-        let reason = "provider primary refuses a sender address at shop.example, and is tried again".into();
+    fn the_state_is_that_of_the_server_if_it_names_one() {
+        let failing = || provider("primary", ProviderCondition::Failing);
         for (provider, expected) in [
-            (Provider { circuit: CircuitState::HalfOpen.into(), ..working() }, "being tested"),
-            (Provider { reason, ..working() }, "refusing a sender"),
-            (Provider { demotions: vec![ProviderDemotion::default()], ..working() }, "demoted for some emails"),
+            (Provider { state: "refusing a sender".into(), ..failing() }, "refusing a sender"),
+            (failing(), "failing"),
+            (Provider { mode: ProviderMode::Off.into(), ..failing() }, "off"),
         ] {
-            assert_eq!(state(&provider).text(), expected);
+            assert_eq!(state(&provider), expected);
         }
     }
 

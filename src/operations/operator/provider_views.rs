@@ -4,7 +4,6 @@
 use time::OffsetDateTime;
 
 use super::{Error, Operator, ProviderSummary};
-pub(crate) use crate::provider::health::label::ProviderLabel;
 use crate::{
     config,
     email::delivery::{HealthCause, StepResult},
@@ -22,8 +21,34 @@ pub(crate) struct ProviderView {
     pub since: Option<OffsetDateTime>,
 }
 
+/// The state of a provider as the inbox, the console and the commands name it, best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ProviderLabel {
+    Available,
+    /// The provider gets messages, but no check or email has shown yet that it works.
+    Untested,
+    /// It is demoted only for some sender or recipient domains.
+    PartlyDemoted,
+    /// It refuses a sender address, and takes all other messages.
+    PartlyAvailable,
+    /// It has failed, and the next calls will show whether it has recovered.
+    Probing,
+    /// It works, and has asked us to wait.
+    InCooldown,
+    /// A check, an email or a test email has failed, so it is tried after the providers that work.
+    Failing,
+    /// It accepts emails and does not deliver them, so it is tried last.
+    Demoted,
+    /// It gets only probes.
+    Unavailable,
+    AtDailyLimit,
+    /// It gets no new messages, only retries of messages that it has deferred or may already have received.
+    Draining,
+    Off,
+}
+
 impl ProviderLabel {
-    fn new(provider: &ProviderSummary) -> Self {
+    pub(crate) fn new(provider: &ProviderSummary) -> Self {
         let is_half_open = provider.circuit == CircuitState::HalfOpen;
         // The first label that applies wins, so the order of the arms matters.
         match (provider.availability.reason(), provider.availability.rank) {
@@ -42,6 +67,28 @@ impl ProviderLabel {
             _ if provider.assessment.condition == Condition::Working => Self::Available,
             _ => Self::Untested,
         }
+    }
+
+    /// Returns the words that complete the sentence "the provider is …".
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Available => "working",
+            Self::Untested => "not known to work",
+            Self::PartlyDemoted => "demoted for some emails",
+            Self::PartlyAvailable => "refusing a sender",
+            Self::Probing => "being tested",
+            Self::InCooldown => "in a cooldown",
+            Self::Failing | Self::Unavailable => "failing",
+            Self::Demoted => "demoted",
+            Self::AtDailyLimit => "at its daily limit",
+            Self::Draining => "draining",
+            Self::Off => "off",
+        }
+    }
+
+    /// Whether the provider gets emails, at the latest after a cooldown.
+    pub(crate) fn takes_emails(self) -> bool {
+        self < Self::Unavailable
     }
 }
 

@@ -12,7 +12,7 @@ use crate::{
     primitives::rfc3339,
     provider::health::{
         Assessment, Availability, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin,
-        ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, label::REFUSES_SENDER, with_cause,
+        ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
     },
     store::ProviderRecord,
 };
@@ -211,7 +211,7 @@ fn describe_reason(
         UnavailableReason::TurnedOff | UnavailableReason::Draining => return reason.describe_for(&state.provider),
         // Only the emails from the refused address are held, but an address is not stored here.
         UnavailableReason::MisconfiguredForSenderDomain(domain) => {
-            format!("provider {} {REFUSES_SENDER} at {domain}", state.provider)
+            format!("provider {} refuses a sender address at {domain}", state.provider)
         }
         _ => reason.describe_for(&state.provider),
     };

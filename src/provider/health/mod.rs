@@ -18,7 +18,6 @@ mod avoidance;
 mod condition;
 mod daily_limit;
 pub mod demotion;
-pub(crate) mod label;
 mod limit_share;
 pub(crate) mod open_calls;
 pub mod registry;

@@ -2,7 +2,7 @@
 
 use crate::{
     email::delivery::{CheckStep, StepResult},
-    operations::operator::{ProviderSummary, ProviderTest},
+    operations::operator::{ProviderLabel, ProviderSummary, ProviderTest},
     proto::v1 as pb,
     provider::health::{ChainCondition, Condition, Demotion, DemotionReason},
     server::contract::to_proto,
@@ -14,6 +14,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         Condition::Failing => pb::ProviderCondition::Failing,
         Condition::Unknown => pb::ProviderCondition::Unknown,
     };
+    let label = ProviderLabel::new(&summary);
     let problem = summary.assessment.problem.map(|problem| pb::ProviderProblem {
         summary: problem.summary,
         reply: problem.reply,
@@ -28,6 +29,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         circuit: to_proto::circuit(summary.circuit).into(),
         resting_until: summary.availability.known_end().map(to_proto::timestamp),
         reason: summary.reason,
+        state: label.text().to_owned(),
         condition: condition.into(),
         worked_at: summary.assessment.worked_at.map(to_proto::timestamp),
         accepted_at: summary.accepted_at.map(to_proto::timestamp),
