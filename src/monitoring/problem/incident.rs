@@ -47,14 +47,9 @@ impl Situation {
             (Code::RoleMissing, Code::FewPartitions | Code::ContentStoreNotSwept) => {
                 lead_subject.name.as_deref() == Some(Role::Maintain.as_str())
             }
-            (Code::NothingSent, Code::NothingSent) => {
-                [lead, problem].iter().all(|stop| stop.summary.starts_with(NO_PROVIDER))
-                    && self.providers_of(problem).any(|name| self.providers_of(lead).any(|other| other == name))
+            (Code::NothingSent, _) => {
+                incident.all().any(|stop| stop.code == Code::NothingSent && self.belongs_to_stop(problem, stop))
             }
-            (Code::NothingSent, Code::LaneDelayed) => lead.supersedes(problem),
-            // Only an outage in which emails are rejected has messages of its own.
-            (Code::NothingSent, Code::MessagesFailed) => lead.messages.is_some() && self.is_in_chain(problem, lead),
-            (Code::NothingSent, _) => affects_whole_provider(problem) && self.is_in_chain(problem, lead),
             (Code::ProviderDemoted, Code::EventsRefused) | (Code::EventsRefused, Code::EventsMissing) => {
                 subject.provider == lead_subject.provider
             }
@@ -67,6 +62,20 @@ impl Situation {
                     && affects_whole_provider(problem)
                     && subject.provider == lead_subject.provider
             }
+        }
+    }
+
+    /// Whether `problem` has the same cause as `stop`, a problem with the code `NOTHING_SENT`.
+    fn belongs_to_stop(&self, problem: &Problem, stop: &Problem) -> bool {
+        match problem.code {
+            Code::NothingSent => {
+                [stop, problem].iter().all(|each| each.summary.starts_with(NO_PROVIDER))
+                    && self.providers_of(problem).any(|name| self.providers_of(stop).any(|other| other == name))
+            }
+            Code::LaneDelayed => stop.supersedes(problem),
+            // Only an outage in which emails are rejected has messages of its own.
+            Code::MessagesFailed => stop.messages.is_some() && self.is_in_chain(problem, stop),
+            _ => affects_whole_provider(problem) && self.is_in_chain(problem, stop),
         }
     }
 
@@ -86,8 +95,11 @@ impl Situation {
 impl<'a> Incident<'a> {
     /// The problems to show, in their order. One that only says what follows from another is left out.
     pub(crate) fn problems(&self) -> impl Iterator<Item = &'a Problem> {
-        let all = || std::iter::once(self.lead).chain(self.related.iter().copied());
-        all().filter(move |problem| !all().any(|cause| problem.is_implied_by(cause)))
+        self.all().filter(|problem| !self.all().any(|cause| problem.is_implied_by(cause)))
+    }
+
+    fn all(&self) -> impl Iterator<Item = &'a Problem> {
+        std::iter::once(self.lead).chain(self.related.iter().copied())
     }
 }
 

@@ -104,6 +104,9 @@ fn a_provider_that_stops_several_chains_is_shown_alone() {
     let incidents = situation.incidents(&problems);
     let shown = Vec::from_iter(incidents.iter().flat_map(|incident| incident.problems()).map(|problem| problem.code));
     assert_eq!(shown, [ProblemCode::ProviderFailing]);
+
+    let delays = self::problems(&["!LANE_DELAYED chain=a client=x", "!LANE_DELAYED chain=b client=x"]);
+    assert_eq!(situation.incidents(problems.iter().chain(&delays)).len(), 1);
 }
 
 #[test]

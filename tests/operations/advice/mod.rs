@@ -53,6 +53,7 @@ cases! {
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
     "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,
     "PROVIDER_FAILING" => providers::a_refusal_that_no_check_sees_is_tested_with_an_email,
+    "PROVIDER_FAILING" => providers::an_account_that_awaits_approval_is_tested_with_an_email,
     "PROVIDER_SLOW" => providers::draining_moves_emails_to_a_faster_provider,
     "PROVIDER_SLOW" => providers::a_slow_backup_is_not_blamed_on_the_first_provider,
     "MANY_ATTEMPTS_FAILED" => providers::emails_that_failed_over_are_listed,

@@ -11,6 +11,7 @@ use super::{System, set_fault};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
+    http_peer::{Behaviour, HttpPeer, response},
     problems::{commands, listed, not_listed, problems},
     setup::Setup,
     slow_provider::{Protocol, SlowProvider},
@@ -137,6 +138,9 @@ pub async fn a_refusal_that_no_check_sees_is_tested_with_an_email(code: &str) {
     set_fault(&system.primary, "status:mail:550 5.7.1 Sender address is not verified");
     system.send("failed-over", 1, Status::SuccessSent).await;
     let problem = listed(&system.app, code, |problem| problem.summary.contains("refuses a sender address")).await;
+    let table = system.run("postrider providers").await;
+    let row = table.expect_success().lines().find(|line| line.starts_with("primary ")).unwrap();
+    assert!(row.contains("refusing a sender"), "{row}");
     let [test, end_warning] = commands(&problem);
     let checked = system.run("postrider providers test primary").await;
     assert!(checked.expect_success().contains("inconclusive  not sent; it has failed with an email"), "{checked:#?}");
@@ -146,6 +150,22 @@ pub async fn a_refusal_that_no_check_sees_is_tested_with_an_email(code: &str) {
     system.run(&test).await.expect_success();
     system.run(&end_warning).await.expect_success();
     not_listed(&system.app, code).await;
+    system.app.finish().await;
+}
+
+pub async fn an_account_that_awaits_approval_is_tested_with_an_email(code: &str) {
+    let replies = include_str!("../../provider/http_api/real_replies/postmark.json");
+    let replies: Vec<serde_json::Value> = serde_json::from_str(replies).unwrap();
+    let body = replies.iter().filter_map(|reply| reply["body"].as_str()).find(|body| body.contains("pending approval"));
+    let api = HttpPeer::start(&[Behaviour::Answer(response(422, "Connection: close\r\n", body.unwrap()))]).await;
+    let settings = |setup: Setup| setup.api("main", "postmark", &api.base()).set("chains.default", ["main", "backup"]);
+    let system = System::start_with(settings).await;
+    system.send("failed-over", 1, Status::SuccessSent).await;
+    let problem = listed(&system.app, code, |problem| problem.summary.contains("does not let our account send")).await;
+    assert!(problem.next_step.contains("a recipient outside your domain"), "{problem:#?}");
+    let [test] = commands(&problem);
+    let tested = system.run(&test).await;
+    assert!(tested.code == 1 && tested.out.contains("pending approval"), "{tested:#?}");
     system.app.finish().await;
 }
 

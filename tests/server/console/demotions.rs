@@ -3,7 +3,7 @@
 use postrider::{
     devtools::sandbox::events::{EventEndpoint, random_secret},
     email::delivery::{EventCause, ProviderName},
-    proto::v1::Status,
+    proto::v1::{ProviderMode, Status},
     provider::health::{Demotion, DemotionReason, DemotionScope},
 };
 use time::{Duration, OffsetDateTime, macros::datetime};
@@ -39,7 +39,12 @@ fn link_to(body: &str, page: &str) -> String {
 async fn a_block_says_so_if_its_emails_are_sent_again_automatically() {
     let system = System::start_on(Database::new().await, |setup| setup.set("policy.resend_blocked", true)).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    for (reason, is_automatic) in [(BLOCKED, true), (DemotionReason::Silent, false)] {
+    for (reason, backup, is_automatic) in [
+        (BLOCKED, ProviderMode::On, true),
+        (DemotionReason::Silent, ProviderMode::On, false),
+        (BLOCKED, ProviderMode::Off, false),
+    ] {
+        system.app.set_provider_mode("backup", backup).await.unwrap();
         set_demotions(&system, "primary", &[demotion(reason, None)]).await;
         let text = visitor.get("").await.text();
         assert_eq!(text.contains("sends bounced emails again by itself"), is_automatic, "{text}");

@@ -20,7 +20,7 @@ use crate::{
         problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
         wording,
     },
-    operations::operator::{Error, Operator, ProviderView},
+    operations::operator::{Error, Operator, ProviderView, chain_effects::ChainEffect},
     provider::health::{Demotion, DemotionReason, DemotionStrength},
     store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
 };
@@ -231,7 +231,8 @@ fn demotion_problem(
         ));
     }
     let has_bounces = reported_cause(demotion).is_some() && !demotion.is_deferral;
-    if should_resend && has_bounces && snapshot.settings.policy.resend_blocked {
+    let has_backup = !effects.iter().any(ChainEffect::is_likely_to_fail);
+    if should_resend && has_bounces && has_backup && snapshot.settings.policy.resend_blocked {
         sentences.push("Postrider sends bounced emails again by itself, so few or none may be left.".to_owned());
     }
     // The emails of a sender domain without a webhook have no event either.

@@ -64,7 +64,9 @@ impl Diagnosis {
         } else if *cause == HealthCause::SENDER_NOT_VERIFIED {
             Self::new("has not verified our sender domain", "Verify the domain at the provider.")
         } else if *cause == HealthCause::ACCOUNT_BLOCKED {
-            Self::new("does not let our account send", "Ask the provider to enable the account.")
+            // An account that awaits Postmark's approval may still send to its own domain.
+            let action = "Ask the provider to enable the account. Then test it with a recipient outside your domain.";
+            Self::new("does not let our account send", action)
         } else if *cause == HealthCause::IP_NOT_ALLOWED {
             Self::new("does not let our IP address send", "Allow the IP address of Postrider at the provider.")
         } else if *cause == HealthCause::QUOTA_USED_UP {
@@ -146,7 +148,7 @@ impl Diagnosis {
         } else if view.problem().is_some_and(|problem| problem.origin == ProblemOrigin::TestEmail) {
             Self { without_fallback: "may be lost", ..Self::new(cause, "Look up the last test email at the provider.") }
         } else if !has_worked {
-            Self::new(cause, format!("Check its address in `providers.{name}`: it has not worked with these settings."))
+            Self::new(cause, format!("It has not worked yet. Check its status page, and `providers.{name}`."))
         } else {
             Self::new(cause, "Check its status page. Postrider keeps trying it, and uses it again when it works.")
         }
