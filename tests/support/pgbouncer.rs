@@ -9,7 +9,7 @@ use std::{
     path::Path,
     process::{Child, Command, Stdio},
     str::FromStr,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use postrider::{
@@ -21,7 +21,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, postgres::PgConnectOp
 use tempfile::TempDir;
 use tokio::{net::TcpStream, time::sleep};
 
-use super::{installed::installed, port::ReservedPort, postgres::Database};
+use super::{caller::PATIENCE, installed::installed, port::ReservedPort, postgres::Database};
 
 const PROGRAM: &str = "/usr/sbin/pgbouncer";
 
@@ -107,7 +107,9 @@ impl Pgbouncer {
     }
 
     async fn wait_until_it_listens(&mut self) {
+        let started = Instant::now();
         while TcpStream::connect(self.port.address).await.is_err() {
+            assert!(started.elapsed() < PATIENCE, "pgbouncer does not listen");
             assert!(self.process.try_wait().expect("it can be asked for").is_none(), "pgbouncer does not start");
             sleep(Duration::from_millis(5)).await;
         }

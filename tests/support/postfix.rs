@@ -104,8 +104,8 @@ impl Postfix {
     }
 
     fn start_master(&self) -> Pid {
-        let mut postfix = Command::new(PROGRAM);
-        postfix.arg("-c").arg(self.folder.path()).arg("start").stdin(Stdio::null());
+        let mut postfix = Command::new("timeout");
+        postfix.args(["120", PROGRAM, "-c"]).arg(self.folder.path()).arg("start").stdin(Stdio::null());
         let status = postfix.stdout(Stdio::null()).stderr(Stdio::null()).status();
         assert!(status.is_ok_and(|status| status.success()), "postfix does not start: {}", self.log());
         let pid = fs::read_to_string(self.folder.path().join("spool/pid/master.pid")).expect("it writes its ID");

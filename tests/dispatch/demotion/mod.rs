@@ -103,12 +103,12 @@ async fn the_backup_takes_over_while_a_provider_refuses() {
         let slow_refusals = format!("event where provider = '{}' and duration_us >= 1000000", chain.name);
         // Urgent emails would stay away after the first refusal.
         for place in [BACKUP, BACKUP, BACKUP, BACKUP, PRIMARY] {
+            if place == PRIMARY && service.database.count(&slow_refusals).await > 0 {
+                break;
+            }
             let email = chain.email(None);
             let route = chain.send(&service, email).await;
             assert_eq!(route.place, place, "{}: {route:?}", chain.name);
-            if service.database.count(&slow_refusals).await > 0 {
-                break;
-            }
         }
     });
     join_all(replays).await;
