@@ -50,6 +50,10 @@ fn add_lines<'s>(term: &mut Term<&'s str>, source: &str, numbers: &'s [String]) 
         _ => None,
     };
     let line = parts(term).into_iter().filter_map(|part| add_lines(part, source, numbers)).chain(own_line).min()?;
+    // A comma cannot fail, and a `try` around each would double the stack that a long list needs to compile.
+    if matches!(term, Term::BinOp(_, BinaryOp::Comma, _)) {
+        return Some(line);
+    }
     let handler = Term::Call("_add_line", vec![Term::Num(numbers[line].as_str())]);
     *term = Term::TryCatch(Box::new(mem::take(term)), Some(Box::new(handler)));
     Some(line)
