@@ -2,12 +2,13 @@
 //!
 //! A flush is the database write that commits one group. It starts as soon as fewer than two are running, and takes the
 //! messages that are waiting. So a single message is committed immediately, and the groups grow with the number of
-//! callers. A body that belongs in the content store is uploaded first.
+//! callers. Large messages have a queue and two flushes of their own. A body that belongs in the content store is
+//! uploaded first.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
 
 use super::{Error, recipient_counts::RecipientReservation};
@@ -36,12 +37,13 @@ const MAX_FLUSHES: usize = 2;
 const MAX_FLUSH_ROWS: usize = 128;
 const MAX_FLUSH_BYTES: usize = 1024 * 1024;
 
-/// Content above this size is committed alone, so that it delays no other message. At most `MAX_LARGE_FLUSHES` such
-/// commits run concurrently.
+/// Content above this size has a queue of its own, so that it delays no small message.
 const LARGE_CONTENT_BYTES: usize = 256 * 1024;
-const MAX_LARGE_FLUSHES: usize = 2;
 
-/// The maximum number of waiting messages. Their total size has a separate limit.
+/// Postgres holds about three copies of a group, which should fit into the memory that its sessions keep (`KEEP_MEMORY`).
+const MAX_LARGE_FLUSH_BYTES: usize = 2 * 1024 * 1024;
+
+/// The maximum number of messages in a queue. Their total size has a separate limit.
 const MAX_WAITING_MESSAGES: usize = 20_000;
 
 /// How long a caller should wait before it retries, if the queue is full.
@@ -70,17 +72,22 @@ pub(super) struct Shared {
     pub(super) notifier: Notifier,
     /// The bytes of all messages that wait or are being stored, before compression.
     budget: ByteBudget,
-    queue: Mutex<Queue>,
-    large_flushes: Arc<Semaphore>,
+    small_queue: Mutex<Queue>,
+    large_queue: Mutex<Queue>,
     tasks: TaskTracker,
 }
 
 #[derive(Default)]
 struct Queue {
     entries: VecDeque<PendingCommit>,
-    /// The messages that are committed alone.
-    large_entries: VecDeque<PendingCommit>,
     running_flushes: usize,
+}
+
+/// Which queue a message waits in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SizeClass {
+    Small,
+    Large,
 }
 
 /// Where the id of a message comes from.
@@ -112,8 +119,8 @@ impl CommitQueue {
             express,
             notifier,
             budget: ByteBudget::new(waiting_bytes),
-            queue: Mutex::default(),
-            large_flushes: Arc::new(Semaphore::new(MAX_LARGE_FLUSHES)),
+            small_queue: Mutex::default(),
+            large_queue: Mutex::default(),
             tasks: TaskTracker::new(),
         };
         Self { shared: Arc::new(shared) }
@@ -187,60 +194,56 @@ impl Shared {
         reserved.ok_or(Error::Overloaded { retry_after: RETRY_AFTER })
     }
 
-    /// Adds a message to the queue, and starts a flush if another one may run.
+    fn queue(&self, class: SizeClass) -> &Mutex<Queue> {
+        match class {
+            SizeClass::Small => &self.small_queue,
+            SizeClass::Large => &self.large_queue,
+        }
+    }
+
+    /// Adds a message to its queue, and starts a flush if another one may run.
     fn enqueue(self: &Arc<Self>, entry: PendingCommit) -> Result<(), Error> {
-        let mut queue = self.queue.lock();
+        let class = if entry.content.row_bytes() > LARGE_CONTENT_BYTES { SizeClass::Large } else { SizeClass::Small };
+        let mut queue = self.queue(class).lock();
         if queue.entries.len() >= MAX_WAITING_MESSAGES {
             return Err(Error::Overloaded { retry_after: RETRY_AFTER });
-        }
-        if entry.content.row_bytes() > LARGE_CONTENT_BYTES {
-            queue.large_entries.push_back(entry);
-            drop(queue);
-            self.tasks.spawn(self.clone().flush_large());
-            return Ok(());
         }
         queue.entries.push_back(entry);
         if queue.running_flushes < MAX_FLUSHES {
             queue.running_flushes += 1;
             drop(queue);
-            self.tasks.spawn(self.clone().flush_all());
+            self.tasks.spawn(self.clone().flush_all(class));
         }
         Ok(())
     }
 
-    async fn flush_all(self: Arc<Self>) {
-        let mut guard = FlushGuard { shared: self.clone(), is_finished: false };
+    async fn flush_all(self: Arc<Self>, class: SizeClass) {
+        let mut guard = FlushGuard { shared: self.clone(), class, is_finished: false };
         loop {
             // Yield, so that calls that have already arrived can add their messages to this group.
             tokio::task::yield_now().await;
-            let Some(group) = self.next_group() else { break };
+            let Some(group) = self.next_group(class) else { break };
             self.flush(group).await;
         }
         // `next_group` has already decremented `running_flushes`, so the guard must not.
         guard.is_finished = true;
     }
 
-    async fn flush_large(self: Arc<Self>) {
-        let permit = self.large_flushes.acquire().await;
-        let Some(entry) = self.queue.lock().large_entries.pop_front() else { return };
-        self.flush(vec![entry]).await;
-        drop(permit);
-    }
-
-    /// Takes all waiting messages out of the queue.
+    /// Takes all waiting messages out of both queues.
     pub(super) fn take_waiting(&self) -> Vec<PendingCommit> {
-        let mut queue = self.queue.lock();
-        std::mem::take(&mut queue.entries).into_iter().chain(queue.large_entries.drain(..)).collect()
+        let queues = [&self.small_queue, &self.large_queue];
+        queues.into_iter().flat_map(|queue| std::mem::take(&mut queue.lock().entries)).collect()
     }
 
     /// Takes the next group out of the queue. If nothing waits, it returns `None` and counts the flush as ended.
-    fn next_group(&self) -> Option<Vec<PendingCommit>> {
-        let mut queue = self.queue.lock();
+    fn next_group(&self, class: SizeClass) -> Option<Vec<PendingCommit>> {
+        let max_bytes = if class == SizeClass::Large { MAX_LARGE_FLUSH_BYTES } else { MAX_FLUSH_BYTES };
+        let mut queue = self.queue(class).lock();
         let mut bytes = 0;
         let mut group = Vec::new();
         while let Some(entry) = queue.entries.front() {
             bytes += entry.content.row_bytes();
-            if group.len() >= MAX_FLUSH_ROWS || (bytes > MAX_FLUSH_BYTES && !group.is_empty()) {
+            if group.len() >= MAX_FLUSH_ROWS || (bytes > max_bytes && !group.is_empty()) {
                 break;
             }
             group.extend(queue.entries.pop_front());
@@ -256,6 +259,7 @@ impl Shared {
 /// A guard for a running flush. If the flush panics, the guard starts another one for the waiting messages.
 struct FlushGuard {
     shared: Arc<Shared>,
+    class: SizeClass,
     is_finished: bool,
 }
 
@@ -264,12 +268,12 @@ impl Drop for FlushGuard {
         if self.is_finished {
             return;
         }
-        let mut queue = self.shared.queue.lock();
+        let mut queue = self.shared.queue(self.class).lock();
         if queue.entries.is_empty() {
             queue.running_flushes -= 1;
         } else {
             drop(queue);
-            self.shared.tasks.spawn(self.shared.clone().flush_all());
+            self.shared.tasks.spawn(self.shared.clone().flush_all(self.class));
         }
     }
 }

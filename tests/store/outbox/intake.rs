@@ -192,7 +192,7 @@ async fn calls_beyond_the_queue_limit_are_refused_until_there_is_room() {
 }
 
 #[tokio::test]
-async fn a_large_message_is_committed_alone() {
+async fn a_large_message_shares_no_commit_with_small_ones() {
     let db = Database::new().await;
     Draft::default().accept(&db.outbox, 1).await;
     let intake = intake(&db);
@@ -208,6 +208,26 @@ async fn a_large_message_is_committed_alone() {
     );
     assert_eq!(db.scalar::<i64>(&alone).await, 1);
     assert!(db.scalar::<i64>("select count(distinct xmin::text) from message").await <= 5);
+}
+
+#[tokio::test]
+async fn large_messages_share_commits_of_two_mebibytes_and_keep_their_own_content() {
+    let db = Database::new().await;
+    let intake = intake(&db);
+    let mut messages: Vec<_> = (0..10).map(|_| Draft::default().new_message(&db.outbox)).collect();
+    // They stay large, since an outbox without a heartbeat does not compress.
+    for (index, new) in messages.iter_mut().enumerate() {
+        Arc::make_mut(&mut new.message).email.text = Some(index.to_string().repeat(400_000));
+    }
+    for receipt in join_all(messages.iter().map(|new| intake.accept(new.clone()))).await {
+        assert_eq!(receipt.unwrap().accepted, AcceptResult::New);
+    }
+    let sizes = "select array(select count(*) from message group by xmin::text)";
+    assert_eq!(db.scalar::<Vec<i64>>(sizes).await, [5, 5]);
+    for new in &messages {
+        let (_, stored) = db.outbox.contents(&[new.message.id]).await.unwrap().remove(0);
+        assert!(stored.unwrap().email.text == new.message.email.text);
+    }
 }
 
 #[tokio::test]
