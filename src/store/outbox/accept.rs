@@ -3,7 +3,12 @@
 use std::{collections::HashMap, time::Duration};
 
 use futures_util::future::try_join_all;
-use sqlx::PgExecutor;
+use sqlx::{
+    Encode, PgExecutor, Postgres, Type,
+    encode::IsNull,
+    error::BoxDynError,
+    postgres::{PgArgumentBuffer, PgTypeInfo},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -234,7 +239,7 @@ async fn insert_many<'e>(
         &columns.tracestate as _,
         &columns.key as _,
         &columns.fingerprint as _,
-        &columns.content as _,
+        &columns.metadata,
         &columns.lane,
         &columns.send_at,
         &columns.expire_at as _,
@@ -248,11 +253,30 @@ async fn insert_many<'e>(
         &columns.size_bytes,
         &columns.key_expires_at as _,
         &columns.redacted_fingerprint as _,
-        &columns.metadata
+        Contents(&columns.content) as _
     )
     .fetch_all(database)
     .await?;
     Ok(stored.into_iter().map(|row| (row.id, row)).collect())
+}
+
+/// A `bytea[]` that reserves its room among the parameters, which sqlx would otherwise copy each time their buffer
+/// grows. It must be the last parameter, or the next one makes the buffer grow again.
+struct Contents<'a>(&'a [&'a [u8]]);
+
+impl Type<Postgres> for Contents<'_> {
+    fn type_info() -> PgTypeInfo {
+        <Vec<Vec<u8>> as Type<Postgres>>::type_info()
+    }
+}
+
+impl<'q> Encode<'q, Postgres> for Contents<'q> {
+    fn encode_by_ref(&self, buffer: &mut PgArgumentBuffer) -> Result<IsNull, BoxDynError> {
+        const ARRAY_HEADER_BYTES: usize = 20;
+        let element_bytes: usize = self.0.iter().map(|content| size_of::<i32>() + content.len()).sum();
+        buffer.reserve(ARRAY_HEADER_BYTES + element_bytes);
+        Encode::<Postgres>::encode_by_ref(&self.0, buffer)
+    }
 }
 
 #[derive(Default)]

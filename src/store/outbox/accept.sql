@@ -7,34 +7,43 @@
 -- A message with a token is stored already claimed by the accepting process. A message is skipped if its `accepted_at`
 -- is too far from the current time: the clock of its process is wrong, and it would go to the wrong day's partition.
 --
---  $1 … $21   the messages
---  $22, $23   for claimed messages, the token and the provider to try first
---  $24        the length of their leases
---  $25        how far `accepted_at` may be from now
---  $26        the ids of the sensitive messages
---  $27        the size of each content before it was packed
---  $28, $29   when each key expires, and for a sensitive email its fingerprint without the body
---  $30        the metadata
+-- Each parameter has an element for each message, except for these:
+--
+--  $24  the length of the leases
+--  $25  how far `accepted_at` may be from now
+--  $26  the ids of the sensitive messages
 with input as materialized (
-    select
-        ordinal, id, client, accepted_at, chain,
-        priority::priority as priority,
-        unknown_outcome::unknown_outcome as unknown_outcome,
-        sender,
-        string_to_array(recipients, E'\n') as recipients,
-        string_to_array(tags, E'\n') as tags,
-        document_type, correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        content_version, token, provider, key_expires_at, redacted_fingerprint
-    from unnest(
-        $1::uuid[], $2::text[], $3::timestamptz[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[],
-        $9::text[], $10::text[], $11::text[], $12::text[], $13::text[], $14::text[], $15::bytea[], $17::integer[],
-        $18::timestamptz[], $19::timestamptz[], $20::timestamptz[], $21::smallint[], $22::bigint[], $23::text[],
-        $28::timestamptz[], $29::bytea[]
-    ) with ordinality as input (
-        id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        content_version, token, provider, key_expires_at, redacted_fingerprint, ordinal
-    )
+    select *
+    from (
+        -- In `from`, `unnest` would first copy each array into a table of its own.
+        select
+            generate_series(1, cardinality($1::uuid[])) as ordinal,
+            unnest($1::uuid[]) as id,
+            unnest($2::text[]) as client,
+            unnest($3::timestamptz[]) as accepted_at,
+            unnest($4::text[]) as chain,
+            unnest($5::text[]::priority[]) as priority,
+            unnest($6::text[]::unknown_outcome[]) as unknown_outcome,
+            unnest($7::text[]) as sender,
+            string_to_array(unnest($8::text[]), E'\n') as recipients,
+            string_to_array(unnest($9::text[]), E'\n') as tags,
+            unnest($10::text[]) as document_type,
+            unnest($11::text[]) as correlation_id,
+            unnest($12::text[]) as traceparent,
+            unnest($13::text[]) as tracestate,
+            unnest($14::text[]) as key,
+            unnest($15::bytea[]) as fingerprint,
+            unnest($17::integer[]) as lane,
+            unnest($18::timestamptz[]) as send_at,
+            unnest($19::timestamptz[]) as expire_at,
+            unnest($20::timestamptz[]) as give_up_at,
+            unnest($21::smallint[]) as content_version,
+            unnest($22::bigint[]) as token,
+            unnest($23::text[]) as provider,
+            unnest($27::bigint[]) as size_bytes,
+            unnest($28::timestamptz[]) as key_expires_at,
+            unnest($29::bytea[]) as redacted_fingerprint
+    ) as message
     where accepted_at between now() - $25::interval and now() + $25::interval
 ),
 new_key as (
@@ -48,12 +57,8 @@ new_key as (
 ),
 -- The steps from here on compare with arrays and use no joins. The planner expects one message, so it would choose a
 -- nested loop, which scans one side of a join again for each row of the other.
-to_store as materialized (
-    select
-        ordinal, id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, key, lane, send_at, expire_at, give_up_at, content_version, token,
-        provider,
-        ($27::bigint[])[ordinal] as size_bytes
+to_store as not materialized (
+    select *
     from input
     where id = any (array(select message_id from new_key))
         or key is null
@@ -68,8 +73,8 @@ stored as (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
         correlation_id, traceparent, tracestate, key, size_bytes, content_version,
         -- Read from the arrays only here, so that these values are not copied between the steps.
-        ($16::bytea[])[ordinal],
-        ($30::bytea[])[ordinal],
+        ($30::bytea[])[ordinal] as content,
+        ($16::bytea[])[ordinal] as metadata,
         nullif(send_at, accepted_at)
     from to_store
     on conflict do nothing
@@ -82,9 +87,6 @@ sensitive as (
     where id = any ($26::uuid[])
     on conflict do nothing
 ),
--- `due_at` is when the message can be claimed; for a claimed message, that is the end of its lease. `give_up_at` is
--- when it reaches `retry.longest_wait`. `hold` is the policy HOLD, which forbids resending after an unknown outcome.
--- `begun_at` records the start of an attempt.
 queued as (
     insert into pending (
         id, lane, status, due_at, expire_at, give_up_at, longest_wait_ms, hold, size_bytes, token, provider, begun_at
@@ -103,7 +105,7 @@ queued as (
         -- With `unknown_outcome` RESEND, the first attempt of a claimed message may begin immediately. With HOLD, the
         -- start of that attempt is recorded separately.
         case when token is not null and unknown_outcome <> 'HOLD' then now() end
-    from to_store
+    from input
     where id = any (array(select id from stored))
     returning id, status
 ),

@@ -31,8 +31,6 @@ stored as (
     on conflict do nothing
     returning id, size_bytes
 ),
--- `hold` is the policy HOLD, which forbids resending after an unknown outcome. `begun_at` records the start of an
--- attempt.
 queued as (
     insert into pending (
         id, lane, status, due_at, expire_at, give_up_at, longest_wait_ms, hold, size_bytes, token, provider, begun_at
