@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use mail_parser::{Encoding, MessagePart, decoders::base64::base64_decode};
+use mail_parser::{Encoding, MessagePart};
 use memchr::memmem;
 
 use super::{
@@ -17,7 +17,7 @@ use super::{
     content_headers::{ContentHeaders, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, NonHeaderLine, with_crlf},
     headers::Decoder,
-    transfer_encoding::decode,
+    transfer_encoding::{decode, decode_base64},
 };
 use crate::email::{
     message::{EMAIL_TYPE, header_section},
@@ -281,13 +281,13 @@ impl Part {
             Encoding::None => return Ok(self.body.clone()),
             // The policy does not check the content of a text body, so lenient decoding cannot hide anything from it.
             Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_alternative_format() => {
-                base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
+                decode_base64(&self.body).or_else(|| Some(text_after_base64(&self.body)))
             }
             Encoding::Base64 => {
                 // Some mail clients stop decoding at the padding, and would see a different file than the policy did.
                 let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
                 let ends_at_padding = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
-                if ends_at_padding || self.role == Some(PartRole::Body) { base64_decode(&self.body) } else { None }
+                if ends_at_padding || self.role == Some(PartRole::Body) { decode_base64(&self.body) } else { None }
             }
             Encoding::QuotedPrintable => decode(&self.body, Encoding::QuotedPrintable),
         };
@@ -379,7 +379,7 @@ fn text_after_base64(body: &[u8]) -> Vec<u8> {
     let lines = body.split_inclusive(|byte| *byte == b'\n');
     let length = lines.take_while(|line| is_base64(line)).map(<[u8]>::len).sum();
     let (encoded, text) = body.split_at(length);
-    base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
+    decode_base64(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
 }
 
 pub(super) fn is_base64(line: &[u8]) -> bool {

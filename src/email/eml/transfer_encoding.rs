@@ -11,7 +11,7 @@ use super::parts::escape_equals_signs;
 pub(super) fn decode(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
     match encoding {
         Encoding::None => Some(body.to_vec()),
-        Encoding::Base64 => base64_decode(body),
+        Encoding::Base64 => decode_base64(body),
         Encoding::QuotedPrintable => {
             let mut encoded = Vec::with_capacity(body.len());
             for line in body.split_inclusive(|byte| *byte == b'\n') {
@@ -20,6 +20,22 @@ pub(super) fn decode(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
             quoted_printable_decode(&encoded)
         }
     }
+}
+
+/// Decodes base64 as leniently as the parser does. Mail libraries write whole groups of four characters on each line,
+/// and SIMD decodes such lines several times faster.
+pub(super) fn decode_base64(body: &[u8]) -> Option<Vec<u8>> {
+    let mut decoded = Vec::with_capacity(body.len() / 4 * 3);
+    let mut start = 0;
+    for end in memchr::memchr_iter(b'\n', body).chain([body.len()]) {
+        let line = &body[start..end];
+        if base64_simd::STANDARD.decode_append(line.strip_suffix(b"\r").unwrap_or(line), &mut decoded).is_err() {
+            drop(decoded);
+            return base64_decode(body);
+        }
+        start = end + 1;
+    }
+    Some(decoded)
 }
 
 /// Decodes the lines between `begin` and `end` (POSIX, `uuencode`). Returns `None` if they are not uuencoded.
@@ -41,4 +57,22 @@ pub(super) fn uudecode(body: &[u8]) -> Option<Vec<u8>> {
         }
     }
     Some(decoded)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::{prelude::*, test_runner::RngSeed};
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn base64_is_decoded_as_the_parser_does(
+            body in "(([A-Za-z0-9+/]{4}){0,20}(QQ==|QUI=)?\r?\n){0,3}(QUJD|QR==|Q|=|[ \t\r\n\x0c_ü]){0,3}"
+        ) {
+            prop_assert_eq!(decode_base64(body.as_bytes()), base64_decode(body.as_bytes()));
+        }
+    }
 }
