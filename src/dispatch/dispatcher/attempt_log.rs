@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use time::{Date, OffsetDateTime};
 
-use super::{leases::LeaseState, send::Sender};
+use super::{leases::LeaseState, sender::Sender};
 use crate::{
     dispatch::chain::{AttemptLog, Chain, Proceed},
     email::{

@@ -15,7 +15,7 @@ use super::{
     lane_index::{ClaimPlan, SharedLaneIndex},
     leases::DatabaseOutage,
     poll_schedule::PollSchedule,
-    send::Sender,
+    sender::Sender,
 };
 use crate::{
     dispatch::chain::{Chain, Chains},

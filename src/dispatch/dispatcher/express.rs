@@ -19,7 +19,7 @@ use super::{
     capacity::{SendSlot, SendSlots},
     content_memory::{ContentMemory, ContentMemoryPermit},
     lane_index::{LaneIndex, SharedLaneIndex},
-    send::Sender,
+    sender::Sender,
 };
 use crate::{
     config::{self, Reloadable},

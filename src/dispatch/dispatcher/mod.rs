@@ -20,6 +20,7 @@ mod poll_schedule;
 mod refusals;
 mod reported;
 mod send;
+mod sender;
 mod settler;
 mod suppression;
 mod trials;
@@ -52,7 +53,7 @@ use self::{
     hanging_calls::HangingCalls,
     leases::{DatabaseOutage, Leases},
     refusals::Refusals,
-    send::Sender,
+    sender::Sender,
     settler::Settler,
     unreadable_content::UnreadableContent,
 };

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::send::Sender;
+use super::sender::Sender;
 use crate::{
     dispatch::chain::Chain,
     email::{

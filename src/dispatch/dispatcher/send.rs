@@ -5,65 +5,31 @@ use std::{sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt as _;
 use tracing::{Instrument as _, Span};
 
 use super::{
     attempt_log::{LeasedAttemptLog, RoundProgress, StopReason},
-    capacity::{SendSlot, SendSlots},
-    content_memory::{ContentMemory, ContentMemoryPermit, Demand},
+    capacity::SendSlot,
+    content_memory::{ContentMemoryPermit, Demand},
     content_wait::Postponement,
-    hanging_calls::HangingCalls,
-    leases::{Leases, RenewalGuard},
-    refusals::Refusals,
-    settler::{SendTiming, SettlerHandle},
+    leases::RenewalGuard,
+    sender::Sender,
+    settler::SendTiming,
     suppression::CheckedRecipients,
-    trials::Trials,
-    unreadable_content::UnreadableContent,
 };
 use crate::{
-    config::Reloadable,
-    dispatch::chain::{CapacityReservation, Chain, Chains, MessageTimes, Offer},
+    dispatch::chain::{CapacityReservation, Chain, MessageTimes, Offer},
     email::{
-        delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
+        delivery::{self, Attempt, DeliveryState, Next, Round, Status, SuppressedRecipients},
         message::{Message, MessageId, Priority, RecipientIndex},
-        policy::Policies,
     },
     monitoring::telemetry::{self, log},
-    store::{
-        ClaimedMessage, ContentFault, MessageRead, Notifier, Outbox, Settlement, StatisticsStore, StoreError,
-        SuppressionList,
-    },
+    store::{ClaimedMessage, ContentFault, MessageRead, Settlement, StoreError},
 };
 
 /// How long a send slot stays in use after its message was postponed for lack of memory.
 const POSTPONEMENT_INTERVAL: Duration = Duration::from_millis(250);
-
-pub(super) struct Sender {
-    pub(super) outbox: Outbox,
-    pub(super) suppressions: SuppressionList,
-    pub(super) statistics: StatisticsStore,
-    pub(super) trials: Trials,
-    pub(super) unreadable: UnreadableContent,
-    pub(super) hanging_calls: Arc<HangingCalls>,
-    pub(super) refusals: Arc<Refusals>,
-    pub(super) notifier: Notifier,
-    pub(super) chains: Reloadable<Chains>,
-    pub(super) policies: Reloadable<Policies>,
-    pub(super) retry: RetryPolicy,
-    pub(super) round_timeout: Duration,
-    pub(super) suppresses_refusals: bool,
-    pub(super) leases: Leases,
-    pub(super) settler: SettlerHandle,
-    pub(super) slots: SendSlots,
-    pub(super) content_memory: ContentMemory,
-    pub(super) tasks: TaskTracker,
-    /// Cancelled when no more sends may start.
-    pub(super) stop: CancellationToken,
-    /// Cancelled when the drain limit is reached: the longest time that a shutdown waits for sends in progress.
-    pub(super) abandon: CancellationToken,
-}
 
 /// A claimed message with all resources that it holds until it is sent.
 pub(super) struct SendJob {

@@ -1,7 +1,7 @@
 //! Applies the suppression list and the setting `policy.recipients` (the allowed recipients) to a round, so that no
 //! provider is offered an excluded recipient. Also suppresses addresses that a provider refuses as unknown.
 
-use super::send::Sender;
+use super::sender::Sender;
 use crate::{
     email::{
         delivery::{
