@@ -17,6 +17,7 @@ pub(crate) mod overview;
 mod period;
 mod problems;
 pub(crate) mod provider_checks;
+pub(crate) mod provider_mode;
 pub(crate) mod providers;
 pub(crate) mod refused;
 pub(crate) mod resend;

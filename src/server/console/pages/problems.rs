@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{bulk_resend, filter, lanes, providers};
+use super::{bulk_resend, filter, lanes, provider_mode};
 use crate::{
     email::delivery::Status,
     monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation},
@@ -236,7 +236,7 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
             ProblemCode::ProviderFailing | ProblemCode::ProviderOff => {
                 @let mode = if problem.code == ProblemCode::ProviderOff { ProviderMode::Off } else { ProviderMode::On };
                 a.button href="providers" { "Show providers" }
-                (providers::main_button(context, problem.subject.provider.as_deref().unwrap_or_default(), mode))
+                (provider_mode::main_button(context, problem.subject.provider.as_deref().unwrap_or_default(), mode))
             }
             ProblemCode::EmailsRefused | ProblemCode::RecentRefusals => {
                 @if let Some(client) = &problem.subject.client {

@@ -1,22 +1,20 @@
-//! The Providers page. It shows each provider's state, limits and calls, and lets operators turn a provider on or off,
-//! or drain it. A draining provider gets only messages that it has deferred or may have accepted.
+//! The Providers page. It shows each provider's state, limits and calls.
 
 use maud::{Markup, html};
 use time::OffsetDateTime;
 
-use super::{period, problems, provider_checks};
+use super::{period, problems, provider_checks, provider_mode};
 use crate::{
     config::{self, WhenBusy},
     monitoring::problem::Problem,
-    operations::operator::{ProviderLabel, ProviderView},
-    provider::health::{DailyUsage, Demotion, ProviderMode},
+    operations::operator::ProviderView,
+    provider::health::{DailyUsage, Demotion},
     server::console::{
         charts,
         error::PageError,
         format::{self, Severity, dl_item},
-        forms,
         layout::{Page, PageReply},
-        parameters::{Parameters, link},
+        parameters::link,
         request::PageContext,
         session::Access,
     },
@@ -85,7 +83,7 @@ fn card(context: &PageContext, view: &ProviderView, problem: Option<&Problem>, f
             div.stack {
                 div.heading {
                     div.buttons { h2 { (provider.name) } (badge) }
-                    (main_button(context, &provider.name, provider.mode))
+                    (provider_mode::main_button(context, &provider.name, provider.mode))
                 }
                 @if let Some(problem) = problem { (problems::notice(context, problem)) }
             }
@@ -114,7 +112,7 @@ fn details(context: &PageContext, view: &ProviderView) -> Markup {
     html! {
         div.buttons {
             a.button href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" }
-            @if context.may(Access::Operate) { (other_buttons(context, view)) }
+            @if context.may(Access::Operate) { (provider_mode::other_buttons(context, view)) }
         }
         dl {
             @if !provider.reason.is_empty() {
@@ -196,111 +194,4 @@ fn position_text(position: &config::Position) -> String {
             members.iter().map(|(name, weight)| format!("{name} (weight {weight})")).collect::<Vec<_>>().join(" or ")
         }
     }
-}
-
-/// Turns on a provider that is not, and tests any other.
-pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode) -> Markup {
-    html! {
-        @if context.may(Access::Operate) {
-            @if mode == ProviderMode::On {
-                (test_button(name))
-            } @else {
-                (mode_form(context, &mode_parameters(name, ProviderMode::On), html! { button.primary { "Turn on" } }))
-            }
-        }
-    }
-}
-
-fn test_button(name: &str) -> Markup {
-    html! { a.button href=(link("test-provider", &[("provider", name)])) { "Test…" } }
-}
-
-fn other_buttons(context: &PageContext, view: &ProviderView) -> Markup {
-    use ProviderLabel::{AtDailyLimit, Available, Untested};
-    let (name, mode) = (&view.provider.name, view.provider.mode);
-    html! {
-        @if mode != ProviderMode::On {
-            (test_button(name))
-        } @else if ![Available, Untested, AtDailyLimit].contains(&view.label) {
-            @let reset = mode_parameters(name, ProviderMode::On).with("only_if_on", "1");
-            (mode_form(context, &reset, html! { button { "Try it again" } }))
-        }
-        @for (other, text) in [(ProviderMode::Drain, "Drain…"), (ProviderMode::Off, "Turn off…")] {
-            @if other != mode { a.button href=(mode_parameters(name, other).link("provider-mode")) { (text) } }
-        }
-    }
-}
-
-fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
-    Parameters::from_pairs(&[("provider", provider), ("mode", mode.as_str())])
-}
-
-fn mode_form(context: &PageContext, hidden: &Parameters, button: Markup) -> Markup {
-    forms::post(&context.session, "provider-mode", hidden, button)
-}
-
-fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
-    let modes = [ProviderMode::On, ProviderMode::Off, ProviderMode::Drain];
-    let mode = context.parameters().choice("mode", &modes, ProviderMode::as_str)?;
-    Ok((context.parameters().get("provider"), mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?))
-}
-
-/// The confirmation page for turning off or draining a provider. It shows which providers would be left in each chain.
-pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    let (name, mode) = read_mode(context)?;
-    let views = context.operator().provider_views().await?;
-    if !views.iter().any(|view| view.provider.name == name) {
-        return Err(PageError::invalid("provider", "is not a provider of any process"));
-    }
-    let (verb, effect) = match mode {
-        ProviderMode::On => return Ok(PageReply::redirect("providers")),
-        ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
-        ProviderMode::Drain => {
-            ("Drain", "It gets no new messages, only those that it has deferred or may have accepted.")
-        }
-    };
-    let action = format!("{verb} {name}");
-    let buttons = forms::confirm_buttons("danger", &action, "providers");
-    let hidden = mode_parameters(name, mode);
-    let effects = context.operator().chain_effects(&views, name, None);
-    let body = html! {
-        p { (effect) " This applies to all processes, until somebody turns it on." }
-        @for effect in effects {
-            @let severity = match effect.fallback {
-                Some(ProviderLabel::Available) => Severity::Good,
-                _ if effect.is_likely_to_fail() => Severity::Bad,
-                _ => Severity::Warning,
-            };
-            p.notice.(severity.class()) {
-                (effect.text) @if effect.fallback.is_none() { " Its messages will wait." }
-            }
-        }
-        (forms::post(&context.session, "provider-mode", &hidden, buttons))
-    };
-    Ok(Page::dialog(&format!("{action}?"), body).into())
-}
-
-pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
-    let (name, mode) = read_mode(context)?;
-    // The button "Try it again" works by setting the mode `on` again. Another operator may have set
-    // `off` or `drain` since the page was loaded, and a reset must not undo that.
-    let is_reset = context.parameters().has("only_if_on");
-    if is_reset {
-        let views = context.operator().provider_views().await?;
-        if views.iter().any(|view| view.provider.name == name && view.provider.mode != ProviderMode::On) {
-            let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
-            return Ok(PageReply::flash("providers", Severity::Warning, &text));
-        }
-    }
-
-    context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
-    if is_reset {
-        let text = format!(
-            "The problems of provider {name} are cleared. The next emails test it. Until they succeed, others may \
-             still go to the next provider."
-        );
-        return Ok(PageReply::flash("providers", Severity::Neutral, &text));
-    }
-    let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
-    Ok(PageReply::flash("providers", Severity::Good, &format!("Provider {name} is {state}.")))
 }
