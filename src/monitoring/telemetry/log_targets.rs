@@ -10,6 +10,7 @@ const TARGETS: &[(&str, &str)] = &[
     ("app::services", "postrider::app::cell"),
     ("dispatch::chain", "postrider::chain"),
     ("dispatch::chain::managed_provider::health_tracker::permit", "postrider::chain::managed_provider::health_tracker"),
+    ("dispatch::chain::managed_provider::provider_refusals", "postrider::chain::managed_provider::refusal_log"),
     ("dispatch::dispatcher", "postrider::dispatcher"),
     ("dispatch::dispatcher::settler::postpone", "postrider::dispatcher::send"),
     ("intake::quotas", "postrider::intake::clients"),

@@ -11,8 +11,8 @@ mod health_log;
 pub(super) mod health_tracker;
 mod layers;
 mod prefetch;
+mod provider_refusals;
 mod rate_limit;
-mod refusal_log;
 mod slow_start;
 mod throttle;
 mod upload_limit;
@@ -35,7 +35,7 @@ use self::{
     foreign_answers::ForeignAnswers,
     health_tracker::{CallContext, HealthTracker, TrackerContext},
     layers::{Call, ProviderStack},
-    refusal_log::ProviderRefusalLog,
+    provider_refusals::ProviderRefusalLog,
 };
 use crate::{
     config::{self, Reloadable, WhenBusy},
