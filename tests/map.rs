@@ -134,7 +134,6 @@ fn types_of_dependencies_stay_in_their_modules() {
             &[
                 "net::outbound",
                 "net::credentials",
-                "provider",
                 "operations::webhooks",
                 "monitoring::telemetry",
                 "devtools::sandbox",

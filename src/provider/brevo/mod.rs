@@ -6,7 +6,7 @@ pub(super) mod events;
 use std::time::Duration;
 
 use deunicode::deunicode_with_tofu;
-use reqwest::header::HeaderName;
+use http::header::HeaderName;
 use serde_json::Value;
 
 use super::{

@@ -7,7 +7,8 @@
 //!
 //! An API behind a mapping gets the request of the mapping's `check` instead, or else a GET.
 
-use reqwest::{Url, header::HeaderMap};
+use http::header::HeaderMap;
+use url::Url;
 
 use super::{
     mapped_response,

@@ -1,8 +1,9 @@
 //! The request that a mapping returns, and the check that it has each recipient and each attachment of its email.
 
+use http::header::HeaderMap;
 use percent_encoding::percent_decode_str;
-use reqwest::{Url, header::HeaderMap};
 use serde_json::Value;
+use url::Url;
 
 use crate::primitives::jq::CallError;
 

@@ -1,7 +1,7 @@
 //! Classifies a response through the function `response` of a mapping. An email counts as accepted only if the function
 //! says so.
 
-use reqwest::header::{HeaderValue, LOCATION};
+use http::header::{HeaderValue, LOCATION};
 use serde_json::Value;
 
 use super::{is_about, mapped_request::Mistake, mapping::Mapping, request, response::GatewayResponse};

@@ -2,13 +2,11 @@
 //!
 //! Nothing that a function returns is trusted. The text of a mistake may quote the email, so it is never logged.
 
-use reqwest::{
-    Url,
-    header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue},
-};
+use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
+use url::Url;
 
 use super::mapped_request::{Expected, MappedRequest, Mistake, mistake};
 use crate::{

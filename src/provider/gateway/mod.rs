@@ -14,9 +14,10 @@ mod samples;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use reqwest::{Url, header::HeaderMap};
+use http::header::HeaderMap;
 use secrecy::ExposeSecret;
 use serde_json::Value;
+use url::Url;
 
 use super::{
     Capabilities, SendRequest,

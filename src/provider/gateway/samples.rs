@@ -1,7 +1,7 @@
 //! Tries a mapping on sample emails, to find its mistakes before a real email meets them.
 
-use reqwest::Url;
 use serde_json::{Value, json};
+use url::Url;
 
 use super::{
     mapped_request::{MappedRequest, Mistake},

@@ -10,13 +10,10 @@ use std::sync::Arc;
 
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use futures_util::future::BoxFuture;
-use reqwest::{
-    Url,
-    header::{CONTENT_TYPE, HeaderValue},
-};
+use http::header::{CONTENT_TYPE, HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
-use url::form_urlencoded;
+use url::{Url, form_urlencoded};
 
 use self::refusal::{GraphError, MailboxAccess, TOKEN_ACCEPTED};
 use super::{

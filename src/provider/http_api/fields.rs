@@ -1,6 +1,6 @@
 //! Headers and JSON fields that several HTTP APIs share.
 
-use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Map, Value};
 
 use crate::email::message::{Email, Mailbox, Message, mime, quoted};

@@ -13,11 +13,9 @@ mod separately;
 use std::fmt;
 
 use futures_util::future::{self, BoxFuture};
-use reqwest::{
-    Url,
-    header::{HeaderMap, HeaderName, HeaderValue},
-};
+use http::header::{HeaderMap, HeaderName, HeaderValue};
 use tokio::time::{Instant, timeout_at};
+use url::Url;
 
 pub(crate) use self::removal::Removal;
 pub(super) use self::{

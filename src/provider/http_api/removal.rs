@@ -1,8 +1,8 @@
 //! Removes an address from a provider's own suppression lists. The result does not affect the provider's health.
 
 use futures_util::future::join_all;
+use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::Method;
 use tokio::time::{Instant, timeout_at};
 
 use super::{ApiEndpoint, HttpApiProvider};

@@ -14,7 +14,7 @@ pub(super) mod events;
 use std::time::Duration;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use reqwest::header::CONTENT_TYPE;
+use http::header::CONTENT_TYPE;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{

@@ -3,7 +3,7 @@
 
 pub(super) mod events;
 
-use reqwest::header::HeaderName;
+use http::header::HeaderName;
 use serde_json::{Value, json};
 
 use super::{

@@ -19,7 +19,7 @@ use aws_sigv4::{
     sign::v4,
 };
 use futures_util::future::BoxFuture;
-use reqwest::header::{HeaderName, HeaderValue};
+use http::header::{HeaderName, HeaderValue};
 use serde_json::{Value, json};
 
 use self::identity::RefusedIdentity;
