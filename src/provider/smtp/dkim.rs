@@ -1,5 +1,11 @@
 //! DKIM signatures (RFC 6376, and RFC 8463 for Ed25519), with relaxed canonicalization of headers and body (RFC 6376,
 //! sections 3.4.2 and 3.4.4).
+//!
+//! This module builds the text to sign, and rustls signs it with `ring`. Two crates could do both, but do not fit:
+//!
+//! - lettre 0.11 signs only a `Message` from its own builder. We sign finished bytes, such as a caller's MIME email.
+//! - `mail-auth` 0.17 also verifies, and does not compile without a DNS client. It cannot use `ring`, so it would add a
+//!   second implementation of RSA and Ed25519 as well.
 
 use std::collections::{BTreeMap, BTreeSet};
 
