@@ -168,14 +168,26 @@ fn every_column_of_the_view_is_described() {
     }
 }
 
-#[test]
-fn the_architecture_names_every_table_and_view() {
-    let (schema, page) = (read("docs/schema.sql"), read("docs/architecture.md"));
-    let definitions = schema.lines().filter(|line| line.starts_with("CREATE TABLE") || line.starts_with("CREATE VIEW"));
-    let names: Vec<&str> = definitions.filter_map(|line| line.split([' ', '.']).nth(3)).collect();
-    assert!(names.contains(&"message") && names.contains(&"outbox"), "{names:?}");
-    let missing: Vec<&str> = names.into_iter().filter(|name| !page.contains(&format!("`{name}`"))).collect();
-    assert!(missing.is_empty(), "docs/architecture.md does not name {missing:?}");
+#[tokio::test]
+async fn every_table_and_every_column_of_the_core_tables_is_described() {
+    let database = Database::new().await;
+    let query = "
+        select relname::text, obj_description(oid, 'pg_class') is not null
+        from pg_class
+        where relnamespace = current_schema()::regnamespace
+            and relkind in ('r', 'p', 'v')
+            and not relispartition
+            and relname <> '_sqlx_migrations'
+        union all
+        select format('%s.%s', attrelid::regclass, attname), col_description(attrelid, attnum) is not null
+        from pg_attribute
+        where attrelid in ('message'::regclass, 'pending'::regclass, 'event'::regclass)
+            and attnum > 0
+            and not attisdropped";
+    let objects: Vec<(String, bool)> = sqlx::query_as(query).fetch_all(&database.sql).await.unwrap();
+    assert!(objects.iter().any(|(name, _)| name == "outbox"), "{objects:?}");
+    let missing: Vec<_> = objects.iter().filter(|(_, is_described)| !is_described).map(|(name, _)| name).collect();
+    assert!(missing.is_empty(), "no migration has a `comment on` for {missing:?}");
 }
 
 #[test]
