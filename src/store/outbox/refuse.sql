@@ -54,7 +54,6 @@ failed as (
     )
     select
         id, $15::integer, 'FAILED_NOT_RETRYABLE', now(), $16::timestamptz, now(),
-        -- The column `hold` is the policy HOLD, which forbids resending after an unknown outcome.
         $5 = 'HOLD',
         size_bytes,
         size_bytes = 0,

@@ -8,9 +8,7 @@
 --  $6, $7  for each trial its ID and its recipient domain, with subdomains; null for all domains
 --  $8, $9  the lowest and the highest id, so that only the partitions between them are read
 --
--- `offered` holds the zero-based indexes of the recipients that were offered to the provider; null means all of them.
--- `last_provider` and `last_class` describe the last attempt, if the row that finished the message is not an attempt
--- itself. A delivery event has a `cause` if it is a bounce or a delay through the provider's fault.
+-- A delivery event has a `cause` if it is a bounce or a delay through the provider's fault.
 with last_messages as (
     select message_id, finished_at, offered
     from (

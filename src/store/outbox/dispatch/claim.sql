@@ -18,8 +18,6 @@ with found as materialized (
         due.row_address, due.id, due.due_at, due.status, due.rounds, due.attempts, due.open_recipients,
         due.accepted_before, due.unknown_since, due.unknown_provider, due.deferred_by, due.deferrals, due.expire_at,
         due.give_up_at, due.longest_wait_ms, due.hold, due.ask_first,
-        -- With `ask_first`, the message goes to its stored provider before the others, because that provider deferred
-        -- it or may already have it.
         case when due.ask_first then due.provider else input.provider end as provider,
         due.size_bytes, due.skipped, due.obstacle, due.waiting_since,
         due.status = 'IN_PROCESS'
@@ -32,8 +30,6 @@ with found as materialized (
         select
             pending.ctid as row_address,
             pending.id, pending.due_at, pending.status, pending.rounds, pending.attempts, pending.open_recipients,
-            -- `accepted_before` means that a provider has already accepted a recipient. `unknown_since` is when the
-            -- first attempt with an unknown outcome began.
             pending.accepted_before, pending.unknown_since,
             case when pending.last_class = 'OUTCOME_UNKNOWN' then pending.last_provider end as unknown_provider,
             pending.deferred_by, pending.deferrals, pending.expire_at, pending.give_up_at, pending.longest_wait_ms,
@@ -64,8 +60,7 @@ claimed as (
         status = 'IN_PROCESS',
         due_at = now() + $6::interval,
         token = ($7::bigint[])[found.ordinal],
-        -- `hold` is the policy HOLD, which forbids resending after an unknown outcome. With HOLD, the start of the
-        -- first attempt is recorded separately. With the policy RESEND, the attempt may begin immediately.
+        -- With HOLD, `record_attempt.sql` records the start. Otherwise the attempt may begin immediately.
         begun_at = case when not found.hold then now() end,
         provider = found.provider,
         not_before = now()

@@ -12,8 +12,6 @@ select
     now() as "now!",
     input.ordinal as "lane_ordinal!",
     due.id, due.version as "version!", due.rounds, due.accepted_before, due.unknown_since, due.cancel_requested,
-    -- `hold` is the policy HOLD, which forbids resending after an unknown outcome. `begun_at` is when the interrupted
-    -- attempt began, if there is one.
     due.expire_at, due.give_up_at, due.hold, due.begun_at, due.provider,
     $6 and due.may_wait_again as "may_wait_again!"
 from unnest($1::integer[], $2::timestamptz[]) with ordinality as input (lane, since, ordinal)

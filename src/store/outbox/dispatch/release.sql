@@ -26,9 +26,7 @@ released as (
         not_before = now(),
         token = null,
         begun_at = null,
-        -- With `ask_first`, the next claim tries the stored provider before the others, so that provider is kept.
         provider = case when pending.ask_first then pending.provider end,
-        -- `obstacle` holds a block reason, or as here, why the content was not read.
         obstacle = $4
     from held
     where pending.id = held.id

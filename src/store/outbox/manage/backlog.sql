@@ -6,8 +6,7 @@
 with counted as (
     select
         lane,
-        -- `obstacle` is the block reason, and `skipped` lists the providers that the last round skipped. An untried
-        -- message with either of them waits for that reason, and not for its `send_at`.
+        -- An untried message that is blocked, or whose providers were skipped, does not wait for its `send_at`.
         status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
         -- The message waits only because the recipient's server deferred it. This still holds for a minute after it is
         -- due, because a dispatcher may take a moment to claim it.

@@ -56,8 +56,6 @@ decided as materialized (
         locked.last_provider, locked.last_code, locked.provider_message_id, locked.lane, locked.due_at,
         locked.give_up_at, locked.not_before, locked.obstacle, locked.skipped, locked.traceparent, locked.tracestate,
         locked.longest_wait_ms,
-        -- `unknown_since` is set if an attempt had an unknown outcome. `accepted_before` means that a provider has
-        -- already accepted a recipient.
         case
             when locked.status in ('IN_PROCESS', 'FAILED_OUTCOME_UNKNOWN') then null
             when locked.unknown_since is not null then 'FAILED_OUTCOME_UNKNOWN'

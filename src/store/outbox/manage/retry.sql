@@ -47,12 +47,9 @@ retried as (
         failed_at = null,
         give_up_at = greatest(now(), pending.not_before) + $3::interval,
         longest_wait_ms = extract(epoch from $3::interval) * 1000,
-        -- `waits_again` is true once an overdue message that was never tried has got its one extra wait.
         waits_again = false,
         rounds = 0,
-        -- `hold` is the policy HOLD, which forbids resending after an unknown outcome.
         hold = pending.hold and locked.status <> 'FAILED_OUTCOME_UNKNOWN',
-        -- With `ask_first`, the message goes to its stored provider before the others.
         ask_first = locked.may_be_sent,
         provider = case when locked.may_be_sent then pending.last_provider end,
         -- If no recipient is open, all were refused. Null means that all of them are tried again.
@@ -61,7 +58,6 @@ retried as (
         end,
         deferred_by = null,
         deferrals = null,
-        -- `obstacle` is the block reason.
         obstacle = null,
         skipped = null
     from locked

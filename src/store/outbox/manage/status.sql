@@ -15,8 +15,7 @@ select
     message.id as "id!", latest_version.version as "version!", message.client as "client!",
     coalesce(pending.status, final.status)::text as "status!",
     message.accepted_at as "accepted_at!",
-    -- `obstacle` is the block reason, or a fault in reading the content. A blocked message continues when its block
-    -- reason is gone, and not at `due_at`, so it has no due time to show.
+    -- A blocked message does not wait for `due_at`, so it has no due time to show.
     case
         when pending.obstacle is null or pending.status = 'IN_PROCESS' then pending.due_at
         when pending.obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then pending.due_at
@@ -71,8 +70,6 @@ select
     history.skipped as "event_skipped?",
     reported.position as "last_position?",
     pending.skipped as "skipped?",
-    -- `hold` is the policy HOLD, which forbids resending after an unknown outcome. Such a message is bound to the
-    -- provider that may already have it.
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?"
 from unnest($1::uuid[], $5::text[]) with ordinality as wanted (id, known_version, row_index)
 cross join lateral (

@@ -13,7 +13,7 @@ with matched as (
             and not pending.cancel_requested
             and (pending.expire_at is null or pending.expire_at > now()) as is_retryable,
         pending.status = 'IN_PROCESS' or pending.unknown_since is not null or pending.accepted_before as may_be_sent,
-        -- The message waits for its `send_at`, as in `backlog.sql`. `obstacle` is the block reason.
+        -- The message waits for its `send_at`, as in `backlog.sql`.
         pending.status = 'NOT_YET_SENT'
             and pending.due_at > now()
             and pending.obstacle is null

@@ -134,8 +134,7 @@ cross join lateral (
 left join lateral (
     select
         id, lane, status,
-        -- `obstacle` is the block reason, or a fault in reading the content. A blocked message has no due time to show,
-        -- as in `status.sql`.
+        -- A blocked message has no due time to show, as in `status.sql`.
         case
             when obstacle is null or status = 'IN_PROCESS' then due_at
             when obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then due_at
