@@ -11,6 +11,7 @@ mod exhaustive;
 mod explore;
 mod interleavings;
 mod outbox_driver;
+mod picture;
 mod properties;
 mod record;
 mod seen;

@@ -1,0 +1,153 @@
+//! Compares the picture of the statuses in `docs/sending.md` with the transitions that can happen.
+//!
+//! They come from the model, which [`super::interleavings`] compares with Postgres. The model has no operator's retry,
+//! so that runs on Postgres here.
+
+use std::{
+    collections::{BTreeSet, HashSet},
+    time::Duration,
+};
+
+use postrider::{
+    email::{
+        delivery::{Next, OutcomeClass, Round, Status},
+        message::RecipientIndex,
+    },
+    store::{RetryOptions, Settlement},
+};
+
+use super::{
+    explore::Model as _,
+    properties::MessageModel,
+    values::{
+        Answer::{Told, TookSilently},
+        Setup,
+    },
+    world::World,
+};
+use crate::{
+    store::outbox::{Draft, attempt, claim},
+    support::{documents::blocks, postgres::Database},
+};
+
+/// The status before and after.
+type Transition = (&'static str, &'static str);
+
+/// The node at which the picture begins.
+const START: &str = "SendEmail";
+
+const ONE_RECIPIENT: Setup = Setup {
+    recipients: 1,
+    hold: false,
+    keyed: &[],
+    expire_at: None,
+    give_up_at: 3,
+    max_rounds: 2,
+    max_deferral_retries: 0,
+    senders: 1,
+    cancels: true,
+    crashes: 1,
+    answers: &[
+        Told(OutcomeClass::Accepted),
+        Told(OutcomeClass::RecipientRejected),
+        Told(OutcomeClass::Deferred),
+        TookSilently,
+    ],
+    broken: None,
+};
+
+#[tokio::test]
+async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
+    let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred)];
+    let setups = [
+        ONE_RECIPIENT,
+        Setup { hold: true, expire_at: Some(1), ..ONE_RECIPIENT },
+        Setup { recipients: 2, give_up_at: 2, crashes: 0, answers, ..ONE_RECIPIENT },
+    ];
+    let mut transitions = transitions_by_retry().await;
+    transitions.extend(setups.into_iter().flat_map(transitions_of_model));
+
+    let pictures = blocks("docs/sending.md", "mermaid");
+    let picture = &pictures[0];
+    let mut not_drawn = transitions.clone();
+    for (tail, head) in arrows(picture) {
+        let (sources, targets) = (statuses(picture, tail), statuses(picture, head));
+        let is_shown = |(before, after): &Transition| sources.contains(before) && targets.contains(after);
+        assert!(transitions.iter().any(is_shown), "no message goes from {tail} to {head}");
+        not_drawn.retain(|transition| !is_shown(transition));
+    }
+    assert!(not_drawn.is_empty(), "the picture lacks {not_drawn:?}");
+    for status in Status::ALL {
+        assert!(transitions.iter().any(|(_, after)| *after == status.as_str()), "no message becomes {status}");
+    }
+}
+
+/// The two ends of each arrow. The line `A & B -->|label| C` has two arrows.
+fn arrows(picture: &str) -> Vec<(&str, &str)> {
+    let mut arrows = Vec::new();
+    for line in picture.lines().filter(|line| line.contains("->")) {
+        let (tails, _) = line.split_once(" -").expect("an arrow follows a space");
+        let (_, head) = line.rsplit_once('|').expect("an arrow has a label");
+        arrows.extend(tails.split('&').map(|tail| (tail.trim(), head.trim())));
+    }
+    arrows
+}
+
+/// The members of a subgraph, or else the node itself.
+fn statuses<'a>(picture: &'a str, node: &'a str) -> Vec<&'a str> {
+    match picture.split_once(&format!("subgraph {node}\n")) {
+        Some((_, rest)) => rest.split_whitespace().take_while(|word| *word != "end").collect(),
+        None => vec![node],
+    }
+}
+
+fn transitions_of_model(setup: Setup) -> BTreeSet<Transition> {
+    let model = MessageModel { setup };
+    let mut unexplored = model.initial();
+    let mut transitions: BTreeSet<Transition> = unexplored.iter().map(|world| (START, status_in(world))).collect();
+    let mut seen = HashSet::new();
+    while let Some(before) = unexplored.pop() {
+        for action in model.actions(&before) {
+            let after = model.canonical(model.after(&before, action));
+            if status_in(&before) != status_in(&after) {
+                transitions.insert((status_in(&before), status_in(&after)));
+            }
+            if seen.insert(after.clone()) {
+                unexplored.push(after);
+            }
+        }
+    }
+    transitions
+}
+
+fn status_in(world: &World) -> &'static str {
+    world.record.status().expect("no message is lost").as_str()
+}
+
+async fn transitions_by_retry() -> BTreeSet<Transition> {
+    let db = Database::new().await;
+    let mut transitions = BTreeSet::new();
+    for (status, class) in [
+        (Status::FailedNotRetryable, Some(OutcomeClass::MessageRejected)),
+        (Status::FailedRetriesExhausted, None),
+        (Status::FailedOutcomeUnknown, Some(OutcomeClass::OutcomeUnknown)),
+    ] {
+        let ids = Draft::default().accept(&db.outbox, 1).await;
+        let lease = claim(&db.outbox, 1).await[0].lease;
+        let attempts = Vec::from_iter(class.map(|class| attempt("primary", &[class])));
+        let next = Next::Failed { status, open: vec![RecipientIndex(0)] };
+        let settlement = Settlement::new(lease, 1, Round { attempts, ..Round::default() }, next);
+        db.outbox.settle(&[settlement]).await.expect("the failure is stored");
+
+        let longest_wait = Duration::from_secs(3600);
+        let options = RetryOptions { include_outcome_unknown: true, longest_wait, dry_run: false, limit: None };
+        db.outbox.retry(&ids, options).await.expect("the message is retried");
+        let query = sqlx::query_scalar("select status::text from outbox where id = $1").bind(lease.id.as_uuid());
+        let stored: String = query.fetch_one(&db.sql).await.expect("the message has a status");
+        let after = Status::parse(&stored).expect("a known status");
+        transitions.insert((status.as_str(), after.as_str()));
+        // The next claim must not find this message.
+        db.outbox.cancel_many(&ids).await.expect("the message is canceled");
+    }
+    transitions
+}
