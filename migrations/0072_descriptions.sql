@@ -90,7 +90,7 @@ comment on column pending.deferrals is
 comment on column pending.skipped is
     'The providers that the last round skipped after its last attempt, as in event.skipped.';
 comment on column pending.obstacle is
-    'Why it waits while its lane goes on: a block reason as JSON, or a CONTENT_ code if its content was not read. A '
+    'Why it waits while its lane goes on: a block reason as JSON, or a ContentFault if its content was not read. A '
     'blocked message becomes due when the reason is gone. Only valid while the message waits.';
 comment on column pending.size_bytes is
     'message.size_bytes at acceptance, so that memory can be reserved before the content is read.';
