@@ -61,8 +61,8 @@ comment on column pending.begun_at is
     'Since when an attempt may be in progress under this lease. If set when the lease expires, the outcome is unknown. '
     'Null: sending has not begun.';
 comment on column pending.provider is
-    'While IN_PROCESS, the provider being tried. Otherwise the one for ask_first or, after a failure, the one that may '
-    'have the message.';
+    'While IN_PROCESS, the provider being tried. Otherwise the one for ask_first or, in FAILED_OUTCOME_UNKNOWN, the '
+    'one that may have the message.';
 comment on column pending.ask_first is
     'Whether provider is tried before the others, as when it deferred the message or may have it.';
 comment on column pending.account is
@@ -77,16 +77,19 @@ comment on column pending.open_recipients is
     'The indexes of the recipients that are neither accepted nor rejected. Null: all.';
 comment on column pending.accepted_before is 'Whether a provider has accepted at least one recipient.';
 comment on column pending.rounds is
-    'How many rounds (passes through the chain) count toward the limit. A retry by an operator resets it.';
-comment on column pending.attempts is 'How many attempts the history has, including interrupted ones.';
+    'How many rounds (passes through the chain) count toward retry.max_rounds. Waits for a provider and quick '
+    'retries do not. A retry by an operator resets it.';
+comment on column pending.attempts is 'How many attempts were made, with interrupted ones but not late ones.';
 comment on column pending.last_attempt_at is 'When the last attempt began.';
-comment on column pending.last_provider is 'The provider of the last attempt. Empty if Postrider itself refused.';
+comment on column pending.last_provider is
+    'The provider of the last attempt. The empty string if Postrider itself refused.';
 comment on column pending.last_class is 'The outcome class of the last attempt.';
 comment on column pending.last_code is 'The reply code of the last attempt.';
 comment on column pending.provider_message_id is 'The ID that the provider gave the email in the last attempt.';
 comment on column pending.deferred_by is 'The provider that last deferred a recipient.';
 comment on column pending.deferrals is
-    'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last.';
+    'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last. Shortly before '
+    'expire_at, it is set past the limit.';
 comment on column pending.skipped is
     'The providers that the last round skipped after its last attempt, as in event.skipped.';
 comment on column pending.obstacle is
@@ -102,9 +105,10 @@ comment on column event.at is 'When it happened. For an attempt, when it began.'
 comment on column event.kind is
     'What happened. TAKEOVER: a dispatcher lost its lease. LATE_OUTCOME: an outcome arrived without the lease.';
 comment on column event.round is 'The round of the attempt, from 1.';
-comment on column event.provider is 'The provider of the attempt. Empty if Postrider itself refused.';
+comment on column event.provider is 'The provider of the attempt. The empty string if Postrider itself refused.';
 comment on column event.class is
-    'The outcome class of the attempt. If recipients differ, verdicts has the class of each.';
+    'The outcome class of the attempt. If recipients differ, it is that of an unknown outcome, else of a recipient '
+    'that stays open, else ACCEPTED. scope, code and detail belong to the same recipient.';
 comment on column event.scope is 'What the outcome is about, such as a recipient, the message or the provider.';
 comment on column event.code is 'The reply code.';
 comment on column event.detail is 'The text of the reply or error. It may contain addresses.';
@@ -130,7 +134,7 @@ comment on column event.last_provider_message_id is
 
 -- The queue.
 comment on table lane is 'One queue for each chain, priority and client. An operator can pause it.';
-comment on table tally is 'Changes in the number of messages by day and status. Their sum is the count.';
+comment on table tally is 'Changes in the number of messages by day of acceptance and status. Their sum is the count.';
 comment on view outbox is 'Each message with its status and last attempt, for users to query.';
 
 -- Intake.

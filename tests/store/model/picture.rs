@@ -58,7 +58,7 @@ const ONE_RECIPIENT: Setup = Setup {
 
 #[tokio::test]
 async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
-    let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred)];
+    let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred), Told(OutcomeClass::MessageRejected)];
     let setups = [
         ONE_RECIPIENT,
         Setup { hold: true, expire_at: Some(1), ..ONE_RECIPIENT },
@@ -73,7 +73,13 @@ async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
     for (tail, head) in arrows(picture) {
         let (sources, targets) = (statuses(picture, tail), statuses(picture, head));
         let is_shown = |(before, after): &Transition| sources.contains(before) && targets.contains(after);
-        assert!(transitions.iter().any(is_shown), "no message goes from {tail} to {head}");
+        let shown: Vec<Transition> = transitions.iter().copied().filter(is_shown).collect();
+        for source in &sources {
+            assert!(shown.iter().any(|(before, _)| before == source), "no message goes from {source} to {head}");
+        }
+        for target in &targets {
+            assert!(shown.iter().any(|(_, after)| after == target), "no message goes from {tail} to {target}");
+        }
         not_drawn.retain(|transition| !is_shown(transition));
     }
     assert!(not_drawn.is_empty(), "the picture lacks {not_drawn:?}");
