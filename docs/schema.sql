@@ -1,5 +1,5 @@
 -- The tables, views and functions that the migrations create. `make sqlx` generates this file, for reading only.
--- The comments in migrations/ explain them.
+-- `COMMENT ON` describes each table and view, and each column of `message`, `pending` and `event`.
 --
 -- The program creates the rest when it runs:
 --  - a partition of `message` and of `event` for each day (src/store/outbox/partitions.rs)
@@ -131,6 +131,8 @@ CREATE FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], 
      (one.skipped)::jsonb AS skipped
     FROM UNNEST(attempts.ids, attempts.tokens, attempts.nths, attempts.rounds, attempts.providers, attempts.starts, attempts.durations_us, attempts.classes, attempts.scopes, attempts.codes, attempts.details, attempts.provider_message_ids, attempts.offers, attempts.verdicts_of, attempts.skips) one(id, token, nth, round, provider, started_at, duration_us, class, scope, code, detail, provider_message_id, offered, verdicts, skipped);
 END;
+
+COMMENT ON FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) IS 'Turns attempts from arrays into rows. Only versions up to 0.8 call it.';
 
 CREATE FUNCTION postrider.claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone) RETURNS TABLE(message_id uuid, fingerprint bigint, "position" bigint, occurred_at timestamp with time zone, received_at timestamp with time zone, kind text, bounce_reason text, permanent boolean, recipient text, provider text, code text, detail text, cause text, status text, attempts integer)
     LANGUAGE plpgsql
@@ -286,6 +288,8 @@ CREATE FUNCTION postrider.final_columns(status postrider.status, rounds integer,
     where status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT')
 $$;
 
+COMMENT ON FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) IS 'The columns of the event that finishes a message. Returns no row unless the status is SUCCESS_SENT, EXPIRED or CANCELED.';
+
 CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_address tid, "position" bigint)
     LANGUAGE sql STABLE
     AS $$
@@ -295,6 +299,15 @@ CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_a
     order by client desc
     limit 1
 $$;
+
+CREATE FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) RETURNS TABLE(started_at timestamp with time zone, round integer, class postrider.class, scope postrider.scope, code text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select begun_at, round, 'OUTCOME_UNKNOWN'::class, 'WIRE'::scope, 'takeover'
+    where begun_at is not null
+$$;
+
+COMMENT ON FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) IS 'The attempt that a lost lease has interrupted. It counts like a connection that was lost before the answer. Returns no row if no attempt had begun.';
 
 CREATE TABLE postrider.provider_state (
     provider text NOT NULL,
@@ -321,6 +334,8 @@ CREATE TABLE postrider.provider_state (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.provider_state IS 'The shared state of each provider: mode, circuit breaker, cooldowns and demotions.';
+
 CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS boolean
     LANGUAGE sql STABLE
     AS $$
@@ -343,6 +358,32 @@ CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint
     AS $$
     select greatest(0, least(quota - taken, greatest(1, least(500, (quota - taken) / 64))))
 $$;
+
+CREATE FUNCTION postrider.read_attempts(id uuid, records jsonb[], min_id uuid, max_id uuid) RETURNS TABLE(round integer, provider text, started_at timestamp with time zone, duration_us bigint, class postrider.class, scope postrider.scope, code text, detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb, ordinal bigint, is_stored boolean)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select
+        attempt.*,
+        input.ordinal,
+        exists (
+            select
+            from event
+            where event.message_id = read_attempts.id
+                and event.message_id between min_id and max_id
+                and event.at = attempt.started_at
+                and event.provider = attempt.provider
+                and event.round = attempt.round
+                and event.kind in ('ATTEMPT', 'LATE_OUTCOME')
+            offset 0 -- Forces an index lookup. The planner might otherwise hash all events between the bounds.
+        )
+    from unnest(records) with ordinality as input (record, ordinal)
+    cross join jsonb_to_record(input.record) as attempt (
+        round integer, provider text, started_at timestamptz, duration_us bigint, class class, scope scope, code text,
+        detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb
+    )
+$$;
+
+COMMENT ON FUNCTION postrider.read_attempts(id uuid, records jsonb[], min_id uuid, max_id uuid) IS 'Turns the attempts of a message from JSON into rows. `is_stored` says that its history has the attempt, as when a statement is retried after a lost reply. `min_id` and `max_id` limit the partitions that are searched.';
 
 CREATE FUNCTION postrider.read_cost(content_bytes bigint, metadata_bytes bigint) RETURNS bigint
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -549,6 +590,16 @@ CREATE FUNCTION postrider.suppression_reasons(sending_client text, recipients te
     order by recipient.nth
 $$;
 
+CREATE FUNCTION postrider.tally_change(id uuid, old_status postrider.status, new_status postrider.status) RETURNS TABLE(day date, status postrider.status, n integer)
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select day_of(id), change.status, change.n
+    from (values (old_status, -1), (new_status, 1)) as change (status, n)
+    where old_status <> new_status
+$$;
+
+COMMENT ON FUNCTION postrider.tally_change(id uuid, old_status postrider.status, new_status postrider.status) IS 'The rows for `tally` that move a message from one status to another.';
+
 CREATE FUNCTION postrider.tally_from() RETURNS xid8
     LANGUAGE sql STABLE
     SET search_path TO 'postrider'
@@ -660,6 +711,8 @@ CREATE TABLE postrider.alert_state (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.alert_state IS 'Which problems were reported in alerts, and which process sends the alerts.';
+
 CREATE TABLE postrider.audit_log (
     key uuid NOT NULL,
     id bigint NOT NULL,
@@ -673,6 +726,8 @@ CREATE TABLE postrider.audit_log (
     messages uuid[] NOT NULL,
     result text
 );
+
+COMMENT ON TABLE postrider.audit_log IS 'The actions of operators: who did what, and with which result.';
 
 ALTER TABLE postrider.audit_log ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
     SEQUENCE NAME postrider.audit_log_id_seq
@@ -693,11 +748,15 @@ CREATE TABLE postrider.blocked_recipient (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.blocked_recipient IS 'Recipients that bounced through the fault of a provider, for automatic resends.';
+
 CREATE TABLE postrider.client_credential (
     fingerprint bigint NOT NULL,
     client text NOT NULL,
     listed_at timestamp with time zone NOT NULL
 );
+
+COMMENT ON TABLE postrider.client_credential IS 'Fingerprints of credentials, used only to record a refusal under its client.';
 
 CREATE TABLE postrider.client_quota (
     client text NOT NULL,
@@ -707,6 +766,8 @@ CREATE TABLE postrider.client_quota (
 )
 WITH (fillfactor='50', vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.client_quota IS 'How much of its daily quota the processes have reserved for each client.';
+
 CREATE TABLE postrider.console_session (
     cookie_hash bytea NOT NULL,
     used_at timestamp with time zone DEFAULT now() NOT NULL,
@@ -715,10 +776,14 @@ CREATE TABLE postrider.console_session (
     key_id bytea
 );
 
+COMMENT ON TABLE postrider.console_session IS 'The sessions of the web console.';
+
 CREATE TABLE postrider.content_mark (
     id uuid NOT NULL,
     created_at timestamp with time zone DEFAULT now() NOT NULL
 );
+
+COMMENT ON TABLE postrider.content_mark IS 'The marks that this database wrote to the content store. Any other reveals a clone.';
 
 CREATE TABLE postrider.copy_link (
     client text NOT NULL,
@@ -727,6 +792,8 @@ CREATE TABLE postrider.copy_link (
     recipients smallint[],
     is_exclusive boolean DEFAULT false NOT NULL
 );
+
+COMMENT ON TABLE postrider.copy_link IS 'Links a message to the copies that were sent of it.';
 
 CREATE TABLE postrider.delivery_event (
     message_id uuid NOT NULL,
@@ -746,6 +813,8 @@ CREATE TABLE postrider.delivery_event (
     cause text
 );
 
+COMMENT ON TABLE postrider.delivery_event IS 'What providers report after accepting an email, such as deliveries and bounces.';
+
 ALTER TABLE postrider.delivery_event ALTER COLUMN "position" ADD GENERATED ALWAYS AS IDENTITY (
     SEQUENCE NAME postrider.delivery_event_position_seq
     START WITH 1
@@ -760,6 +829,8 @@ CREATE TABLE postrider.delivery_event_removed (
     "position" bigint NOT NULL
 );
 
+COMMENT ON TABLE postrider.delivery_event_removed IS 'The highest event position that retention has removed for each client.';
+
 CREATE TABLE postrider.demotion_check (
     provider text NOT NULL,
     event_position bigint DEFAULT 0 NOT NULL,
@@ -767,6 +838,8 @@ CREATE TABLE postrider.demotion_check (
     checked_at timestamp with time zone DEFAULT now() NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.demotion_check IS 'The state of the job that decides whether to demote each provider.';
 
 CREATE TABLE postrider.dispatcher (
     id uuid NOT NULL,
@@ -784,12 +857,16 @@ CREATE TABLE postrider.dispatcher (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.dispatcher IS 'The running processes of every role, with their last heartbeat and their problems.';
+
 CREATE TABLE postrider.ended_demotion (
     provider text NOT NULL,
     demotion jsonb NOT NULL,
     ended_at timestamp with time zone DEFAULT now() NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.ended_demotion IS 'Past demotions, whose undelivered emails may still need attention.';
 
 CREATE SEQUENCE postrider.event_ordinal
     START WITH 1
@@ -830,12 +907,64 @@ CREATE TABLE postrider.event (
 )
 PARTITION BY RANGE (message_id);
 
+COMMENT ON TABLE postrider.event IS 'The history of each message, and its final status. Partitioned by the day of the message.';
+
+COMMENT ON COLUMN postrider.event.message_id IS 'The ID of the message.';
+
+COMMENT ON COLUMN postrider.event.ordinal IS 'Orders the events of a message.';
+
+COMMENT ON COLUMN postrider.event.at IS 'When it happened. For an attempt, when it began.';
+
+COMMENT ON COLUMN postrider.event.kind IS 'What happened. TAKEOVER: a dispatcher lost its lease. LATE_OUTCOME: an outcome arrived without the lease.';
+
+COMMENT ON COLUMN postrider.event.round IS 'The round of the attempt, from 1.';
+
+COMMENT ON COLUMN postrider.event.class IS 'The outcome class of the attempt. If recipients differ, verdicts has the class of each.';
+
+COMMENT ON COLUMN postrider.event.scope IS 'What the outcome is about, such as a recipient, the message or the provider.';
+
+COMMENT ON COLUMN postrider.event.duration_us IS 'How long the attempt took.';
+
+COMMENT ON COLUMN postrider.event.provider IS 'The provider of the attempt. Empty if Postrider itself refused.';
+
+COMMENT ON COLUMN postrider.event.code IS 'The reply code.';
+
+COMMENT ON COLUMN postrider.event.detail IS 'The text of the reply or error. It may contain addresses.';
+
+COMMENT ON COLUMN postrider.event.provider_message_id IS 'The ID that the provider gave the email.';
+
+COMMENT ON COLUMN postrider.event.offered IS 'The indexes of the offered recipients, if they share one outcome. Null: all, or see verdicts.';
+
+COMMENT ON COLUMN postrider.event.verdicts IS 'The outcome for each recipient, if they differ: [{recipient, class, scope, code, detail}].';
+
+COMMENT ON COLUMN postrider.event.status IS 'SUCCESS_SENT, EXPIRED or CANCELED in the final event, which finished the message. Otherwise null.';
+
+COMMENT ON COLUMN postrider.event.finished_at IS 'In the final event: when the message finished.';
+
+COMMENT ON COLUMN postrider.event.rounds IS 'In the final event: the last value of pending.rounds.';
+
+COMMENT ON COLUMN postrider.event.attempts IS 'In the final event: the last value of pending.attempts.';
+
+COMMENT ON COLUMN postrider.event.last_attempt_at IS 'In a final event that is not an attempt: pending.last_attempt_at.';
+
+COMMENT ON COLUMN postrider.event.last_class IS 'In a final event that is not an attempt: pending.last_class.';
+
+COMMENT ON COLUMN postrider.event.last_provider IS 'In a final event that is not an attempt: pending.last_provider.';
+
+COMMENT ON COLUMN postrider.event.last_code IS 'In a final event that is not an attempt: pending.last_code.';
+
+COMMENT ON COLUMN postrider.event.last_provider_message_id IS 'In a final event that is not an attempt: pending.provider_message_id.';
+
+COMMENT ON COLUMN postrider.event.skipped IS 'The providers skipped in this round since the previous attempt, each with its reason.';
+
 CREATE TABLE postrider.failing_alert_channel (
     channel text NOT NULL,
     since timestamp with time zone DEFAULT now() NOT NULL,
     error text NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.failing_alert_channel IS 'The alert channels that cannot be reached, each with its error.';
 
 CREATE TABLE postrider.idempotency (
     client text NOT NULL,
@@ -846,6 +975,8 @@ CREATE TABLE postrider.idempotency (
     redacted_fingerprint bytea
 );
 
+COMMENT ON TABLE postrider.idempotency IS 'The idempotency keys of each client, with their message and a hash of the request.';
+
 CREATE TABLE postrider.intake_position (
     source text NOT NULL COLLATE pg_catalog."C",
     slot text NOT NULL,
@@ -853,6 +984,8 @@ CREATE TABLE postrider.intake_position (
     committed_at timestamp with time zone,
     failure text
 );
+
+COMMENT ON TABLE postrider.intake_position IS 'How far the SQL intake has read the replication slot of each source.';
 
 CREATE TABLE postrider.lane (
     id integer NOT NULL,
@@ -862,6 +995,8 @@ CREATE TABLE postrider.lane (
     paused boolean DEFAULT false NOT NULL,
     paused_since timestamp with time zone
 );
+
+COMMENT ON TABLE postrider.lane IS 'One queue for each chain, priority and client. An operator can pause it.';
 
 ALTER TABLE postrider.lane ALTER COLUMN id ADD GENERATED ALWAYS AS IDENTITY (
     SEQUENCE NAME postrider.lane_id_seq
@@ -897,10 +1032,52 @@ PARTITION BY RANGE (id);
 ALTER TABLE ONLY postrider.message ALTER COLUMN content SET COMPRESSION lz4;
 ALTER TABLE ONLY postrider.message ALTER COLUMN metadata SET STORAGE MAIN;
 
+COMMENT ON TABLE postrider.message IS 'Each accepted email. Only erasure and the removal of content change a row. Partitioned by day.';
+
+COMMENT ON COLUMN postrider.message.id IS 'A UUIDv7. Its day in UTC decides the partition.';
+
+COMMENT ON COLUMN postrider.message.client IS 'The client that sent the email.';
+
+COMMENT ON COLUMN postrider.message.accepted_at IS 'When Postrider accepted the email.';
+
+COMMENT ON COLUMN postrider.message.chain IS 'The chain that was chosen at acceptance. pending.lane has the current one.';
+
+COMMENT ON COLUMN postrider.message.priority IS 'The priority of its lane.';
+
+COMMENT ON COLUMN postrider.message.unknown_outcome IS 'The policy after an unknown outcome: RESEND risks a duplicate, HOLD does not.';
+
+COMMENT ON COLUMN postrider.message.sender IS 'The From address.';
+
+COMMENT ON COLUMN postrider.message.recipients IS 'The addresses of To, Cc and Bcc. Other tables name a recipient by its index here, from 0.';
+
+COMMENT ON COLUMN postrider.message.tags IS 'The tags that the caller gave.';
+
+COMMENT ON COLUMN postrider.message.document_type IS 'The kind of document that the caller named, such as INVOICE.';
+
+COMMENT ON COLUMN postrider.message.correlation_id IS 'The ID that links the email to a request or record of the caller.';
+
+COMMENT ON COLUMN postrider.message.traceparent IS 'The W3C trace context that the spans of its rounds continue. Empty if there is none.';
+
+COMMENT ON COLUMN postrider.message.tracestate IS 'The W3C tracestate that belongs to traceparent.';
+
+COMMENT ON COLUMN postrider.message.idempotency_key IS 'The key of its row in idempotency, if it has one.';
+
+COMMENT ON COLUMN postrider.message.size_bytes IS 'The size of the content before compression or upload. 0 if the content was removed.';
+
+COMMENT ON COLUMN postrider.message.content_version IS 'The format of content: 1 is fields, 2 is MIME. 3 and 4 are the same with a packed body.';
+
+COMMENT ON COLUMN postrider.message.content IS 'A protobuf, postrider.stored.v1.Content. A packed body is compressed, or in the content store.';
+
+COMMENT ON COLUMN postrider.message.metadata IS 'A Content with only the metadata; empty for a sensitive email. Null: read it from content.';
+
+COMMENT ON COLUMN postrider.message.send_at IS 'The time for which it was scheduled. Null if it was due at acceptance.';
+
 CREATE TABLE postrider.message_alias (
     id uuid NOT NULL,
     message_id uuid NOT NULL
 );
+
+COMMENT ON TABLE postrider.message_alias IS 'Further IDs of a message, which the SQL function returned for duplicate requests.';
 
 CREATE TABLE postrider.pending (
     id uuid NOT NULL,
@@ -951,6 +1128,74 @@ CREATE TABLE postrider.pending (
 )
 WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='20000', autovacuum_vacuum_cost_delay='0', autovacuum_analyze_scale_factor='0', autovacuum_analyze_threshold='20000', vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.pending IS 'The state of each message that waits, is being sent or has failed. A final status deletes the row.';
+
+COMMENT ON COLUMN postrider.pending.id IS 'The ID of the message.';
+
+COMMENT ON COLUMN postrider.pending.due_at IS 'When it can be claimed, to be sent or ended. While IN_PROCESS, the end of the lease. Null if failed.';
+
+COMMENT ON COLUMN postrider.pending.failed_at IS 'When it failed. Set only while it waits for an operator.';
+
+COMMENT ON COLUMN postrider.pending.expire_at IS 'The deadline that the caller set, if any. No attempt begins after it.';
+
+COMMENT ON COLUMN postrider.pending.give_up_at IS 'When it reaches retry.longest_wait.';
+
+COMMENT ON COLUMN postrider.pending.unknown_since IS 'When the first attempt with an unknown outcome began, if there was one.';
+
+COMMENT ON COLUMN postrider.pending.begun_at IS 'Since when an attempt may be in progress under this lease. If set when the lease expires, the outcome is unknown. Null: sending has not begun.';
+
+COMMENT ON COLUMN postrider.pending.last_attempt_at IS 'When the last attempt began.';
+
+COMMENT ON COLUMN postrider.pending.token IS 'Identifies the lease while IN_PROCESS. The result of a round is written only with this token.';
+
+COMMENT ON COLUMN postrider.pending.lane IS 'The lane from which it is claimed.';
+
+COMMENT ON COLUMN postrider.pending.status IS 'A waiting message is NOT_YET_SENT while attempts is 0, and REQUIRED_RESEND after that.';
+
+COMMENT ON COLUMN postrider.pending.rounds IS 'How many rounds (passes through the chain) count toward the limit. A retry by an operator resets it.';
+
+COMMENT ON COLUMN postrider.pending.attempts IS 'How many attempts the history has, including interrupted ones.';
+
+COMMENT ON COLUMN postrider.pending.last_class IS 'The outcome class of the last attempt.';
+
+COMMENT ON COLUMN postrider.pending.hold IS 'Whether the policy HOLD applies: after an unknown outcome, only the same provider is tried, and only while it deduplicates. An operator who retries FAILED_OUTCOME_UNKNOWN clears it.';
+
+COMMENT ON COLUMN postrider.pending.ask_first IS 'Whether provider is tried before the others, as when it deferred the message or may have it.';
+
+COMMENT ON COLUMN postrider.pending.accepted_before IS 'Whether a provider has accepted at least one recipient.';
+
+COMMENT ON COLUMN postrider.pending.cancel_requested IS 'Whether it was canceled, or refused without content. No further attempt begins.';
+
+COMMENT ON COLUMN postrider.pending.open_recipients IS 'The indexes of the recipients that are neither accepted nor rejected. Null: all.';
+
+COMMENT ON COLUMN postrider.pending.provider IS 'While IN_PROCESS, the provider being tried. Otherwise the one for ask_first or, after a failure, the one that may have the message.';
+
+COMMENT ON COLUMN postrider.pending.last_provider IS 'The provider of the last attempt. Empty if Postrider itself refused.';
+
+COMMENT ON COLUMN postrider.pending.last_code IS 'The reply code of the last attempt.';
+
+COMMENT ON COLUMN postrider.pending.provider_message_id IS 'The ID that the provider gave the email in the last attempt.';
+
+COMMENT ON COLUMN postrider.pending.size_bytes IS 'message.size_bytes at acceptance, so that memory can be reserved before the content is read.';
+
+COMMENT ON COLUMN postrider.pending.skipped IS 'The providers that the last round skipped after its last attempt, as in event.skipped.';
+
+COMMENT ON COLUMN postrider.pending.deferred_by IS 'The provider that last deferred a recipient.';
+
+COMMENT ON COLUMN postrider.pending.deferrals IS 'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last.';
+
+COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, or a ContentFault if its content was not read. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
+
+COMMENT ON COLUMN postrider.pending.waits_again IS 'Whether give_up_at was extended because it passed before any round had counted.';
+
+COMMENT ON COLUMN postrider.pending.not_before IS 'The last claim, release or end of a round: a traced wait begins there. For a request that the SQL intake refused, its send_at, which a retry respects.';
+
+COMMENT ON COLUMN postrider.pending.postponed_until IS 'The end of a delay because the content was not read. It applies while it equals due_at.';
+
+COMMENT ON COLUMN postrider.pending.account IS 'A hash of the provider account last recorded for an attempt. Another account would not deduplicate a retry.';
+
+COMMENT ON COLUMN postrider.pending.longest_wait_ms IS 'The retry.longest_wait from which give_up_at was computed. Null: the current setting.';
+
 CREATE VIEW postrider.outbox AS
  SELECT message.id,
     message.client,
@@ -982,12 +1227,16 @@ CREATE VIEW postrider.outbox AS
      LEFT JOIN postrider.pending ON ((pending.id = message.id)))
      LEFT JOIN postrider.event final ON (((final.message_id = message.id) AND (final.status IS NOT NULL))));
 
+COMMENT ON VIEW postrider.outbox IS 'Each message with its status and last attempt, for users to query.';
+
 CREATE TABLE postrider.outbox_identity (
     id uuid NOT NULL,
     owner text,
     server_started_at timestamp with time zone,
     sweeps_from timestamp with time zone
 );
+
+COMMENT ON TABLE postrider.outbox_identity IS 'The folder of this outbox in the content store, and which database may delete there.';
 
 CREATE TABLE postrider.provider_check (
     provider text NOT NULL,
@@ -1015,12 +1264,16 @@ CREATE TABLE postrider.provider_check (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.provider_check IS 'The schedule and the last result of the checks of each provider.';
+
 CREATE TABLE postrider.provider_daily_count (
     provider text NOT NULL,
     day date NOT NULL,
     recipients bigint NOT NULL
 )
 WITH (fillfactor='50', vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.provider_daily_count IS 'The recipients counted against the daily limit of a provider, by day in UTC.';
 
 CREATE VIEW postrider.provider_daily_usage AS
  SELECT limits.provider,
@@ -1036,6 +1289,8 @@ CREATE VIEW postrider.provider_daily_usage AS
           GROUP BY setting.key) limits
      LEFT JOIN postrider.provider_daily_count counted ON (((counted.provider = limits.provider) AND (counted.day = limits.day))));
 
+COMMENT ON VIEW postrider.provider_daily_usage IS 'The daily limit of each provider that has one, and its count for today.';
+
 CREATE TABLE postrider.provider_test_request (
     id uuid NOT NULL,
     provider text NOT NULL,
@@ -1048,6 +1303,8 @@ CREATE TABLE postrider.provider_test_request (
     full_email_id uuid
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.provider_test_request IS 'Tests that one process asks another to run, and their results.';
 
 CREATE TABLE postrider.provider_traffic (
     provider text NOT NULL,
@@ -1066,6 +1323,8 @@ CREATE TABLE postrider.provider_traffic (
     unmatched_event_at timestamp with time zone
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.provider_traffic IS 'When each provider last accepted an email, failed, or reported an event.';
 
 CREATE TABLE postrider.refused_email (
     id uuid NOT NULL,
@@ -1087,6 +1346,8 @@ CREATE TABLE postrider.refused_email (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.refused_email IS 'The emails that Postrider refused, without their bodies.';
+
 CREATE TABLE postrider.report_check (
     provider text NOT NULL,
     sent_until timestamp with time zone DEFAULT now() NOT NULL,
@@ -1094,6 +1355,8 @@ CREATE TABLE postrider.report_check (
     messages bigint DEFAULT 0 NOT NULL,
     checked_at timestamp with time zone DEFAULT now() NOT NULL
 );
+
+COMMENT ON TABLE postrider.report_check IS 'How far the job that fills unreported has read for each provider.';
 
 CREATE TABLE postrider.resend_cursor (
     is_only boolean DEFAULT true NOT NULL,
@@ -1103,17 +1366,23 @@ CREATE TABLE postrider.resend_cursor (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.resend_cursor IS 'How far the job for automatic resends has read the delivery events.';
+
 CREATE TABLE postrider.sensitive_message (
     id uuid NOT NULL,
     size_bytes bigint NOT NULL
 )
 WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.sensitive_message IS 'The sensitive messages whose body is still stored.';
+
 CREATE TABLE postrider.statistics_accepted (
     minute bigint NOT NULL,
     messages bigint NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.statistics_accepted IS 'The number of accepted messages in each minute.';
 
 CREATE TABLE postrider.statistics_client (
     step bigint NOT NULL,
@@ -1126,6 +1395,8 @@ CREATE TABLE postrider.statistics_client (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.statistics_client IS 'Accepted, bounced and refused emails, by client and interval.';
+
 CREATE TABLE postrider.statistics_delivery (
     minute bigint NOT NULL,
     provider text NOT NULL,
@@ -1135,6 +1406,8 @@ CREATE TABLE postrider.statistics_delivery (
     complained bigint NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.statistics_delivery IS 'Sent emails, deliveries, bounces and complaints, by provider and interval.';
 
 CREATE TABLE postrider.statistics_provider (
     step bigint NOT NULL,
@@ -1146,6 +1419,8 @@ CREATE TABLE postrider.statistics_provider (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.statistics_provider IS 'Successes, failures and latencies of attempts, by provider and interval.';
+
 CREATE TABLE postrider.statistics_status (
     minute bigint NOT NULL,
     counted_at timestamp with time zone NOT NULL,
@@ -1155,12 +1430,16 @@ CREATE TABLE postrider.statistics_status (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.statistics_status IS 'The count of unfinished messages in a minute. It holds until the next row.';
+
 CREATE TABLE postrider.statistics_writer (
     id uuid NOT NULL,
     batch bigint NOT NULL,
     minute bigint NOT NULL
 )
 WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.statistics_writer IS 'The last batch of statistics from each process, so that none is added twice.';
 
 CREATE TABLE postrider.status_event (
     "position" bigint NOT NULL,
@@ -1172,6 +1451,8 @@ CREATE TABLE postrider.status_event (
     client text NOT NULL COLLATE pg_catalog."C"
 );
 
+COMMENT ON TABLE postrider.status_event IS 'The events that tell a client that a message has finished or failed.';
+
 CREATE TABLE postrider.status_event_staged (
     ordinal bigint DEFAULT nextval('postrider.event_ordinal'::regclass) NOT NULL,
     message_id uuid NOT NULL,
@@ -1181,12 +1462,16 @@ CREATE TABLE postrider.status_event_staged (
 )
 WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='2000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.status_event_staged IS 'Status events that have no position yet. Triggers on pending write them.';
+
 CREATE TABLE postrider.status_subscription (
     client text NOT NULL COLLATE pg_catalog."C",
     kind text NOT NULL,
     since timestamp with time zone DEFAULT now() NOT NULL,
     expires_at timestamp with time zone NOT NULL
 );
+
+COMMENT ON TABLE postrider.status_subscription IS 'The kinds of status events that each client has asked for.';
 
 CREATE TABLE postrider.suppression (
     address text NOT NULL COLLATE pg_catalog."C",
@@ -1204,6 +1489,8 @@ CREATE TABLE postrider.suppression (
     second_import_id text COLLATE pg_catalog."C"
 );
 
+COMMENT ON TABLE postrider.suppression IS 'The suppression list: addresses that get no email, and why.';
+
 CREATE TABLE postrider.tally (
     day date NOT NULL,
     status postrider.status NOT NULL,
@@ -1214,6 +1501,8 @@ CREATE TABLE postrider.tally (
 WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='1000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='10000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
 
 ALTER TABLE ONLY postrider.tally REPLICA IDENTITY FULL;
+
+COMMENT ON TABLE postrider.tally IS 'Changes in the number of messages by day and status. Their sum is the count.';
 
 CREATE TABLE postrider.test_email (
     id uuid NOT NULL,
@@ -1232,16 +1521,22 @@ CREATE TABLE postrider.test_email (
 )
 WITH (vacuum_truncate='false');
 
+COMMENT ON TABLE postrider.test_email IS 'The test emails sent through each provider, and whether they arrived.';
+
 CREATE TABLE postrider.unreported (
     message_id uuid NOT NULL,
     sent_at timestamp with time zone NOT NULL,
     provider text NOT NULL
 );
 
+COMMENT ON TABLE postrider.unreported IS 'Sent messages that their provider has not reported on in time.';
+
 CREATE TABLE postrider.webhook_cursor (
     client text NOT NULL COLLATE pg_catalog."C",
     "position" bigint NOT NULL
 );
+
+COMMENT ON TABLE postrider.webhook_cursor IS 'Up to which position the events of each client were added to webhook_queue.';
 
 CREATE TABLE postrider.webhook_queue (
     "position" bigint NOT NULL,
@@ -1254,6 +1549,8 @@ CREATE TABLE postrider.webhook_queue (
     last_error text
 )
 WITH (autovacuum_vacuum_scale_factor='0.02');
+
+COMMENT ON TABLE postrider.webhook_queue IS 'The webhooks that their endpoint has not accepted yet.';
 
 ALTER TABLE ONLY postrider.alert_state
     ADD CONSTRAINT alert_state_pkey PRIMARY KEY (singleton);

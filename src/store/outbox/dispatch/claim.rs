@@ -6,11 +6,13 @@
 //! has read. If the process dies in between, nothing has changed. A transaction would keep the rows locked for 10 s if
 //! its connection stopped answering.
 
+use sqlx::types::Json;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    history::{column, recipient_indexes},
+    history::recipient_indexes,
+    records::{ReclaimRecord, Timestamp},
     waits::{Wait, stored_wait},
 };
 use crate::email::{
@@ -30,7 +32,7 @@ use crate::{
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
 const END_BATCH_SIZE: usize = 1000;
 
-/// A due message. If a claim finds no message, it returns one row that contains only `now`.
+/// A due message, mostly as in `pending`. If a claim finds no message, it returns one row that contains only `now`.
 struct ClaimRow {
     now: OffsetDateTime,
     /// The 1-based position of the message's lane in the request.
@@ -42,7 +44,6 @@ struct ClaimRow {
     rounds: Option<i32>,
     attempts: Option<i32>,
     open_recipients: Option<Vec<i16>>,
-    /// Whether a provider has already accepted one of its recipients.
     accepted_before: Option<bool>,
     unknown_since: Option<OffsetDateTime>,
     /// The provider of the last attempt, if that attempt's outcome is unknown.
@@ -52,17 +53,12 @@ struct ClaimRow {
     expire_at: Option<OffsetDateTime>,
     give_up_at: Option<OffsetDateTime>,
     longest_wait_ms: Option<i64>,
-    /// Whether the message's policy for an unknown outcome is HOLD, which forbids resending it.
     hold: Option<bool>,
-    /// Whether `provider` was chosen before this claim, because it deferred the message or may already have it. See
-    /// [`ClaimedMessage::try_first`].
     ask_first: Option<bool>,
     is_start_recorded: Option<bool>,
     provider: Option<String>,
     size_bytes: Option<i64>,
-    /// The providers that the last round skipped after its last attempt.
     skipped: Option<serde_json::Value>,
-    /// The stored block reason or content fault.
     obstacle: Option<String>,
     /// When its wait began, unless that was at its acceptance.
     waiting_since: Option<OffsetDateTime>,
@@ -249,27 +245,22 @@ impl Outbox {
             found.iter().filter(|row| row.begun_at.or(row.unknown_since).is_some()).map(|row| row.id).collect();
         self.try_settle_reported(&unknown).await;
 
-        let decisions: Vec<ReclaimDecision> = found.iter().map(|row| row.decide(claim)).collect();
         let lease = claim.map(|request| request.lease).unwrap_or_default();
-        let traced = if telemetry::is_exported() { column(found, |row| row.id) } else { Vec::new() };
+        let traced = if telemetry::is_exported() { found.iter().map(|row| row.id).collect() } else { Vec::new() };
         let (min_traced, max_traced) = id_range(&traced);
         let statement = || async {
             let (tokens, sent_at) = (new_tokens(found.len()), self.database.clock.now());
+            let records: Vec<_> = found
+                .iter()
+                .zip(&tokens)
+                .map(|(row, &token)| Json(row.record(row.decide(claim), token, lanes)))
+                .collect();
             let rows = sqlx::query_file_as!(
                 ClaimRow,
                 "src/store/outbox/dispatch/settle_reclaimed.sql",
-                &column(found, |row| row.id),
-                &column(found, |row| row.lane_ordinal),
-                &tokens,
-                &column(&decisions, |decision| i32::try_from(decision.rounds).unwrap_or(i32::MAX)),
-                &column(&decisions, |decision| decision.unknown_since) as _,
-                &column(&decisions, |decision| decision.waits_again),
-                &column(&decisions, |decision| decision.end.map(|(_, status)| status.as_str())) as _,
-                &column(&decisions, |decision| decision.end.and_then(|(reason, _)| ending_event(reason))) as _,
-                &lanes.provider as _,
+                &records as _,
                 interval(lease),
                 self.longest_wait.map(interval),
-                &column(found, |row| row.version.clone()),
                 min_traced,
                 max_traced
             )
@@ -346,15 +337,10 @@ impl Outbox {
                     returning pending.id, pending.status
                 )
                 insert into tally (day, status, n)
-                select day_of(id), status, sum(n)
-                from (
-                    select id, 'IN_PROCESS'::status as status, -1 as n
-                    from failed
-                    union all
-                    select id, status, 1
-                    from failed
-                ) as change
-                group by day_of(id), status
+                select change.day, change.status, sum(change.n)
+                from failed
+                cross join tally_change(failed.id, 'IN_PROCESS', failed.status) as change
+                group by change.day, change.status
                 "#,
                 ids,
                 tokens
@@ -414,6 +400,22 @@ impl ReclaimRow {
             max_rounds: claim.map_or(u32::MAX, |request| request.max_rounds),
         };
         delivery::reclaim(&state, facts, self.now)
+    }
+
+    fn record<'a>(&'a self, decision: ReclaimDecision, token: i64, lanes: &LaneColumns<'a>) -> ReclaimRecord<'a> {
+        let lane_index = usize::try_from(self.lane_ordinal - 1).unwrap_or(usize::MAX);
+        ReclaimRecord {
+            id: self.id,
+            version: &self.version,
+            lane_ordinal: self.lane_ordinal,
+            first_provider: lanes.provider.get(lane_index).copied(),
+            status: decision.end.map_or(Status::InProcess, |(_, status)| status).as_str(),
+            ended_by: decision.end.and_then(|(reason, _)| ending_event(reason)),
+            waits_again: decision.waits_again,
+            token,
+            rounds: decision.rounds,
+            unknown_since: decision.unknown_since.map(Timestamp),
+        }
     }
 }
 

@@ -1,8 +1,7 @@
-//! Converts attempts, verdicts and skipped providers to and from their stored form.
+//! Converts verdicts and skipped providers to and from their stored form.
 
 use serde::{Deserialize, Serialize};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use uuid::Uuid;
 
 use crate::{
     email::{
@@ -10,7 +9,7 @@ use crate::{
         message::RecipientIndex,
     },
     primitives::rfc3339,
-    store::{Lease, Settlement, StoreError, error::unreadable},
+    store::{StoreError, error::unreadable},
 };
 
 /// The provider name stored for an attempt that called no provider. Earlier versions and the table constraints require
@@ -22,102 +21,6 @@ pub(in crate::store) fn read_provider(stored: Option<&str>) -> Option<ProviderNa
     stored.filter(|name| *name != NO_PROVIDER).map(ProviderName::new)
 }
 
-/// Attempts as array parameters for a statement, with one element for each attempt.
-#[derive(Default)]
-pub(in crate::store) struct AttemptColumns<'a> {
-    pub(in crate::store) id: Vec<Uuid>,
-    /// The token of the lease under which the attempt was made.
-    pub(in crate::store) token: Vec<i64>,
-    pub(in crate::store) index: Vec<i32>,
-    pub(in crate::store) round: Vec<i32>,
-    pub(in crate::store) provider: Vec<&'a str>,
-    pub(in crate::store) started_at: Vec<OffsetDateTime>,
-    pub(in crate::store) duration_us: Vec<i64>,
-    pub(in crate::store) class: Vec<&'static str>,
-    /// What the outcome applies to, such as one recipient, the message or the whole provider.
-    pub(in crate::store) scope: Vec<&'static str>,
-    pub(in crate::store) code: Vec<String>,
-    pub(in crate::store) detail: Vec<String>,
-    pub(in crate::store) provider_message_id: Vec<Option<String>>,
-    /// The offered recipients, separated by commas. It is set if they all have the same verdict.
-    pub(in crate::store) offered: Vec<Option<String>>,
-    /// The verdict of each recipient as JSON. It is set if the verdicts differ.
-    pub(in crate::store) verdicts: Vec<Option<String>>,
-    pub(in crate::store) skipped: Vec<Option<String>>,
-}
-
-impl<'a> AttemptColumns<'a> {
-    pub(super) fn new(settlements: &[&'a Settlement]) -> Self {
-        let mut columns = Self::default();
-        for settlement in settlements {
-            columns.push_all(settlement.lease, settlement.round, &settlement.attempts);
-        }
-        columns
-    }
-
-    pub(in crate::store) fn push_all(&mut self, lease: Lease, round: u32, attempts: &'a [Attempt]) {
-        for (index, attempt) in (0..).zip(attempts) {
-            self.id.push(lease.id.as_uuid());
-            self.token.push(lease.token);
-            self.index.push(index);
-            self.round.push(i32::try_from(round).unwrap_or(i32::MAX));
-            self.push(attempt);
-        }
-    }
-
-    fn push(&mut self, attempt: &'a Attempt) {
-        let outcome = &attempt.outcome;
-        self.provider.push(attempt.provider.as_ref().map_or(NO_PROVIDER, ProviderName::as_str));
-        self.started_at.push(attempt.started_at);
-        self.duration_us.push(i64::try_from(attempt.duration.as_micros()).unwrap_or(i64::MAX));
-        // Without a verdict the message may or may not have been sent.
-        let (class, scope, code, detail) = match outcome.overall_verdict() {
-            Some(verdict) => (verdict.class, verdict.scope, replace_nul(&verdict.code), replace_nul(&verdict.detail)),
-            None => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, String::new(), String::new()),
-        };
-        self.class.push(class.as_str());
-        self.scope.push(scope.as_str());
-        self.code.push(code);
-        self.detail.push(detail);
-        self.provider_message_id.push(outcome.provider_message_id.as_deref().map(replace_nul));
-        let (offered, verdicts) = match outcome.overall_verdict() {
-            Some(overall) if outcome.verdicts.iter().any(|(_, verdict)| verdict != overall) => {
-                (None, Some(verdicts_to_json(&outcome.verdicts)))
-            }
-            _ => (Some(join_indexes(outcome.verdicts.iter().map(|(recipient, _)| *recipient))), None),
-        };
-        self.offered.push(offered);
-        self.verdicts.push(verdicts);
-        self.skipped.push(skips_to_json(&attempt.skipped));
-    }
-}
-
-/// Builds a query from an SQL file whose first 15 parameters are the fields of `AttemptColumns`.
-macro_rules! query_with_attempts {
-    ($file:tt, $columns:expr $(, $($more:tt)*)?) => {
-        sqlx::query_file!(
-            $file,
-            &$columns.id,
-            &$columns.token,
-            &$columns.index,
-            &$columns.round,
-            &$columns.provider as _,
-            &$columns.started_at,
-            &$columns.duration_us,
-            &$columns.class as _,
-            &$columns.scope as _,
-            &$columns.code,
-            &$columns.detail,
-            &$columns.provider_message_id as _,
-            &$columns.offered as _,
-            &$columns.verdicts as _,
-            &$columns.skipped as _
-            $(, $($more)*)?
-        )
-    };
-}
-pub(super) use query_with_attempts;
-
 /// Returns the recipients that were accepted in these attempts.
 pub(in crate::store) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
     attempts
@@ -127,28 +30,18 @@ pub(in crate::store) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterat
         .map(|(recipient, _)| *recipient)
 }
 
-/// Collects one value from each row into an array parameter for a statement.
-pub(super) fn column<Row, T>(rows: &[Row], value: impl Fn(&Row) -> T) -> Vec<T> {
-    rows.iter().map(value).collect()
-}
-
-/// Joins recipient indexes with commas, because Postgres has no arrays of arrays of different lengths.
-pub(in crate::store) fn join_indexes(recipients: impl IntoIterator<Item = RecipientIndex>) -> String {
-    recipients.into_iter().map(|recipient| recipient.0.to_string()).collect::<Vec<_>>().join(",")
-}
-
 pub(in crate::store) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
     numbers.iter().map(|&number| RecipientIndex(u16::try_from(number).unwrap_or(u16::MAX))).collect()
 }
 
 /// Replaces NUL characters in a provider's text, because Postgres does not allow them.
-fn replace_nul(text: &str) -> String {
+pub(super) fn replace_nul(text: &str) -> String {
     text.replace('\0', "\u{fffd}")
 }
 
 /// A stored verdict. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-struct StoredVerdict {
+pub(super) struct StoredVerdict {
     recipient: u16,
     class: String,
     scope: String,
@@ -156,8 +49,8 @@ struct StoredVerdict {
     detail: String,
 }
 
-fn verdicts_to_json(verdicts: &[(RecipientIndex, Verdict)]) -> String {
-    let stored: Vec<StoredVerdict> = verdicts
+pub(super) fn stored_verdicts(verdicts: &[(RecipientIndex, Verdict)]) -> Vec<StoredVerdict> {
+    verdicts
         .iter()
         .map(|(recipient, verdict)| StoredVerdict {
             recipient: recipient.0,
@@ -166,8 +59,7 @@ fn verdicts_to_json(verdicts: &[(RecipientIndex, Verdict)]) -> String {
             code: replace_nul(&verdict.code),
             detail: replace_nul(&verdict.detail),
         })
-        .collect();
-    serde_json::to_string(&stored).expect("texts and numbers can be written as JSON")
+        .collect()
 }
 
 /// The columns of `event` that hold the verdicts of an attempt.
@@ -217,7 +109,7 @@ pub(in crate::store) fn parse_scope(word: &str) -> Result<OutcomeScope, StoreErr
 
 /// A provider that was skipped, as it is stored. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-struct StoredSkip {
+pub(super) struct StoredSkip {
     provider: String,
     reason: String,
     /// When the provider can be used again, in RFC 3339 format.
@@ -234,8 +126,8 @@ struct StoredSkip {
     cause: Option<String>,
 }
 
-/// The skipped providers as JSON; `None` if there are none.
-pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
+/// The skipped providers as they are stored; `None` if there are none.
+pub(super) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
     if skipped.is_empty() {
         return None;
     }
@@ -251,7 +143,7 @@ pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
             cause: skip.cause.as_ref().map(ToString::to_string),
         })
         .collect();
-    Some(serde_json::to_string(&stored).expect("texts can be written as JSON"))
+    Some(stored)
 }
 
 pub(in crate::store) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Skip>, StoreError> {
@@ -292,8 +184,8 @@ mod tests {
             skip("second", "turned off by an operator", SkipEnd::Unknown),
             skip("backup", "does not show images inside the HTML", SkipEnd::Never),
         ];
-        let json = serde_json::from_str(&skips_to_json(&skipped).unwrap()).unwrap();
+        let json = serde_json::to_value(stored_skips(&skipped)).unwrap();
         assert_eq!(skips_from_json(Some(json)).unwrap(), skipped);
-        assert_eq!((skips_to_json(&[]), skips_from_json(None).unwrap()), (None, Vec::new()));
+        assert!(stored_skips(&[]).is_none() && skips_from_json(None).unwrap().is_empty());
     }
 }

@@ -2,10 +2,12 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use sqlx::types::Json;
 use uuid::Uuid;
 
 use super::{
-    history::{self, AttemptColumns, query_with_attempts},
+    history,
+    records::AttemptRecord,
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
@@ -66,16 +68,15 @@ impl Outbox {
         provider: &ProviderName,
         account_hash: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
-        let mut columns = AttemptColumns::default();
-        columns.push_all(*lease, round, finished);
-        let open_indexes = history::join_indexes(open.iter().copied());
+        let attempts: Vec<_> = finished.iter().map(|attempt| Json(AttemptRecord::new(round, attempt))).collect();
+        let open_indexes: Vec<i16> = open.iter().map(|recipient| recipient.0.cast_signed()).collect();
         let accepted = history::accepted_recipients(finished).next().is_some();
         let unknown_since = delivery::unknown_since(finished);
         let (id, token) = (lease.id.as_uuid(), lease.token);
         let query = || {
-            query_with_attempts!(
+            sqlx::query_file!(
                 "src/store/outbox/dispatch/record_attempt.sql",
-                columns,
+                &attempts as _,
                 id,
                 token,
                 provider.as_str(),

@@ -5,6 +5,7 @@ mod claim;
 pub(super) mod history;
 mod lease;
 pub(super) mod overdue;
+mod records;
 mod refused_text;
 pub(super) mod reported;
 pub(super) mod settle;

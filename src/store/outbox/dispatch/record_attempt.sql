@@ -3,51 +3,42 @@
 -- Stores nothing if a late outcome has shown meanwhile that one of the recipients was accepted. The row then has fewer
 -- open recipients than the caller knows of, and `is_narrowed` is true.
 --
---  $1 … $15  the attempts
---  $16, $17  message and token
---  $18       the provider that is tried next
---  $19       the recipients still open
---  $20       whether a recipient was accepted in these attempts
---  $21       when the first of them with an unknown outcome began
---  $22       the account hash of the provider that is tried next
+--  $1      an `AttemptRecord` for each attempt
+--  $2, $3  message and token
+--  $4      the provider that is tried next
+--  $5      the recipients still open
+--  $6      whether a recipient was accepted in these attempts
+--  $7      when the first of them with an unknown outcome began
+--  $8      the account hash of the provider that is tried next
 with held as materialized (
     select id, attempts, open_recipients
     from pending
-    where id = $16
-        and token = $17
+    where id = $2
+        and token = $3
     for update
 ),
 not_narrowed as materialized (
     select id, attempts
     from held
     where open_recipients is null
-        or string_to_array($19, ',')::smallint[] <@ open_recipients
+        or $5::smallint[] <@ open_recipients
 ),
 new_attempts as materialized (
     select
-        attempt.nth, attempt.round, attempt.provider, attempt.started_at, attempt.duration_us, attempt.class,
+        attempt.ordinal, attempt.round, attempt.provider, attempt.started_at, attempt.duration_us, attempt.class,
         attempt.scope, attempt.code, attempt.detail, attempt.provider_message_id, attempt.offered, attempt.verdicts,
         attempt.skipped
     from not_narrowed
-    cross join attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as attempt
-    -- Skips attempts that are already stored, because this may be a retry after a lost reply.
+    cross join read_attempts($2, $1, min_id => $2, max_id => $2) as attempt
     where not_narrowed.attempts = 0
-        or not exists (
-            select
-            from event
-            where event.message_id = $16
-                and event.at = attempt.started_at
-                and event.provider = attempt.provider
-                and event.round = attempt.round
-                and event.kind in ('ATTEMPT', 'LATE_OUTCOME')
-        )
+        or not attempt.is_stored
 ),
 last_attempt as (
     select
         provider, class, code, provider_message_id, started_at,
         count(*) over () as attempts
     from new_attempts
-    order by nth desc
+    order by ordinal desc
     limit 1
 ),
 history as (
@@ -56,23 +47,22 @@ history as (
         verdicts, skipped
     )
     select
-        $16, 'ATTEMPT', started_at, round, provider, class, scope, code, detail, provider_message_id, duration_us,
+        $2, 'ATTEMPT', started_at, round, provider, class, scope, code, detail, provider_message_id, duration_us,
         offered, verdicts, skipped
     from new_attempts
-    order by nth
+    order by ordinal
 ),
 updated as (
     update pending
     set
         -- A canceled message is not sent any more.
-        provider = case when pending.cancel_requested then pending.provider else $18 end,
-        account = $22,
+        provider = case when pending.cancel_requested then pending.provider else $4 end,
+        account = $8,
         begun_at = case when pending.cancel_requested then null else now() end,
-        -- `ask_first` means that the stored provider is tried before the others. It is cleared if the provider changes.
-        ask_first = pending.ask_first and pending.provider = $18,
-        open_recipients = string_to_array($19, ',')::smallint[],
-        accepted_before = pending.accepted_before or $20,
-        unknown_since = coalesce(pending.unknown_since, $21),
+        ask_first = pending.ask_first and pending.provider = $4,
+        open_recipients = $5::smallint[],
+        accepted_before = pending.accepted_before or $6,
+        unknown_since = coalesce(pending.unknown_since, $7),
         attempts = pending.attempts + coalesce(last_attempt.attempts, 0),
         last_provider = coalesce(last_attempt.provider, pending.last_provider),
         last_class = coalesce(last_attempt.class, pending.last_class),

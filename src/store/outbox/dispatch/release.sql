@@ -34,15 +34,10 @@ released as (
 ),
 tallied as (
     insert into tally (day, status, n)
-    select day_of(id), status, sum(n)
-    from (
-        select id, 'IN_PROCESS'::status as status, -1 as n
-        from released
-        union all
-        select id, status, 1
-        from released
-    ) as change
-    group by day_of(id), status
+    select change.day, change.status, sum(change.n)
+    from released
+    cross join tally_change(released.id, 'IN_PROCESS', released.status) as change
+    group by change.day, change.status
 )
 select count(*) as "count!"
 from released

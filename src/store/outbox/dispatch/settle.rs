@@ -6,18 +6,17 @@ use std::{
     time::SystemTime,
 };
 
-use time::OffsetDateTime;
+use sqlx::types::Json;
 use uuid::Uuid;
 
 use super::{
-    block_reasons,
-    history::{self, AttemptColumns, column, query_with_attempts},
+    records::{AttemptRecord, LateRecord, OutcomeRecord},
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
     email::{
-        delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status},
-        message::{MessageId, RecipientIndex, TraceContext},
+        delivery::{Next, OutcomeClass, Status},
+        message::{MessageId, TraceContext},
     },
     monitoring::telemetry::{self, MessageTrace},
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range},
@@ -67,15 +66,32 @@ impl Outbox {
     /// the statement for them is cheap.
     async fn settle_sent(&self, settlements: &[Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
         let mut sent: Vec<&Settlement> = settlements.iter().filter(|s| is_simple_success(s)).collect();
+        // The statement locks the rows in this order.
         sent.sort_unstable_by_key(|settlement| lease_key(settlement.lease));
         sent.dedup_by_key(|settlement| settlement.lease);
         if sent.is_empty() {
             return Ok(HashSet::new());
         }
-        let columns = AttemptColumns::new(&sent);
+        // Each has exactly one attempt, so the arrays line up.
+        let attempts = Vec::from_iter(sent.iter().copied().flat_map(AttemptRecord::all));
         let statement = || {
-            query_with_attempts!("src/store/outbox/dispatch/settle_sent.sql", columns)
-                .fetch_all(&self.database.hot_path_pool)
+            sqlx::query_file!(
+                "src/store/outbox/dispatch/settle_sent.sql",
+                &column(&sent, |settlement| settlement.lease.id.as_uuid()),
+                &column(&sent, |settlement| settlement.lease.token),
+                &column(&attempts, |attempt| attempt.round),
+                &column(&attempts, |attempt| attempt.provider) as _,
+                &column(&attempts, |attempt| attempt.started_at.0),
+                &column(&attempts, |attempt| attempt.duration_us),
+                &column(&attempts, |attempt| attempt.scope) as _,
+                &column(&attempts, |attempt| attempt.code.as_str()) as _,
+                &column(&attempts, |attempt| attempt.detail.as_str()) as _,
+                &column(&attempts, |attempt| attempt.provider_message_id.as_deref()) as _,
+                &column(&attempts, |attempt| attempt.offered.as_deref().map(join_numbers)) as _,
+                &column(&attempts, |attempt| attempt.verdicts.as_ref().map(Json)) as _,
+                &column(&attempts, |attempt| attempt.skipped.as_ref().map(Json)) as _
+            )
+            .fetch_all(&self.database.hot_path_pool)
         };
         let sent = self.database.hot_path_pool.with_retries("settle", statement).await?;
         Ok(sent.into_iter().map(|row| (row.id, row.token)).collect())
@@ -101,29 +117,14 @@ impl Outbox {
         if distinct.is_empty() {
             return Ok(HashSet::new());
         }
-        let columns = AttemptColumns::new(&distinct);
+        let outcomes = column(&distinct, |settlement| Json(OutcomeRecord::new(settlement)));
         let ids = column(&distinct, |settlement| settlement.lease.id.as_uuid());
-        let next = column(&distinct, |settlement| NextRow::new(&settlement.next));
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_with_message_locks(&ids).await?;
-            let held = query_with_attempts!(
+            let held = sqlx::query_file!(
                 "src/store/outbox/dispatch/settle.sql",
-                columns,
-                &ids,
-                &column(&distinct, |settlement| settlement.lease.token),
-                &column(&next, |next| next.status) as _,
-                &column(&next, |next| next.due_at) as _,
-                &column(&next, |next| history::join_indexes(next.open.iter().copied())),
-                &column(&next, |next| next.try_first) as _,
-                &column(&distinct, |settlement| settlement.round_spent),
-                &column(&distinct, |settlement| settlement.accepted),
-                &column(&distinct, |settlement| settlement.unknown_since) as _,
-                &column(&distinct, |settlement| closes_all_recipients(settlement)),
-                &column(&distinct, |settlement| history::skips_to_json(&settlement.skipped)) as _,
-                &column(&next, |next| Some(next.deferral?.by.as_str())) as _,
-                &column(&next, |next| Some(i32::try_from(next.deferral?.rounds).unwrap_or(i32::MAX))) as _,
-                &column(&next, |next| block_reasons::write(next.block_reason?)) as _,
+                &outcomes as _,
                 min_id,
                 max_id,
                 telemetry::is_exported()
@@ -161,23 +162,14 @@ impl Outbox {
     }
 
     pub(super) async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
+        let outcomes = column(late, |settlement| Json(LateRecord::new(settlement)));
         let ids = column(late, |settlement| settlement.lease.id.as_uuid());
-        let accepted =
-            column(late, |settlement| history::join_indexes(history::accepted_recipients(&settlement.attempts)));
-        let columns = AttemptColumns::new(late);
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_with_message_locks(&ids).await?;
-            let rows = query_with_attempts!(
-                "src/store/outbox/dispatch/settle_late.sql",
-                columns,
-                &ids,
-                &accepted,
-                min_id,
-                max_id
-            )
-            .fetch_all(&mut tx)
-            .await?;
+            let rows = sqlx::query_file!("src/store/outbox/dispatch/settle_late.sql", &outcomes as _, min_id, max_id)
+                .fetch_all(&mut tx)
+                .await?;
             tx.commit().await?;
             Ok(rows)
         };
@@ -212,6 +204,16 @@ fn lock_key(id: Uuid) -> i64 {
     random.cast_signed()
 }
 
+/// Collects one value from each row into an array parameter for a statement.
+fn column<'a, Row, T>(rows: &'a [Row], value: impl Fn(&'a Row) -> T) -> Vec<T> {
+    rows.iter().map(value).collect()
+}
+
+/// Joins numbers with commas, because Postgres has no arrays of arrays of different lengths.
+fn join_numbers(numbers: &[u16]) -> String {
+    column(numbers, u16::to_string).join(",")
+}
+
 fn lease_key(lease: Lease) -> (Uuid, i64) {
     (lease.id.as_uuid(), lease.token)
 }
@@ -220,6 +222,7 @@ fn lease_key(lease: Lease) -> (Uuid, i64) {
 fn is_simple_success(settlement: &Settlement) -> bool {
     let [attempt] = &settlement.attempts[..] else { return false };
     settlement.next == Next::Finished(Status::SuccessSent)
+        && !attempt.outcome.verdicts.is_empty()
         && attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Accepted)
 }
 
@@ -230,41 +233,4 @@ fn may_leave_outcome_unknown(settlement: &Settlement) -> bool {
             settlement.next,
             Next::Failed { status: Status::FailedOutcomeUnknown | Status::FailedRetriesExhausted, .. }
         )
-}
-
-/// The stored columns of a [`Next`].
-#[derive(Default)]
-struct NextRow<'a> {
-    status: &'static str,
-    open: &'a [RecipientIndex],
-    due_at: Option<OffsetDateTime>,
-    try_first: Option<&'a str>,
-    deferral: Option<&'a Deferral>,
-    block_reason: Option<&'a BlockReason>,
-}
-
-impl<'a> NextRow<'a> {
-    fn new(next: &'a Next) -> Self {
-        match next {
-            Next::Finished(status) => Self { status: status.as_str(), ..Self::default() },
-            Next::Failed { status, open } => Self { status: status.as_str(), open, ..Self::default() },
-            Next::Retry { status, due_at, open, try_first, deferral, block_reason } => Self {
-                status: status.as_str(),
-                open,
-                due_at: Some(*due_at),
-                try_first: try_first.as_ref().map(ProviderName::as_str),
-                deferral: deferral.as_ref(),
-                block_reason: block_reason.as_ref(),
-            },
-        }
-    }
-}
-
-/// Whether the last attempt left none of its recipients open. A recipient that every provider refused counts as closed
-/// if the message was sent to other recipients.
-fn closes_all_recipients(settlement: &Settlement) -> bool {
-    let Some(last_attempt) = settlement.attempts.last() else { return false };
-    let is_sent = settlement.next == Next::Finished(Status::SuccessSent);
-    let mut verdicts = last_attempt.outcome.verdicts.iter();
-    verdicts.all(|(_, verdict)| verdict.class.is_final() || (is_sent && verdict.refuses_recipient_here()))
 }

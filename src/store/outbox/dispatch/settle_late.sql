@@ -1,106 +1,80 @@
--- Adds late outcomes, which arrived after their lease was lost, to the history. Each message may occur only once in the
--- input. Returns the messages that still exist.
+-- Adds late outcomes, which arrived after their lease was lost, to the history. Returns the messages that still exist.
 --
 -- Newer state is never overwritten. But accepted recipients are closed, and a message without open recipients counts as
 -- sent.
 --
--- Another process may still be sending a message that this statement marks as sent. That process loses its lease, so
--- its own outcome is late too, or never arrives. Its interrupted attempt is therefore recorded here as a `TAKEOVER`
--- entry, the history's name for a reclaim.
---
---  $1 … $15   the attempts
---  $16, $17   messages, and for each the accepted recipients
---  $18, $19   the lowest and the highest id, so that only the partitions between them are read
-with outcome as materialized (
-    select id, string_to_array(accepted, ',')::smallint[] as accepted
-    from unnest($16::uuid[], $17::text[]) as outcome (id, accepted)
-),
-unfinished as materialized (
-    select
-        pending.id, pending.status, pending.open_recipients, pending.provider, pending.begun_at,
-        pending.rounds + interrupted.attempts as rounds,
-        pending.attempts + interrupted.attempts as attempts
-    from outcome
-    join pending on pending.id = outcome.id
+--  $1      a `LateRecord` for each message, which may occur only once
+--  $2, $3  the lowest and the highest id, so that only the partitions between them are read
+with
+-- The late attempts and the recipients that they show as accepted, for each message that still exists.
+outcome as materialized (
+    select outcome.*, message.recipient_count, message.is_erased
+    from unnest($1::jsonb[]) as record
+    cross join jsonb_to_record(record) as outcome (
+        id uuid, attempts jsonb[], accepted_recipients smallint[]
+    )
     cross join lateral (
-        select (pending.begun_at is not null)::integer as attempts
-    ) as interrupted
-    order by pending.id
-    for update of pending
-),
-stored_message as materialized (
-    select outcome.id, outcome.accepted, message.recipients, message.has_content
-    from outcome
-    cross join lateral (
-        select cardinality(message.recipients) as recipients, octet_length(message.content) > 0 as has_content
+        select cardinality(recipients) as recipient_count, octet_length(content) = 0 as is_erased
         from message
         where message.id = outcome.id
-            and message.id >= $18
-            and message.id <= $19
+            and message.id between $2 and $3
         limit 1
     ) as message
 ),
+-- The unfinished ones, with an attempt in progress counted. They are locked in the order of their ids.
+unfinished as materialized (
+    select
+        id, status, open_recipients, provider, begun_at, outcome.accepted_recipients, outcome.recipient_count,
+        pending.rounds + (begun_at is not null)::integer as rounds,
+        pending.attempts + (begun_at is not null)::integer as attempts
+    from outcome
+    join pending using (id)
+    order by pending.id
+    for update of pending
+),
+-- The attempts to add to the history, without the provider's texts if the message was erased.
 new_attempts as materialized (
     select
-        attempt.id, attempt.nth, attempt.round, attempt.provider, attempt.started_at, attempt.duration_us,
-        attempt.class, attempt.scope, attempt.code,
-        -- The provider's text is not stored for a message that was erased.
-        case when stored_message.has_content then attempt.detail end as detail,
-        attempt.provider_message_id, attempt.offered,
+        id, ordinal, round, provider, started_at, duration_us, class, scope, code, provider_message_id, offered,
+        skipped,
+        case when not outcome.is_erased then detail end as detail,
         case
-            when stored_message.has_content then attempt.verdicts
+            when not outcome.is_erased then verdicts
             else (
                 select jsonb_agg(each.verdict || '{"detail": ""}' order by each.index)
-                from jsonb_array_elements(attempt.verdicts) with ordinality as each (verdict, index)
+                from jsonb_array_elements(verdicts) with ordinality as each (verdict, index)
             )
         end as verdicts,
-        attempt.skipped,
-        max(attempt.nth) over (partition by attempt.id) as last_nth
-    from attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as attempt
-    join stored_message on stored_message.id = attempt.id
-    -- Skips attempts that are already stored, because this may be a retry after a lost reply.
-    where not exists (
-        select
-        from event
-        where event.message_id = attempt.id
-            and event.message_id >= $18
-            and event.message_id <= $19
-            and event.at = attempt.started_at
-            and event.provider = attempt.provider
-            and event.round = attempt.round
-            and event.kind in ('ATTEMPT', 'LATE_OUTCOME')
-    )
+        ordinal = max(ordinal) over (partition by id) as is_last
+    from outcome
+    cross join read_attempts(outcome.id, outcome.attempts, $2, $3) as attempt
+    where not attempt.is_stored
 ),
+-- Which recipients stay open, for the messages that these attempts change.
 newly_accepted as materialized (
     select
-        unfinished.id, unfinished.status, unfinished.open_recipients, unfinished.provider, unfinished.begun_at,
-        unfinished.rounds, unfinished.attempts, remaining.still_open,
-        cardinality(remaining.still_open) = 0 as is_sent
-    from unfinished
-    join stored_message on stored_message.id = unfinished.id
-    cross join lateral (
-        select array(
+        unfinished.*,
+        array(
             select recipient
-            from unnest(coalesce(
-                unfinished.open_recipients,
-                array(select generate_series(0, stored_message.recipients - 1))::smallint[]
-            )) as recipient
-            where recipient <> all (stored_message.accepted)
+            from unnest(coalesce(open_recipients, array(select generate_series(0, recipient_count - 1))::smallint[]))
+                as recipient
+            where recipient <> all (accepted_recipients)
             order by recipient
         ) as still_open
-    ) as remaining
-    where unfinished.status in (
-            'IN_PROCESS', 'REQUIRED_RESEND', 'FAILED_RETRIES_EXHAUSTED', 'FAILED_OUTCOME_UNKNOWN'
-        )
-        and cardinality(stored_message.accepted) > 0
-        and exists (select from new_attempts where new_attempts.id = unfinished.id)
+    from unfinished
+    where status in ('IN_PROCESS', 'REQUIRED_RESEND', 'FAILED_RETRIES_EXHAUSTED', 'FAILED_OUTCOME_UNKNOWN')
+        and cardinality(accepted_recipients) > 0
+        and id in (select id from new_attempts)
 ),
-finished as (
+-- A message without open recipients is sent, and leaves `pending`.
+sent as (
     delete from pending
     using newly_accepted
     where pending.id = newly_accepted.id
-        and newly_accepted.is_sent
+        and cardinality(newly_accepted.still_open) = 0
+    returning newly_accepted.*
 ),
+-- Any other keeps its status and its lease, with fewer open recipients.
 narrowed as (
     update pending
     set
@@ -108,73 +82,47 @@ narrowed as (
         accepted_before = true
     from newly_accepted
     where pending.id = newly_accepted.id
-        and not newly_accepted.is_sent
+        and cardinality(newly_accepted.still_open) > 0
 ),
+-- The sent ones are counted as such.
 tallied as (
     insert into tally (day, status, n)
-    select day_of(id), status, sum(n)
-    from (
-        select id, status, -1 as n
-        from newly_accepted
-        where is_sent
-        union all
-        select id, 'SUCCESS_SENT', 1
-        from newly_accepted
-        where is_sent
-    ) as change
-    group by day_of(id), status
+    select change.day, change.status, sum(change.n)
+    from sent
+    cross join tally_change(sent.id, sent.status, 'SUCCESS_SENT') as change
+    group by change.day, change.status
 ),
+-- An event for the lease of a process that is still sending one of them, since its outcome may never arrive.
+takeover_event as (
+    select 'TAKEOVER'::event_kind as kind, id, provider, open_recipients as offered, interrupted.*
+    from sent
+    left join interrupted_attempt(begun_at, rounds) as interrupted on true
+    where status = 'IN_PROCESS'
+),
+-- An event for each attempt. The last one of a sent message carries the final status.
+late_event as (
+    select
+        'LATE_OUTCOME'::event_kind as kind, new_attempts.*, sent.rounds, sent.attempts,
+        case when sent.id is not null then 'SUCCESS_SENT'::status end as status
+    from new_attempts
+    left join sent
+        on sent.id = new_attempts.id
+        and new_attempts.is_last
+),
+-- The history gets both, the takeover first. As in `settle.sql`, the join is a union.
 history as (
     insert into event (
-        message_id, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered,
-        verdicts, skipped, status, finished_at, rounds, attempts
+        message_id, at, finished_at,
+        kind, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered, verdicts, skipped,
+        status, rounds, attempts
     )
     select
-        id, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered, verdicts,
-        skipped, status, finished_at, rounds, attempts
-    from (
-        select
-            id,
-            -1 as nth,
-            'TAKEOVER'::event_kind as kind,
-            coalesce(begun_at, now()) as at,
-            case when begun_at is not null then rounds end as round,
-            provider,
-            case when begun_at is not null then 'OUTCOME_UNKNOWN'::class end as class,
-            -- WIRE is the scope of an outcome whose connection was lost before the answer.
-            case when begun_at is not null then 'WIRE'::scope end as scope,
-            case when begun_at is not null then 'takeover' end as code,
-            null as detail,
-            null as provider_message_id,
-            null::bigint as duration_us,
-            open_recipients as offered,
-            null::jsonb as verdicts,
-            null::jsonb as skipped,
-            null::status as status,
-            null::timestamptz as finished_at,
-            null::integer as rounds,
-            null::integer as attempts
-        from newly_accepted
-        where is_sent
-            and status = 'IN_PROCESS'
-        union all
-        select
-            new_attempts.id, new_attempts.nth, 'LATE_OUTCOME', new_attempts.started_at, new_attempts.round,
-            new_attempts.provider, new_attempts.class, new_attempts.scope, new_attempts.code, new_attempts.detail,
-            new_attempts.provider_message_id, new_attempts.duration_us, new_attempts.offered, new_attempts.verdicts,
-            new_attempts.skipped,
-            case when newly_accepted.id is not null then 'SUCCESS_SENT'::status end,
-            case when newly_accepted.id is not null then now() end,
-            newly_accepted.rounds, newly_accepted.attempts
-        from new_attempts
-        left join newly_accepted
-            on newly_accepted.id = new_attempts.id
-            and newly_accepted.is_sent
-            and new_attempts.nth = new_attempts.last_nth
-    ) as entry
-    order by id, nth
+        id, coalesce(started_at, now()), case when status is not null then now() end,
+        kind, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered, verdicts, skipped,
+        status, rounds, attempts
+    from takeover_event
+    full join late_event using (kind, id, provider, offered, started_at, round, class, scope, code)
+    order by id, ordinal nulls first
 )
-select
-    stored_message.id as "id!",
-    exists (select from new_attempts where new_attempts.id = stored_message.id) as "is_new!"
-from stored_message
+select id as "id!", id in (select id from new_attempts) as "is_new!"
+from outcome

@@ -1,183 +1,166 @@
--- Stores the decisions of `delivery::reclaim` for the messages of `reclaim.sql`. Each expired lease gets a `TAKEOVER`
--- entry in the history. Returns the messages that it changed; a message without a token has ended.
+-- Stores the decisions for the messages of `reclaim.sql`. Returns the messages that it changed, in the form of
+-- `claim.sql`; a message without a token has ended.
 --
--- A row that has changed since it was read is left alone: its lease was renewed, or it was settled, canceled or
--- already reclaimed. So no takeover is recorded twice. Rows are locked in the order of their ids, to avoid deadlocks.
---
---  $1 … $3  messages, and for each the position of its lane in the request, and a token
---  $4 … $6  for each message: its rounds, when its outcome became unknown, and whether it waits once more
---  $7, $8   for each message that ends: its status, and the event that ends it, if there is one
---  $9       for each lane: the provider to try first, unless the message has `ask_first`
---  $10      the length of the lease
---  $11      the extra time for a message that waits once more: one that is overdue, but was never tried
---  $12      for each message: the version of the row that was read
---  $13, $14 the lowest and the highest id whose trace context is wanted
-with decided as materialized (
+--  $1      a `ReclaimRecord` for each message
+--  $2      the length of the lease
+--  $3      the extra time for a message that waits again
+--  $4, $5  the lowest and the highest id whose trace context is wanted
+with
+-- What `delivery::reclaim` has decided. Rows are locked in this order, to avoid deadlocks.
+decision as (
+    select decision.*
+    from unnest($1::jsonb[]) as record
+    cross join jsonb_to_record(record) as decision (
+        id uuid,
+        version text,        -- the `xmin` of the row that was read
+        lane_ordinal bigint, -- the position of its lane in the request
+        first_provider text, -- of that lane's chain
+        status status,       -- IN_PROCESS, unless the message ends
+        ended_by event_kind, -- the event that ends it, if there is one
+        waits_again boolean, -- it is overdue, but none of its rounds has counted
+        -- These are as in `pending`.
+        token bigint, rounds integer, unknown_since timestamptz
+    )
+    order by decision.id
+),
+-- The next state of each row that is still as it was read (`before`). So no takeover is recorded twice.
+next_state as materialized (
     select
-        decision.lane_ordinal, decision.token,
-        ($9::text[])[decision.lane_ordinal] as first_provider,
-        locked.message, locked.row_address, message.id,
-        message.status as status_before,
-        message.begun_at, message.provider, decision.unknown_since, decision.rounds,
-        message.attempts + interrupted.attempts as attempts,
-        -- With `ask_first`, the message goes to its stored provider before the others, because that provider deferred
-        -- it or may already have it.
-        message.ask_first or interrupted.attempts = 1 as ask_first,
-        decision.waits_again,
-        case interrupted.attempts when 1 then message.begun_at else message.last_attempt_at end as last_attempt_at,
-        case interrupted.attempts when 1 then 'OUTCOME_UNKNOWN' else message.last_class end as last_class,
-        case interrupted.attempts when 1 then message.provider else message.last_provider end as last_provider,
-        case interrupted.attempts when 1 then 'takeover' else message.last_code end as last_code,
-        case interrupted.attempts when 1 then null else message.provider_message_id end as provider_message_id,
-        decision.ended_by::event_kind,
-        decision.status::status as new_status
-    from (
-        select id, lane_ordinal, token, rounds, unknown_since, waits_again, status, ended_by, version
-        from unnest(
-            $1::uuid[], $2::bigint[], $3::bigint[], $4::integer[], $5::timestamptz[], $6::boolean[], $7::text[],
-            $8::text[], $12::text[]
-        ) as decision (id, lane_ordinal, token, rounds, unknown_since, waits_again, status, ended_by, version)
-        order by id
-    ) as decision
+        decision.*, locked.before, locked.row_address,
+        decision.status = 'IN_PROCESS' as is_claimed,
+        decision.status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT') as is_finished,
+        (before).ask_first or locked.is_interrupted as ask_first,
+        (before).attempts + locked.is_interrupted::integer as attempts,
+        coalesce(interrupted.started_at, (before).last_attempt_at) as last_attempt_at,
+        coalesce(interrupted.class, (before).last_class) as last_class,
+        coalesce(interrupted.code, (before).last_code) as last_code,
+        case when locked.is_interrupted then (before).provider else (before).last_provider end as last_provider,
+        case when not locked.is_interrupted then (before).provider_message_id end as provider_message_id
+    from decision
     -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     cross join lateral (
-        select pending as message, pending.ctid as row_address
+        select pending as before, pending.ctid as row_address, pending.begun_at is not null as is_interrupted
         from pending
         where pending.id = decision.id
             and pending.xmin::text = decision.version
         limit 1
         for update
     ) as locked
-    cross join lateral (
-        select (locked.message).*
-    ) as message
-    cross join lateral (
-        select (message.begun_at is not null)::integer as attempts
-    ) as interrupted
+    left join interrupted_attempt((before).begun_at, decision.rounds) as interrupted on true
 ),
+-- A finished message leaves `pending`.
 finished as (
     delete from pending
-    using decided
-    where pending.ctid = decided.row_address
-        and decided.new_status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT')
+    using next_state
+    where pending.ctid = next_state.row_address
+        and next_state.is_finished
 ),
+-- Any other gets a lease, or fails and waits for an operator.
 updated as (
     update pending
     set
-        status = coalesce(decided.new_status, 'IN_PROCESS'),
-        due_at = case when decided.new_status is null then now() + $10::interval end,
-        give_up_at = case when decided.waits_again then now() + $11::interval else pending.give_up_at end,
+        status = next_state.status,
+        token = case when next_state.is_claimed then next_state.token end,
+        due_at = case when next_state.is_claimed then now() + $2::interval end,
+        failed_at = case when not next_state.is_claimed then now() end,
+        give_up_at = case when next_state.waits_again then now() + $3::interval else pending.give_up_at end,
         longest_wait_ms = case
-            when decided.waits_again then extract(epoch from $11::interval) * 1000
+            when next_state.waits_again then extract(epoch from $3::interval) * 1000
             else pending.longest_wait_ms
         end,
-        waits_again = pending.waits_again or decided.waits_again,
+        waits_again = pending.waits_again or next_state.waits_again,
         not_before = now(),
-        failed_at = case when decided.new_status is not null then now() end,
-        token = case when decided.new_status is null then decided.token end,
-        -- `begun_at` stays null until this message's attempt really starts. If it were set for the whole batch, one
-        -- message that keeps crashing its process would give all the others an unknown outcome at each crash.
+        -- If this were set for the whole batch, one message that keeps crashing its process would give all the others
+        -- an unknown outcome at each crash.
         begun_at = null,
         provider = case
-            when decided.new_status = 'FAILED_OUTCOME_UNKNOWN' then coalesce(decided.provider, decided.last_provider)
-            when decided.new_status is not null then null
-            when decided.ask_first then decided.provider
-            else decided.first_provider
+            when next_state.status = 'FAILED_OUTCOME_UNKNOWN' then coalesce(pending.provider, next_state.last_provider)
+            when not next_state.is_claimed then null
+            when next_state.ask_first then pending.provider
+            else next_state.first_provider
         end,
-        ask_first = decided.new_status is null and decided.ask_first,
-        unknown_since = decided.unknown_since,
-        rounds = decided.rounds,
-        attempts = decided.attempts,
-        last_attempt_at = decided.last_attempt_at,
-        last_class = decided.last_class,
-        last_provider = decided.last_provider,
-        last_code = decided.last_code,
-        provider_message_id = decided.provider_message_id
-    from decided
-    where pending.ctid = decided.row_address
-        and (decided.new_status is null
-            or decided.new_status in ('FAILED_NOT_RETRYABLE', 'FAILED_RETRIES_EXHAUSTED', 'FAILED_OUTCOME_UNKNOWN'))
+        ask_first = next_state.is_claimed and next_state.ask_first,
+        unknown_since = next_state.unknown_since,
+        rounds = next_state.rounds,
+        attempts = next_state.attempts,
+        last_attempt_at = next_state.last_attempt_at,
+        last_class = next_state.last_class,
+        last_provider = next_state.last_provider,
+        last_code = next_state.last_code,
+        provider_message_id = next_state.provider_message_id
+    from next_state
+    where pending.ctid = next_state.row_address
+        and not next_state.is_finished
     returning
-        pending.id, pending.token, pending.due_at, pending.give_up_at, pending.longest_wait_ms, pending.provider,
-        pending.ask_first
+        pending.id, pending.token, pending.give_up_at, pending.longest_wait_ms, pending.provider, pending.ask_first
 ),
-history as (
-    insert into event (
-        message_id, kind, at, round, provider, class, scope, code, offered, skipped, status, finished_at, rounds,
-        attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
-    )
-    select
-        id as message_id,
-        'TAKEOVER'::event_kind as kind,
-        coalesce(begun_at, now()),
-        case when begun_at is not null then rounds end,
-        provider,
-        case when begun_at is not null then 'OUTCOME_UNKNOWN'::class end,
-        -- WIRE is the scope of an outcome whose connection was lost before the answer.
-        case when begun_at is not null then 'WIRE'::scope end,
-        case when begun_at is not null then 'takeover' end,
-        (message).open_recipients,
-        null::jsonb, null::status, null::timestamptz, null::integer, null::integer, null::timestamptz, null::class,
-        null::text, null::text, null::text
-    from decided
-    where status_before = 'IN_PROCESS'
-    union all
-    select
-        decided.id, decided.ended_by, now(), null, null, null, null, null, null, (decided.message).skipped,
-        final.status, final.finished_at, final.rounds, final.attempts, final.last_attempt_at, final.last_class,
-        final.last_provider, final.last_code, final.last_provider_message_id
-    from decided
-    left join final_columns(
-        decided.new_status, decided.rounds, decided.attempts, decided.last_attempt_at, decided.last_class,
-        decided.last_provider, decided.last_code, decided.provider_message_id
-    ) as final on true
-    where decided.ended_by is not null
-    -- The order of `event_kind` puts a takeover before the event that ends the message.
-    order by message_id, kind
-),
+-- Each message is counted under its next status.
 tallied as (
     insert into tally (day, status, n)
-    select day_of(id), status, sum(n)
-    from (
-        select id, status_before as status, -1 as n
-        from decided
-        union all
-        select id, coalesce(new_status, 'IN_PROCESS'), 1
-        from decided
-    ) as change
-    group by day_of(id), status
-    having sum(n) <> 0
+    select change.day, change.status, sum(change.n)
+    from next_state
+    cross join tally_change(next_state.id, (before).status, next_state.status) as change
+    group by change.day, change.status
+    having sum(change.n) <> 0
+),
+-- An event for each lease that has expired.
+takeover_event as (
+    select 'TAKEOVER'::event_kind as kind, id, (before).provider, (before).open_recipients as offered, interrupted.*
+    from next_state
+    left join interrupted_attempt((before).begun_at, rounds) as interrupted on true
+    where (before).status = 'IN_PROCESS'
+),
+-- An event for each message that was canceled, has expired or is given up.
+end_event as (
+    select ended_by as kind, id, (before).skipped, final.*
+    from next_state
+    left join final_columns(
+        status, rounds, attempts, last_attempt_at, last_class, last_provider, last_code, provider_message_id
+    ) as final on true
+    where ended_by is not null
+),
+-- The history gets both, the takeover first. As in `settle.sql`, the join is a union.
+history as (
+    insert into event (
+        message_id, at, kind, round, provider, class, scope, code, offered, skipped, status,
+        finished_at, rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
+    )
+    select
+        id, coalesce(started_at, now()), kind, round, provider, class, scope, code, offered, skipped, status,
+        finished_at, rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
+    from takeover_event
+    full join end_event using (kind, id)
+    order by id, kind
 )
 select
     now() as "now!",
-    decided.lane_ordinal, updated.token, decided.id, (decided.message).due_at, decided.rounds, decided.attempts,
-    (decided.message).open_recipients, (decided.message).accepted_before, decided.unknown_since,
-    case when decided.last_class = 'OUTCOME_UNKNOWN' then decided.last_provider end as unknown_provider,
-    (decided.message).deferred_by, (decided.message).deferrals, (decided.message).expire_at,
-    -- `hold` is the policy HOLD, which forbids another attempt after an unknown outcome.
-    coalesce(updated.give_up_at, (decided.message).give_up_at) as "give_up_at?",
-    coalesce(updated.longest_wait_ms, (decided.message).longest_wait_ms) as longest_wait_ms,
-    (decided.message).hold, updated.ask_first as "ask_first?",
+    next_state.lane_ordinal, updated.token as "token?", next_state.id, (before).due_at, next_state.rounds,
+    next_state.attempts, (before).open_recipients, (before).accepted_before, next_state.unknown_since,
+    case when next_state.last_class = 'OUTCOME_UNKNOWN' then next_state.last_provider end as unknown_provider,
+    (before).deferred_by, (before).deferrals, (before).expire_at,
+    coalesce(updated.give_up_at, (before).give_up_at) as "give_up_at?",
+    coalesce(updated.longest_wait_ms, (before).longest_wait_ms) as longest_wait_ms,
+    (before).hold, updated.ask_first as "ask_first?",
     false as is_start_recorded,
-    updated.provider, (decided.message).size_bytes, (decided.message).skipped,
+    updated.provider, (before).size_bytes, (before).skipped,
     coalesce(
-        (decided.message).obstacle,
-        case when (decided.message).postponed_until > (decided.message).due_at then 'CONTENT_STORE_UNAVAILABLE' end
+        (before).obstacle,
+        case when (before).postponed_until > (before).due_at then 'CONTENT_STORE_UNAVAILABLE' end
     ) as obstacle,
-    greatest((decided.message).not_before, (decided.message).last_attempt_at, decided.begun_at) as waiting_since,
-    decided.status_before = 'IN_PROCESS' as "is_takeover!",
-    decided.new_status::text as ended_as, trace.traceparent as "traceparent?", trace.tracestate as "tracestate?",
+    greatest((before).not_before, (before).last_attempt_at, (before).begun_at) as waiting_since,
+    (before).status = 'IN_PROCESS' as "is_takeover!",
+    case when not next_state.is_claimed then next_state.status::text end as ended_as,
+    trace.traceparent as "traceparent?", trace.tracestate as "tracestate?",
     false as "needs_reclaim!",
-    decided.new_status is null and decided.waits_again as "waits_again!",
-    coalesce(decided.ended_by = 'GAVE_UP', false) as "is_given_up!"
-from decided
-left join updated on updated.id = decided.id
+    next_state.is_claimed and next_state.waits_again as "waits_again!",
+    coalesce(next_state.ended_by = 'GAVE_UP', false) as "is_given_up!"
+from next_state
+left join updated using (id)
 left join lateral (
     select traceparent, tracestate
     from message
-    where message.id = decided.id
-        and message.id >= $13
-        and message.id <= $14
+    where message.id = next_state.id
+        and message.id between $4 and $5
     limit 1
 ) as trace on true
-order by decided.lane_ordinal, (decided.message).due_at
+order by next_state.lane_ordinal, (before).due_at

@@ -1,65 +1,64 @@
 -- Stores the results of messages that the first provider accepted for every recipient at the first try. Returns the
 -- leases that it settled; `settle.sql` handles all others.
 --
--- Rows are locked in the order of their ids, to avoid deadlocks.
---
---  $1, $2    messages and tokens
---  $3 … $15  the attempt of each
-with outcome as materialized (
-    select
-        id, token, round, provider, started_at, duration_us, class, scope, code, detail, provider_message_id, offered,
-        verdicts, skipped
-    from attempts($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) as outcome
-    order by id
-),
--- Forces an index lookup per ID, even if the planner estimates that the table is small.
-held as materialized (
-    select found.id
-    from outcome
+-- Nearly every email passes here, so it takes arrays, which Postgres reads faster than JSON.
+-- They are in the order of the ids. Locking the rows in that order avoids deadlocks.
+with
+-- The attempts of messages whose lease is still held, and that have no earlier attempt.
+sent as materialized (
+    select attempt.*, held.rounds
+    from (
+        select
+            unnest($1::uuid[]) as id,
+            unnest($2::bigint[]) as token,
+            unnest($3::integer[]) as round,
+            unnest($4::text[]) as provider,
+            unnest($5::timestamptz[]) as started_at,
+            unnest($6::bigint[]) as duration_us,
+            unnest($7::text[]) as scope,
+            unnest($8::text[]) as code,
+            unnest($9::text[]) as detail,
+            unnest($10::text[]) as provider_message_id,
+            unnest($11::text[]) as offered,
+            unnest($12::jsonb[]) as verdicts,
+            unnest($13::jsonb[]) as skipped
+    ) as attempt
+    -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     cross join lateral (
-        select pending.id
+        select pending.rounds
         from pending
-        where pending.id = outcome.id
-            and pending.token = outcome.token
+        where pending.id = attempt.id
+            and pending.token = attempt.token
             and pending.attempts = 0
             and pending.open_recipients is null
             and not pending.accepted_before
         limit 1
         for update
-    ) as found
+    ) as held
 ),
-deleted as (
+-- They leave `pending`.
+finished as (
     delete from pending
-    where id = any (array(select id from held))
-    returning id, rounds
+    where id = any (array(select id from sent))
 ),
-sent as materialized (
-    select
-        outcome.id, outcome.token, deleted.rounds, outcome.round, outcome.provider, outcome.started_at,
-        outcome.duration_us, outcome.class, outcome.scope, outcome.code, outcome.detail, outcome.provider_message_id,
-        outcome.offered, outcome.verdicts, outcome.skipped
-    from outcome
-    join deleted on deleted.id = outcome.id
-),
+-- The event of the attempt carries the final status. The successful round counts too.
 history as (
     insert into event (
         message_id, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered,
         verdicts, skipped, status, finished_at, rounds, attempts
     )
     select
-        id, 'ATTEMPT', started_at, round, provider, class, scope, code, detail, provider_message_id, duration_us,
-        offered, verdicts, skipped, 'SUCCESS_SENT', now(),
-        -- The successful round counts too.
-        rounds + 1,
-        1
+        id, 'ATTEMPT', started_at, round, provider, 'ACCEPTED', scope::scope, code, detail, provider_message_id,
+        duration_us, string_to_array(offered, ',')::smallint[], verdicts, skipped, 'SUCCESS_SENT', now(), rounds + 1, 1
     from sent
 ),
+-- They are counted as sent.
 tallied as (
     insert into tally (day, status, n)
     select counted.day, change.status, change.n
     from (
         select day_of(id) as day, count(*) as n
-        from deleted
+        from sent
         group by day_of(id)
     ) as counted
     cross join lateral (

@@ -117,18 +117,11 @@ history as (
 ),
 tallied as (
     insert into tally (day, status, n)
-    select day_of(id), status, sum(n)
-    from (
-        select id, status_before as status, -1 as n
-        from decided
-        where new_status is not null
-        union all
-        select id, new_status, 1
-        from decided
-        where new_status is not null
-    ) as change
+    select change.day, change.status, sum(change.n)
+    from decided
+    cross join tally_change(decided.id, decided.status_before, decided.new_status) as change
     where not $5
-    group by day_of(id), status
+    group by change.day, change.status
     having sum(n) <> 0
 )
 select

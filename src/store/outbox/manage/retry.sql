@@ -72,15 +72,10 @@ history as (
 ),
 tallied as (
     insert into tally (day, status, n)
-    select day_of(id), status, sum(n)
-    from (
-        select id, status_before as status, -1 as n
-        from retried
-        union all
-        select id, status, 1
-        from retried
-    ) as change
-    group by day_of(id), status
+    select change.day, change.status, sum(change.n)
+    from retried
+    cross join tally_change(retried.id, retried.status_before, retried.status) as change
+    group by change.day, change.status
 )
 select
     lane as "lane!",
