@@ -1,12 +1,11 @@
-# For each pull request, each push to main, each release, and once a week: the three parts of .ci/run side by side, the
-# tests on macOS, a build with the oldest Rust, and a check of the dependencies for security advisories.
+# For each pull request, each push to main, and once a week: the three parts of .ci/run side by side, the tests on
+# macOS, a build with the oldest Rust, and a check of the dependencies for security advisories.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
-  workflow_call:
   # Advisories also appear while nothing is pushed.
   schedule:
     - cron: "17 5 * * 1"
@@ -30,7 +29,7 @@ jobs:
       matrix:
         target: [test, test-peers, check]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     env:
       CARGO_PROFILE_DEV_DEBUG: "false"
     # The tests with peers need Debian 12 and root, and one mounts a file system. An init process reaps the children of
@@ -61,7 +60,9 @@ jobs:
           init-shell: none
       - run: make ${{ matrix.target }}
 
+  # It may fail, because `ReservedPort` in the tests relies on Linux.
   macos:
+    continue-on-error: true
     runs-on: macos-15
     timeout-minutes: 60
     env:

@@ -1,5 +1,8 @@
-# For a tag such as v0.6.0, once the tests have passed: a release with the files of `make dist` and two images, each for
-# amd64 and arm64, and a program for macOS on Apple's processors.
+# For a tag such as v0.6.0: a release with the files of `make dist` and two images, each for amd64 and arm64, and a
+# program for macOS on Apple's processors.
+#
+# The release needs only `make test` and the packages on Debian 12 for amd64. Any other job that fails or times out
+# leaves out its own files, and running it again adds them.
 name: Release
 
 on:
@@ -15,14 +18,30 @@ defaults:
 
 jobs:
   tests:
-    uses: ./.github/workflows/ci.yml
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      CARGO_INCREMENTAL: "0"
+      CARGO_PROFILE_DEV_DEBUG: "false"
+    # An init process reaps the children of the processes that tests kill.
+    container:
+      image: docker.io/library/rust:1.95-bookworm
+      options: --init --shm-size 1g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Let git read a checkout that belongs to another user
+        run: git config --global --add safe.directory "$PWD"
+      - run: make test
 
   packages:
-    needs: tests
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
     # The packages need the C library of this Debian release, or a later one.
     container: docker.io/library/rust:1.95-bookworm
     steps:
@@ -46,8 +65,8 @@ jobs:
           path: target/dist/postrider*
 
   macos:
-    needs: tests
     runs-on: macos-15
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
@@ -63,12 +82,44 @@ jobs:
           name: macos
           path: postrider-*.tar.gz
 
+  release:
+    needs: [tests, packages, macos]
+    # Without `!cancelled()`, a job is skipped if any job before it has failed, also one that it needs only indirectly.
+    if: ${{ !cancelled() && needs.tests.result == 'success' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          merge-multiple: true
+      - name: Require the files for amd64, and write the checksums
+        run: |
+          ls "postrider_${GITHUB_REF_NAME#v}_amd64.deb" "postrider-${GITHUB_REF_NAME#v}-linux-amd64.tar.gz"
+          sha256sum postrider* >SHA256SUMS
+      - name: Publish the files
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
+          if gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1; then
+            gh release upload "$GITHUB_REF_NAME" --clobber postrider* SHA256SUMS
+          else
+            gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes --prerelease="$prerelease" \
+              postrider* SHA256SUMS
+          fi
+
   images:
-    needs: [packages, macos]
+    needs: release
+    if: ${{ !cancelled() && needs.release.result == 'success' }}
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
     permissions:
       contents: read
       packages: write
@@ -92,32 +143,28 @@ jobs:
           docker push "$image-$architecture"
           docker push "$image-dev-$architecture"
 
-  release:
-    needs: images
+  image-tags:
+    needs: [release, images]
+    if: ${{ !cancelled() && needs.release.result == 'success' }}
     runs-on: ubuntu-24.04
+    timeout-minutes: 20
     permissions:
-      contents: write
       packages: write
-    env:
-      GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/download-artifact@v5
-        with:
-          merge-multiple: true
-      - name: Publish both architectures of each image under one name
+      - name: Publish each image under one name, for amd64 and, if it was built, for arm64
+        env:
+          GH_TOKEN: ${{ github.token }}
         run: |
-          image=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
-          docker buildx imagetools create --tag "$image-dev" "$image-dev-amd64" "$image-dev-arm64"
-          # Not for a prerelease, such as v0.7.0-rc.1.
-          if [[ $GITHUB_REF_NAME != *-* ]]; then
-            docker buildx imagetools create --tag "${image%:*}:latest" "$image"
-            docker buildx imagetools create --tag "${image%:*}:latest-dev" "$image-dev"
-          fi
-      - name: Publish the packages
-        run: |
-          sha256sum postrider* >SHA256SUMS
-          [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
-          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes \
-            --prerelease="$prerelease" postrider* SHA256SUMS
+          for suffix in "" -dev; do
+            image=ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}$suffix
+            sources=("$image-amd64")
+            if docker buildx imagetools inspect "$image-arm64"; then
+              sources+=("$image-arm64")
+            fi
+            docker buildx imagetools create --tag "$image" "${sources[@]}"
+            # Not for a prerelease, such as v0.7.0-rc.1.
+            if [[ $GITHUB_REF_NAME != *-* ]]; then
+              docker buildx imagetools create --tag "${image%:*}:latest$suffix" "$image"
+            fi
+          done

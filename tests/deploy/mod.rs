@@ -226,7 +226,9 @@ fn images_and_packages_are_built_with_the_rust_of_the_tests() {
     };
     let tested = version_after(".github/workflows/ci.yml", "library/rust:");
     assert_eq!(version_after("deploy/Dockerfile", "ARG RUST="), tested);
-    assert_eq!(version_after(".github/workflows/release.yml", "library/rust:"), tested);
+    for image in read(".github/workflows/release.yml").split("library/rust:").skip(1) {
+        assert_eq!(image.split('-').next(), Some(tested.as_str()));
+    }
     for workflow in ["ci", "release"] {
         assert_eq!(version_after(&format!(".github/workflows/{workflow}.yml"), "rustup default "), tested);
     }

@@ -66,6 +66,20 @@ async fn both_packages_are_complete_and_match_their_checksums() {
     assert!(depends.starts_with("libc6 (>= "), "{depends}");
 }
 
+#[test]
+fn a_failed_platform_or_image_does_not_block_the_release() {
+    let workflow = read(".github/workflows/release.yml");
+    let jobs: Vec<&str> = workflow.split_once("\njobs:\n").expect("its jobs").1.split("\n\n").collect();
+    for job in &jobs {
+        assert!(job.contains("timeout-minutes:"), "{job}");
+        assert_eq!(job.contains("matrix:"), job.contains("fail-fast: false"), "{job}");
+        assert_eq!(job.contains("needs:"), job.contains("if: ${{ !cancelled() && "), "{job}");
+    }
+    let release = jobs.iter().find(|job| job.starts_with("  release:")).expect("the job that publishes");
+    assert!(release.contains("!cancelled() && needs.tests.result == 'success' }}"), "{release}");
+    assert!(!release.contains("images") && !release.contains("docker"), "{release}");
+}
+
 #[tokio::test]
 #[ignore = "needs actionlint"]
 async fn every_workflow_passes_actionlint() {
