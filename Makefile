@@ -60,7 +60,7 @@ test-peers: postgres
 check: postgres lint-tests
 	@.ci/packages shellcheck=shellcheck pyflakes3=pyflakes3
 	.ci/top-level
-	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
+	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/{build,notices} deploy/packages/debian/* \
 	  tests/deploy/production.sh tests/support/mail_server/*.sh deploy/examples/curl/*.sh
 	pyflakes3 deploy/examples/python/*.py tests/released/harness tests/peers/sdks tests/peers/resend_api \
 	  tests/peers/submission/with_django_accounts.py tests/delay tests/memory
@@ -77,9 +77,10 @@ lint-tests:
 
 dist:
 	@.ci/packages dpkg-shlibdeps=dpkg-dev git=git
+	deploy/packages/notices target/LICENSE-THIRD-PARTY
 	cargo build --release --locked
 	rm -rf target/dist
-	deploy/packages/build "$${CARGO_TARGET_DIR:-target}/release/postrider" target/dist
+	deploy/packages/build "$${CARGO_TARGET_DIR:-target}/release/postrider" target/LICENSE-THIRD-PARTY target/dist
 
 sqlx:
 	.ci/sqlx

@@ -23,6 +23,9 @@ RUN mkdir src tests \
     && echo 'fn main() {}' > build.rs && cp build.rs src/main.rs && cp build.rs tests/main.rs && touch src/lib.rs \
     && cargo build --release --locked --bin postrider
 
+COPY deploy/packages/notices deploy/packages/
+RUN deploy/packages/notices LICENSE-THIRD-PARTY
+
 # Cargo compares modification times, and the sources can be older than the empty program.
 COPY . .
 # The commit that `postrider --version` and the console name.
@@ -58,6 +61,7 @@ LABEL org.opencontainers.image.title="Postrider for development" \
 
 COPY --from=build /build/target/release/postrider /usr/local/bin/postrider
 COPY --from=build /build/deploy/gateway/*.jq /usr/share/postrider/mappings/
+COPY --from=build /build/LICENSE-* /usr/share/doc/postrider/
 
 WORKDIR /home/postrider
 USER 65532:65532
@@ -87,6 +91,7 @@ LABEL org.opencontainers.image.title="Postrider" \
 
 COPY --from=build /build/target/release/postrider /usr/local/bin/postrider
 COPY --from=build /build/deploy/gateway/*.jq /usr/share/postrider/mappings/
+COPY --from=build /build/LICENSE-* /usr/share/doc/postrider/
 
 # Postrider reads postrider.toml from this folder. You can also set everything with environment variables. If you mount
 # a file of your own, it must set `web.listen` to the same port, because the health check uses it.

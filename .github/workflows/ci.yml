@@ -1,5 +1,5 @@
 # For each pull request, each push to main, and once a week: the three parts of .ci/run side by side, the tests on
-# macOS, a build with the oldest Rust, and a check of the dependencies for security advisories.
+# macOS, a build with the oldest Rust, the licence notices, and a check of the dependencies for security advisories.
 name: CI
 
 on:
@@ -87,6 +87,16 @@ jobs:
           persist-credentials: false
       - name: Compile with the Rust that Cargo.toml names
         run: rustup run --install "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)" cargo check --locked
+
+  # Not part of .ci/run, because it compiles a tool.
+  notices:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: deploy/packages/notices LICENSE-THIRD-PARTY
 
   # Not part of .ci/run, because its result depends on the day: it fetches the RustSec advisory database.
   advisories:

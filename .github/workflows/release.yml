@@ -75,6 +75,7 @@ jobs:
       - run: brew install postgresql@17
       - run: cargo build --release --locked
       - run: target/release/postrider demo
+      - run: deploy/packages/notices LICENSE-THIRD-PARTY
       - name: Pack the program
         run: tar -czf "postrider-${GITHUB_REF_NAME#v}-macos-arm64.tar.gz" LICENSE-* -C target/release postrider
       - uses: actions/upload-artifact@v4

@@ -180,6 +180,16 @@ fn both_images_have_the_mappings() {
 }
 
 #[test]
+fn both_images_have_the_licences() {
+    let dockerfile = read("deploy/Dockerfile");
+    assert!(dockerfile.contains("\nRUN deploy/packages/notices LICENSE-THIRD-PARTY\n"));
+    assert_eq!(dockerfile.matches("\nCOPY --from=build /build/LICENSE-* /usr/share/doc/postrider/\n").count(), 2);
+    for file in ["LICENSE-APACHE", "LICENSE-MIT", "deploy/packages/notices"] {
+        assert!(read("deploy/Dockerfile.dockerignore").contains(&format!("\n!{file}\n")), "{file}");
+    }
+}
+
+#[test]
 fn commands_in_the_compose_file_use_the_key_of_their_client() {
     let variables = variables(COMPOSE);
     let settings = Secrets::new().load(&compose_settings(), &variables);

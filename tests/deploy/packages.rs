@@ -10,6 +10,9 @@ use crate::support::{
     program::run,
 };
 
+/// Replaces the output of `deploy/packages/notices`, which compiles a tool and checks its own result.
+const NOTICES: &str = "The notices of the crates.\n";
+
 async fn shell(folder: &Path, commands: &str) -> String {
     let mut shell = Command::new("bash");
     shell.args(["-euc", commands]).current_dir(folder).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -42,6 +45,7 @@ async fn assert_complete(folder: &Path, prefix: &str) {
     for file in ["docs/production.md", "deploy/postrider.toml", "deploy/prometheus/alerts.yml", "LICENSE-MIT"] {
         assert_eq!(read(folder.join("share/doc/postrider").join(file)), read(file));
     }
+    assert_eq!(read(folder.join("share/doc/postrider/LICENSE-THIRD-PARTY")), NOTICES);
 }
 
 #[tokio::test]
@@ -49,8 +53,10 @@ async fn assert_complete(folder: &Path, prefix: &str) {
 async fn both_packages_are_complete_and_match_their_checksums() {
     let work = tempfile::tempdir().unwrap();
     let work = work.path();
+    std::fs::write(work.join("notices"), NOTICES).unwrap();
     // Compressing a debug build well would take most of the time.
-    let build = r#"strip -o program "$PROGRAM" && GZIP=-1 DPKG_DEB_COMPRESSOR_LEVEL=1 "$BUILD" program 'the packages'"#;
+    let build =
+        r#"strip -o program "$PROGRAM" && GZIP=-1 DPKG_DEB_COMPRESSOR_LEVEL=1 "$BUILD" program notices 'the packages'"#;
     shell(work, build).await;
     let checked = shell(work, "cd 'the packages' && sha256sum --check SHA256SUMS").await;
     assert_eq!(checked.matches(": OK\n").count(), 2, "{checked}");
@@ -62,6 +68,7 @@ async fn both_packages_are_complete_and_match_their_checksums() {
     assert_complete(&work.join("debian/usr"), "/usr").await;
     assert_eq!(read(work.join("debian/etc/postrider/postrider.toml")), read("deploy/postrider.toml"));
     assert_eq!(read(work.join("debian/DEBIAN/conffiles")), "/etc/postrider/postrider.toml\n");
+    assert!(read(work.join("debian/usr/share/doc/postrider/copyright")).ends_with(NOTICES));
     let depends = shell(work, "dpkg-deb --field the*/*.deb Depends").await;
     assert!(depends.starts_with("libc6 (>= "), "{depends}");
 }
