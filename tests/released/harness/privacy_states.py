@@ -80,12 +80,12 @@ class PrivacyStates(SupportStates):
         yield "shop", ["status", self.ids["reported"], "--output", "json"]
 
 
-def report_as_vendor(program: Program, id: str) -> None:
-    """Posts a delivery that only the relay's mapping can read, with the secret as a password."""
+def report_as_vendor(program: Program, id: str, what: str = "arrived") -> None:
+    """Posts an event that only the relay's mapping can read, with the secret as a password."""
     secret = (program.folder / "files/events-secret").read_text().strip()
     login = base64.b64encode(f"postrider:{secret}".encode()).decode()
     headers = {"Content-Type": "application/json", "Authorization": f"Basic {login}"}
-    body = json.dumps({"what": "arrived", "email": id, "rcpt": "ada@example.com"})
+    body = json.dumps({"what": what, "email": id, "rcpt": "ada@example.com"})
     connection = http.client.HTTPConnection("127.0.0.1", program.ports["events"], timeout=60)
     try:
         connection.request("POST", "/events/relay", body, headers)
