@@ -27,7 +27,7 @@ threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
-.PHONY: help postgres run demo test test-peers check lint-tests dist sqlx openapi \
+.PHONY: help postgres program run demo test test-peers check lint-tests dist sqlx openapi \
   endurance fuzz model histories simulation newest bench memory delay
 
 help:
@@ -36,11 +36,16 @@ help:
 postgres:
 	@.ci/postgres >/dev/null
 
-run: postgres
-	cargo run --locked -- dev
+# There are no Cargo examples. Asking for them turns on the features that the tests need in shared dependencies, so
+# `make test` reuses this whole build. `cargo run` would make a second one.
+program:
+	cargo build --locked --bins --examples
 
-demo: postgres
-	cargo run --locked -- demo
+run: postgres program
+	"$${CARGO_TARGET_DIR:-target}/debug/postrider" dev
+
+demo: postgres program
+	"$${CARGO_TARGET_DIR:-target}/debug/postrider" demo
 
 test test-peers: export TMPDIR ?= $(shell .ci/tmpdir)
 
