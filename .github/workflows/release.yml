@@ -2,7 +2,7 @@
 # program for macOS on Apple's processors.
 #
 # The release needs only `make test` and the packages on Debian 12 for amd64. Any other job that fails or times out
-# leaves out its own files, and running it again adds them.
+# leaves out its own files, and running it again adds them. The release does wait for the jobs for arm64 and macOS to end.
 name: Release
 
 on:

@@ -287,7 +287,7 @@ impl Case<'_> {
         })
     }
 
-    /// Promise 1: once a provider is shown as failing, emails leave within 2 s through one that is shown as working.
+    /// Once a provider is shown as failing, emails leave within 2 s through one that is shown as working.
     fn avoids_failing_provider(&self) -> Finding {
         let [first, backup, ..] = &self.fate.shown[..] else { return None };
         let at = self.email.at;
@@ -318,7 +318,7 @@ impl Case<'_> {
         })
     }
 
-    /// Promise 2: only a lost reply under `RESEND` causes a duplicate. A slow provider causes none.
+    /// Only a lost reply under `RESEND` causes a duplicate. A slow provider causes none.
     fn is_not_doubled(&self) -> Finding {
         if self.calls.len() < 2 {
             return None;
@@ -332,7 +332,7 @@ impl Case<'_> {
         require(copies <= if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
     }
 
-    /// Promise 2: a provider that recognizes a retry is asked again before another one, unless it is down.
+    /// A provider that recognizes a retry is asked again before another one, unless it is down.
     fn retries_under_its_key(&self) -> Finding {
         let position = self.calls.iter().position(|call| call.class == OutcomeClass::OutcomeUnknown)?;
         let [lost, next, ..] = &self.calls[position..] else { return None };
@@ -347,7 +347,7 @@ impl Case<'_> {
         require(next.provider == lost.provider, || format!("{next:?}"))
     }
 
-    /// Promise 4: the first provider gets its traffic back within 5 minutes, and within one after a stray failure.
+    /// The first provider gets its traffic back within 5 minutes, and within one after a stray failure.
     fn returns_to_first_provider(&self) -> Finding {
         let [first, _, ..] = &self.history.providers[..] else { return None };
         let is_stray = matches!(first.incidents[..], [(Fault::StrayError, _)]);
