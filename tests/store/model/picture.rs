@@ -58,7 +58,7 @@ const ONE_RECIPIENT: Setup = Setup {
 
 #[tokio::test]
 async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
-    let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred), Told(OutcomeClass::MessageRejected)];
+    let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred), Told(OutcomeClass::Declined)];
     let setups = [
         ONE_RECIPIENT,
         Setup { hold: true, expire_at: Some(1), ..ONE_RECIPIENT },
