@@ -363,8 +363,8 @@ CREATE FUNCTION postrider.read_attempts(id uuid, records jsonb[], min_id uuid, m
     LANGUAGE sql STABLE PARALLEL SAFE
     AS $$
     select
-        attempt.*,
-        input.ordinal,
+        round, provider, started_at, duration_us, class, scope, code, detail, provider_message_id, offered, verdicts,
+        skipped, ordinal,
         exists (
             select
             from event
@@ -919,13 +919,13 @@ COMMENT ON COLUMN postrider.event.kind IS 'What happened. TAKEOVER: a dispatcher
 
 COMMENT ON COLUMN postrider.event.round IS 'The round of the attempt, from 1.';
 
-COMMENT ON COLUMN postrider.event.class IS 'The outcome class of the attempt. If recipients differ, verdicts has the class of each.';
+COMMENT ON COLUMN postrider.event.class IS 'The outcome class of the attempt. If recipients differ, it is that of an unknown outcome, else of a recipient that stays open, else ACCEPTED. scope, code and detail belong to the same recipient.';
 
 COMMENT ON COLUMN postrider.event.scope IS 'What the outcome is about, such as a recipient, the message or the provider.';
 
 COMMENT ON COLUMN postrider.event.duration_us IS 'How long the attempt took.';
 
-COMMENT ON COLUMN postrider.event.provider IS 'The provider of the attempt. Empty if Postrider itself refused.';
+COMMENT ON COLUMN postrider.event.provider IS 'The provider of the attempt. The empty string if Postrider itself refused.';
 
 COMMENT ON COLUMN postrider.event.code IS 'The reply code.';
 
@@ -1152,9 +1152,9 @@ COMMENT ON COLUMN postrider.pending.lane IS 'The lane from which it is claimed.'
 
 COMMENT ON COLUMN postrider.pending.status IS 'A waiting message is NOT_YET_SENT while attempts is 0, and REQUIRED_RESEND after that.';
 
-COMMENT ON COLUMN postrider.pending.rounds IS 'How many rounds (passes through the chain) count toward the limit. A retry by an operator resets it.';
+COMMENT ON COLUMN postrider.pending.rounds IS 'How many rounds (passes through the chain) count toward retry.max_rounds. Waits for a provider and quick retries do not. A retry by an operator resets it.';
 
-COMMENT ON COLUMN postrider.pending.attempts IS 'How many attempts the history has, including interrupted ones.';
+COMMENT ON COLUMN postrider.pending.attempts IS 'How many attempts were made, with interrupted ones but not late ones.';
 
 COMMENT ON COLUMN postrider.pending.last_class IS 'The outcome class of the last attempt.';
 
@@ -1168,9 +1168,9 @@ COMMENT ON COLUMN postrider.pending.cancel_requested IS 'Whether it was canceled
 
 COMMENT ON COLUMN postrider.pending.open_recipients IS 'The indexes of the recipients that are neither accepted nor rejected. Null: all.';
 
-COMMENT ON COLUMN postrider.pending.provider IS 'While IN_PROCESS, the provider being tried. Otherwise the one for ask_first or, after a failure, the one that may have the message.';
+COMMENT ON COLUMN postrider.pending.provider IS 'While IN_PROCESS, the provider being tried. Otherwise the one for ask_first or, in FAILED_OUTCOME_UNKNOWN, the one that may have the message.';
 
-COMMENT ON COLUMN postrider.pending.last_provider IS 'The provider of the last attempt. Empty if Postrider itself refused.';
+COMMENT ON COLUMN postrider.pending.last_provider IS 'The provider of the last attempt. The empty string if Postrider itself refused.';
 
 COMMENT ON COLUMN postrider.pending.last_code IS 'The reply code of the last attempt.';
 
@@ -1182,7 +1182,7 @@ COMMENT ON COLUMN postrider.pending.skipped IS 'The providers that the last roun
 
 COMMENT ON COLUMN postrider.pending.deferred_by IS 'The provider that last deferred a recipient.';
 
-COMMENT ON COLUMN postrider.pending.deferrals IS 'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last.';
+COMMENT ON COLUMN postrider.pending.deferrals IS 'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last. Shortly before expire_at, it is set past the limit.';
 
 COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, or a ContentFault if its content was not read. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
 
@@ -1502,7 +1502,7 @@ WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='1000', au
 
 ALTER TABLE ONLY postrider.tally REPLICA IDENTITY FULL;
 
-COMMENT ON TABLE postrider.tally IS 'Changes in the number of messages by day and status. Their sum is the count.';
+COMMENT ON TABLE postrider.tally IS 'Changes in the number of messages by day of acceptance and status. Their sum is the count.';
 
 CREATE TABLE postrider.test_email (
     id uuid NOT NULL,
