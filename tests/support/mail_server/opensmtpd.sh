@@ -5,8 +5,8 @@ set -eu
 install -m 755 "$PACKAGES/usr/sbin/smtpd" /run/smtpd
 cat >/run/smtpd.conf <<END
 listen on 127.0.0.1 port $PORT hostname relay.example
-# By default it paces its own connections to the sink, which delays deliveries by up to 8 s.
-mta limit conn-delay-route 0 reconn-delay-route 0 session-mail-max 1000
+# It keeps one connection to the sink open. Several may all close at once, and it then opens the next up to 10 s later.
+mta limit max-conn-per-relay 1 session-keepalive 3600 session-mail-max 1000
 action "local" maildir
 action "relay" relay host smtp+notls://127.0.0.1:$SINK helo relay.example
 $SETTINGS
