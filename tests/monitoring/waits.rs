@@ -17,7 +17,7 @@ use postrider::{
 use prost_types::Timestamp;
 use secrecy::ExposeSecret as _;
 use serde_json::json;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{
     collector::{self, Received},
@@ -26,7 +26,7 @@ use super::{
 use crate::{
     store::content::faulty_store::FaultyStore,
     support::{
-        caller::{email_to, emails, held, until},
+        caller::{PATIENCE, email_to, emails, held, until},
         database_relay::DatabaseRelay,
         invoice::Invoice,
         line::Line,
@@ -140,8 +140,13 @@ impl Trace {
         let is_last = |span: &Span| span.name == "end" || value(span, "postrider.status") == "SUCCESS_SENT";
         until("the end is exported", || async { Self::of(received, id).0.iter().any(is_last) }).await;
         // A span arrives after its children, and each process exports its own.
-        until("the trace has no gap", || async { Self::of(received, id).is_whole() }).await;
-        let trace = Self::of(received, id);
+        let deadline = Instant::now() + PATIENCE;
+        let mut trace = Self::of(received, id);
+        while !trace.is_whole() {
+            assert!(Instant::now() < deadline, "a span is missing:\n{trace}");
+            sleep(Duration::from_millis(50)).await;
+            trace = Self::of(received, id);
+        }
         assert!(!trace.has_overlap(), "{trace}");
         trace
     }
@@ -460,7 +465,8 @@ async fn a_failure_that_is_not_stored_is_no_end() {
 #[tokio::test]
 async fn a_trace_names_an_outage_of_the_content_store_and_ends_at_damaged_content() {
     let store = FaultyStore::start().await;
-    let traced = Traced::start(|setup| store.add_to(setup)).await;
+    // A failed read is repeated after a second, as by default. The tests' usual pause is too short for a span.
+    let traced = Traced::start(|setup| store.add_to(setup).set("retry.pause", "1s")).await;
     traced.set_paused(true).await;
     let stored = traced.api.send(Invoice(0).request()).await;
     assert!(traced.database.content_row(&stored).await.part.is_some());
