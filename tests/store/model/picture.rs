@@ -1,4 +1,4 @@
-//! Compares the picture of the statuses in `docs/sending.md` with the transitions that can happen.
+//! Compares the picture of the statuses in `docs/sending.md`, and the table below it, with the possible transitions.
 //!
 //! They come from the model, which [`super::interleavings`] compares with Postgres. The model has no operator's retry,
 //! so that runs on Postgres here.
@@ -27,11 +27,16 @@ use super::{
 };
 use crate::{
     store::outbox::{Draft, attempt, claim},
-    support::{documents::blocks, postgres::Database},
+    support::{
+        documents::{blocks, read},
+        postgres::Database,
+    },
 };
 
 /// The status before and after.
 type Transition = (&'static str, &'static str);
+
+const PAGE: &str = "docs/sending.md";
 
 /// The node at which the picture begins.
 const START: &str = "SendEmail";
@@ -57,7 +62,7 @@ const ONE_RECIPIENT: Setup = Setup {
 };
 
 #[tokio::test]
-async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
+async fn the_picture_and_its_table_show_every_transition_and_no_other() {
     let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred), Told(OutcomeClass::Declined)];
     let setups = [
         ONE_RECIPIENT,
@@ -67,10 +72,11 @@ async fn the_picture_has_an_arrow_for_every_transition_and_no_other() {
     let mut transitions = transitions_by_retry().await;
     transitions.extend(setups.into_iter().flat_map(transitions_of_model));
 
-    let pictures = blocks("docs/sending.md", "mermaid");
+    let pictures = blocks(PAGE, "mermaid");
     let picture = &pictures[0];
+    let page = read(PAGE);
     let mut not_drawn = transitions.clone();
-    for (tail, head) in arrows(picture) {
+    for (tail, head) in arrows(picture).into_iter().chain(table_rows(&page)) {
         let (sources, targets) = (statuses(picture, tail), statuses(picture, head));
         let is_shown = |(before, after): &Transition| sources.contains(before) && targets.contains(after);
         let shown: Vec<Transition> = transitions.iter().copied().filter(is_shown).collect();
@@ -99,12 +105,21 @@ fn arrows(picture: &str) -> Vec<(&str, &str)> {
     arrows
 }
 
-/// The members of a subgraph, or else the node itself.
-fn statuses<'a>(picture: &'a str, node: &'a str) -> Vec<&'a str> {
-    match picture.split_once(&format!("subgraph {node}\n")) {
-        Some((_, rest)) => rest.split_whitespace().take_while(|word| *word != "end").collect(),
-        None => vec![node],
+/// The two ends of each change in the table. A row has one for each entry in its first cell.
+fn table_rows(page: &str) -> Vec<(&str, &str)> {
+    let rows = page.lines().skip_while(|line| !line.starts_with("| from |")).skip(2);
+    let mut changes = Vec::new();
+    for row in rows.take_while(|line| line.starts_with('|')) {
+        let [_, from, _, to, _] = Vec::from_iter(row.split('|'))[..] else { panic!("not three cells: {row}") };
+        changes.extend(from.split(',').map(|from| (from.trim_matches([' ', '`']), to.trim_matches([' ', '`']))));
     }
+    changes
+}
+
+/// The lines in a node's box, or else the node itself.
+fn statuses<'a>(picture: &'a str, node: &'a str) -> Vec<&'a str> {
+    let label = picture.lines().find_map(|line| line.trim().strip_prefix(node)?.strip_prefix('[')?.strip_suffix(']'));
+    label.unwrap_or(node).split("<br>").collect()
 }
 
 fn transitions_of_model(setup: Setup) -> BTreeSet<Transition> {
@@ -135,6 +150,9 @@ async fn transitions_by_retry() -> BTreeSet<Transition> {
     let mut transitions = BTreeSet::new();
     for (status, class) in [
         (Status::FailedNotRetryable, Some(OutcomeClass::MessageRejected)),
+        // Its content was damaged.
+        (Status::FailedNotRetryable, None),
+        (Status::FailedRetriesExhausted, Some(OutcomeClass::Deferred)),
         (Status::FailedRetriesExhausted, None),
         (Status::FailedOutcomeUnknown, Some(OutcomeClass::OutcomeUnknown)),
     ] {
