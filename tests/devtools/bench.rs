@@ -6,7 +6,7 @@ use postrider::devtools::bench::{self, BenchReport, Options, SCENARIOS, Scale, S
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 
-use crate::{store::outbox::Draft, support::postgres::Database};
+use crate::support::{outbox::Draft, postgres::Database};
 
 /// What a scenario reports: the names of its figures in JSON, and its goal.
 struct Expected {

@@ -1,6 +1,6 @@
 //! The dispatcher and the chain: routing, failover and demotion, also while processes and databases fail.
 
-pub mod demotion;
+mod demotion;
 mod dispatcher;
 mod endurance;
 mod faults;

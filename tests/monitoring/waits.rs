@@ -23,18 +23,16 @@ use super::{
     collector::{self, Received},
     service::METHOD,
 };
-use crate::{
-    store::content::faulty_store::FaultyStore,
-    support::{
-        caller::{PATIENCE, email_to, emails, held, until},
-        database_relay::DatabaseRelay,
-        invoice::Invoice,
-        line::Line,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, emails, held, until},
+    database_relay::DatabaseRelay,
+    faulty_store::FaultyStore,
+    invoice::Invoice,
+    line::Line,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 /// How long an email is held back: longer than the gap that a trace may have.

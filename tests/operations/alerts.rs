@@ -9,16 +9,14 @@ use postrider::{
 use secrecy::ExposeSecret as _;
 use tokio::time::sleep;
 
-use crate::{
-    operations::alert_job::Chat,
-    support::{
-        caller::{email_to, emails, until},
-        database_relay::DatabaseRelay,
-        port::ReservedPort,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-    },
+use crate::support::{
+    caller::{email_to, emails, until},
+    chat::Chat,
+    database_relay::DatabaseRelay,
+    port::ReservedPort,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
 };
 
 const OPERATOR: &str = "ops@example.org";

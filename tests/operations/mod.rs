@@ -2,12 +2,12 @@
 
 mod advice;
 mod alert_channels;
-pub mod alert_job;
+mod alert_job;
 mod alerts;
 mod availability;
 mod checks;
 mod cluster_problems;
-pub mod events;
+mod events;
 mod further_recipients;
 mod problem_texts;
 mod refused_emails;

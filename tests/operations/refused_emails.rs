@@ -3,19 +3,17 @@
 use postrider::{config::KeyHash, proto::v1::SendEmailRequest, server::sql_intake};
 use serde_json::{Value, json};
 
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        caller::{email_to, until},
-        json_caller::{JsonAnswer, JsonCaller, email},
-        postgres::Database,
-        problems::{listed, not_listed, problems},
-        process::Process,
-        program::{CommandOutput, postrider, run},
-        setup::Setup,
-        smtp_client::SmtpClient,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    json_caller::{JsonAnswer, JsonCaller, email},
+    postgres::Database,
+    problems::{listed, not_listed, problems},
+    process::Process,
+    program::{CommandOutput, postrider, run},
+    setup::Setup,
+    smtp_client::SmtpClient,
+    visitor::Visitor,
+    web::WebPort,
 };
 
 const FROM: &str = "shop@example.com";

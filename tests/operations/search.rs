@@ -1,5 +1,6 @@
 //! Searches as a support person types them, in the API, the console and `postrider list`.
 
+use Extra::{CorrelationId, File, Key, Nothing, OrderId};
 use postrider::{
     config::KeyHash,
     devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
@@ -11,15 +12,13 @@ use postrider::{
 };
 use serde_json::{Value, json};
 
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        program::{postrider, run},
-        setup::Setup,
-        smtp_client::SmtpClient,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    program::{postrider, run},
+    setup::Setup,
+    smtp_client::SmtpClient,
+    visitor::Visitor,
 };
 
 /// A recipient's name and address, a subject, and a further text.
@@ -33,7 +32,6 @@ enum Extra {
     OrderId(&'static str),
     File(&'static str),
 }
-use Extra::{CorrelationId, File, Key, Nothing, OrderId};
 
 /// Searches, the email that they must find first, and the newer emails that resemble it.
 const SEARCHES: &[(&[&str], Sample, &[Sample])] = &[

@@ -16,17 +16,15 @@ use time::OffsetDateTime;
 use tonic::Code;
 use uuid::Uuid;
 
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        json_caller::JsonCaller,
-        postgres::Database,
-        program::{CommandOutput, postrider, run},
-        setup::Setup,
-        smtp_client::SmtpClient,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    json_caller::JsonCaller,
+    postgres::Database,
+    program::{CommandOutput, postrider, run},
+    setup::Setup,
+    smtp_client::SmtpClient,
+    visitor::Visitor,
 };
 
 const SECRET: &str = "t0ken";

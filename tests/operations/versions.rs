@@ -3,14 +3,12 @@
 use postrider::config::KeyHash;
 use serde_json::{Value, json};
 
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        app::TestApp,
-        problems::problems,
-        program::{postrider, run},
-        setup::Setup,
-    },
+use crate::support::{
+    app::TestApp,
+    problems::problems,
+    program::{postrider, run},
+    setup::Setup,
+    visitor::Visitor,
 };
 
 const THIS_VERSION: &str = env!("CARGO_PKG_VERSION");

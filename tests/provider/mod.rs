@@ -1,5 +1,5 @@
 //! The adapters, each against a real peer.
 
 mod gateway;
-pub mod http_api;
-pub mod smtp;
+mod http_api;
+mod smtp;

@@ -4,7 +4,7 @@ mod access;
 mod api;
 mod bad_input;
 mod connect;
-pub mod console;
+mod console;
 mod content;
 mod openapi;
 mod process;

@@ -5,7 +5,6 @@ use postrider::{config::KeyHash, proto::v1::email_service_client::EmailServiceCl
 use serde_json::json;
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
-use super::console::visitor::Visitor;
 use crate::support::{
     caller::{email_to, until},
     json_caller::{JsonAnswer, client_builder, email},
@@ -14,6 +13,7 @@ use crate::support::{
     program::{postrider, run},
     setup::Setup,
     smtp_client::SmtpClient,
+    visitor::Visitor,
 };
 
 const PASSWORD: &str = "the-password-for-events";

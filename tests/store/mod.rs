@@ -1,8 +1,8 @@
 //! What is stored: the outbox and its model, content, and the databases that teams run.
 
-pub mod content;
+mod content;
 mod database;
 mod evidence;
 mod model;
-pub mod outbox;
+mod outbox;
 mod pooling;

@@ -21,7 +21,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::postgres::Database;
+use super::{installed::repository, postgres::Database};
 
 /// The password in the URL of every database. No output of the program may contain it.
 pub const DATABASE_PASSWORD: &str = "Hemlig-database";
@@ -30,9 +30,14 @@ pub const DATABASE_PASSWORD: &str = "Hemlig-database";
 pub const NOBODY: &str = "[providers.nobody]\nkind = \"http\"\nurl = \"http://127.0.0.1:1/v1/emails\"\n\
                           [chains]\ndefault = [\"nobody\"]\n";
 
+/// The path of the program.
+pub fn path() -> String {
+    env::var("CARGO_BIN_EXE_postrider").expect("Cargo sets CARGO_BIN_EXE_postrider for integration tests")
+}
+
 /// The program, without settings in its environment.
 pub fn postrider(arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_postrider"));
+    let mut command = Command::new(path());
     // Those of AWS could lead to services outside the tests.
     let prefixes = ["POSTRIDER_", "OTEL_", "AWS_"];
     let heard = |name: &str| {
@@ -42,7 +47,8 @@ pub fn postrider(arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Comm
         command.env_remove(name);
     }
     // The profiles of the user who runs the tests, and a service at the default address, are not used either.
-    command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR")).env("POSTRIDER_ADDRESS", silent_address());
+    // Any folder without a `postrider` subfolder has no profiles.
+    command.env("XDG_CONFIG_HOME", repository("tests")).env("POSTRIDER_ADDRESS", silent_address());
     // `make test` sets this for Postgres. It would change how much memory the program takes.
     command.env_remove("GLIBC_TUNABLES");
     command.env_remove("COLUMNS");

@@ -3,14 +3,12 @@
 use postrider::primitives::webhook_secret::WebhookSecret;
 
 use super::{Server, without_sending};
-use crate::{
-    operations::events::reports::{delays, message, record},
-    support::{
-        caller::until,
-        http_peer::{Behaviour, HttpPeer, Received, response},
-        program::{postrider, run},
-        setup::Setup,
-    },
+use crate::support::{
+    caller::until,
+    events::reports::{delays, message, record},
+    http_peer::{Behaviour, HttpPeer, Received, response},
+    program::{postrider, run},
+    setup::Setup,
 };
 
 const FIRST: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";

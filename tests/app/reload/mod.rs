@@ -22,15 +22,13 @@ use secrecy::ExposeSecret as _;
 use serde_json::Value;
 use tonic::{Request, transport::Channel};
 
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        caller::{email_to, until},
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    visitor::Visitor,
+    web::WebPort,
 };
 
 const APPLIED: &str = "settings reloaded";

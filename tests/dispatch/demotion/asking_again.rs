@@ -13,18 +13,18 @@ use super::{
     provider::{Event, Provider},
     replay::{BACKUP, PRIMARY, Route, with_sender},
 };
-use crate::{
-    operations::events::receive::Sent,
-    support::{
-        app::TestApp,
-        caller::{Caller, PATIENCE, email_to, history, until},
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        smtp_peer::{Action, Script},
-        statements::StatementCounter,
-        web::WebPort,
+use crate::support::{
+    app::TestApp,
+    caller::{Caller, PATIENCE, email_to, history, until},
+    events::{
+        Sent,
+        undelivered::{count_reads, wait_until_read},
     },
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    smtp_peer::{Action, Script},
+    statements::StatementCounter,
 };
 
 const ADA: &str = "ada@outlook.example";
@@ -103,19 +103,6 @@ fn route_of(status: &GetStatusResponse) -> Route {
     let accepted = status.events.last().unwrap();
     let skipped = accepted.skipped.iter().map(|skip| format!("{} {}", skip.provider, skip.reason)).collect();
     Route { place: if accepted.provider == "primary" { PRIMARY } else { BACKUP }, skipped }
-}
-
-/// How many statements the process has run for undelivered addresses.
-async fn count_reads(process: &Process) -> f64 {
-    let metrics = WebPort::of(process).await.metrics().await;
-    let series = metrics.series("db_client_operation_duration_seconds_count");
-    series.iter().filter(|(labels, _)| labels["db_operation_name"] == "undelivered").map(|(_, count)| count).sum()
-}
-
-/// Waits until the process has read the events so far. A run counts as two statements, and one may be in progress.
-pub async fn wait_until_read(process: &Process) {
-    let before = count_reads(process).await;
-    until("the events are read", || async { count_reads(process).await >= before + 4.0 }).await;
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! The ways in which providers have failed in public incidents, each replayed with two processes and with every kind of
 //! provider that can report it.
 
-pub mod asking_again;
+mod asking_again;
 mod evidence;
 mod provider;
 mod replay;
@@ -18,7 +18,7 @@ use self::{
     provider::{Event, KINDS, reports_deliveries},
     replay::{BACKUP, Chain, Fault, PRIMARY, Service, with_sender},
 };
-use crate::{operations::alert_job::Chat, support::setup::Setup};
+use crate::support::{chat::Chat, setup::Setup};
 
 /// How many emails a fault hits before traffic moves.
 const HITS_FOR_SILENCE: usize = 4;

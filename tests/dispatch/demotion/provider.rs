@@ -3,18 +3,16 @@
 use serde_json::Value;
 use time::OffsetDateTime;
 
-use crate::{
-    operations::events::receive::{
+use crate::support::{
+    events::{
         CLOSE, EventFormat, Sent,
         bodies::{Fact, Report, merge},
         signing::{PASSWORD, Post, Signer, Signing, sns_certificate},
     },
-    provider::http_api::{brevo, gateway, mailgun, postmark, resend, sendgrid, ses, smtp},
-    support::{
-        http_peer::{Behaviour, HttpPeer, response},
-        setup::Setup,
-        smtp_peer::{Action, Script, SmtpPeer},
-    },
+    http_peer::{Behaviour, HttpPeer, response},
+    providers::{brevo, gateway, mailgun, postmark, resend, sendgrid, ses, smtp},
+    setup::Setup,
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 pub const KINDS: [&str; 9] = ["http", "smtp", "graph", "sendgrid", "mailgun", "postmark", "resend", "ses", "brevo"];

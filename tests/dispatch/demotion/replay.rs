@@ -14,15 +14,13 @@ use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 
 use super::provider::{Event, Provider, reports_deliveries};
-use crate::{
-    operations::events::receive::Sent,
-    support::{
-        caller::{PATIENCE, email_to, until},
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    events::Sent,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 /// The places in a chain.

@@ -28,16 +28,14 @@ use super::{
     LIMITED_IP, OUTLOOK, REFUSED,
     provider::{Event, Provider},
 };
-use crate::{
-    operations::events::receive::Sent,
-    support::{
-        caller::{email_to, until},
-        checks::passing_checks,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    checks::passing_checks,
+    events::Sent,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 const PRIMARY: &str = "primary";

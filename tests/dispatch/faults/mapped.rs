@@ -7,21 +7,19 @@ use postrider::{devtools::sandbox::smtp::SmtpServer, proto::v1::Status};
 use serde_json::json;
 
 use super::relay;
-use crate::{
-    provider::http_api::mappings,
-    support::{
-        app::TestApp,
-        caller::{email_to, emails, held, history},
-        certificates::TestCa,
-        documents::{mapping_of_the_manual, read},
-        http_peer::{Behaviour, HttpPeer, response},
-        invoice::Invoice,
-        postgres::Database,
-        process::Process,
-        program::{Workspace, postrider, run},
-        setup::Setup,
-        token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, emails, held, history},
+    certificates::TestCa,
+    documents::{mapping_of_the_manual, read},
+    http_peer::{Behaviour, HttpPeer, response},
+    invoice::Invoice,
+    postgres::Database,
+    process::Process,
+    program::{Workspace, postrider, run},
+    providers::mappings,
+    setup::Setup,
+    token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };
 
 fn answer(body: &str) -> Behaviour {

@@ -7,15 +7,12 @@ use postrider::{
 };
 
 use super::relay;
-use crate::{
-    operations::events::reports::record,
-    store::outbox::reported::event,
-    support::{
-        app::TestApp,
-        caller::{email_to, held, history},
-        http_peer::{Behaviour, HttpPeer, response},
-        setup::Setup,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, held, history},
+    events::reports::{event, record},
+    http_peer::{Behaviour, HttpPeer, response},
+    setup::Setup,
 };
 
 const ADA: &str = "ada@example.net";

@@ -13,17 +13,15 @@ use postrider::{
 use time::{OffsetDateTime, Time};
 
 use super::{gateway, passed_over, status, taken_by};
-use crate::{
-    operations::alert_job::Chat,
-    support::{
-        caller::{Caller, PATIENCE, email_to, emails, history, until},
-        postgres::Database,
-        problems::{listed, not_listed, problems},
-        process::Process,
-        program::{postrider, run},
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{Caller, PATIENCE, email_to, emails, history, until},
+    chat::Chat,
+    postgres::Database,
+    problems::{listed, not_listed, problems},
+    process::Process,
+    program::{postrider, run},
+    setup::Setup,
+    web::WebPort,
 };
 
 const LIMIT: &str = "providers.small.messages_per_day";

@@ -6,14 +6,12 @@ use postrider::{
 };
 
 use super::System;
-use crate::{
-    operations::events::reports::{delays, of_client, record},
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        http_peer::{Behaviour, HttpPeer, response},
-        problems::{commands, listed, not_listed},
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    events::reports::{delays, of_client, record},
+    http_peer::{Behaviour, HttpPeer, response},
+    problems::{commands, listed, not_listed},
 };
 
 /// Sends an email as client `shop`, and checks that it is refused.

@@ -7,14 +7,12 @@ use postrider::{
 use time::Duration;
 
 use super::{System, arguments};
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        caller::{email_to, until},
-        problems::problems,
-        program::{postrider, run},
-        setup::Setup,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    problems::problems,
+    program::{postrider, run},
+    setup::Setup,
+    visitor::Visitor,
 };
 
 const KEY: &str = "k3y";

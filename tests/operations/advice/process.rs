@@ -4,17 +4,15 @@ use secrecy::ExposeSecret;
 use sqlx::{AssertSqlSafe, Row};
 
 use super::{System, arguments};
-use crate::{
-    store::content::faulty_store::FaultyStore,
-    support::{
-        caller::email_to,
-        http_peer::{Behaviour, HttpPeer, response},
-        postgres::Database,
-        problems::{commands, listed, not_listed},
-        process::Process,
-        program::{postrider, run},
-        setup::Setup,
-    },
+use crate::support::{
+    caller::email_to,
+    faulty_store::FaultyStore,
+    http_peer::{Behaviour, HttpPeer, response},
+    postgres::Database,
+    problems::{commands, listed, not_listed},
+    process::Process,
+    program::{postrider, run},
+    setup::Setup,
 };
 
 /// A process that repairs nothing by itself.

@@ -16,15 +16,13 @@ use serde_json::{Value, json};
 use tokio::{net::TcpListener, task::JoinHandle};
 
 use super::{TO, becomes, gateway, provider, test};
-use crate::{
-    provider::http_api::mappings,
-    support::{
-        caller::{Caller, email_to, until},
-        postgres::Database,
-        problems::listed,
-        process::Process,
-        setup::Setup,
-    },
+use crate::support::{
+    caller::{Caller, email_to, until},
+    postgres::Database,
+    problems::listed,
+    process::Process,
+    providers::mappings,
+    setup::Setup,
 };
 
 const SHOP: &str = "shop.example";

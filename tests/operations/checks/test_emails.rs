@@ -21,9 +21,8 @@ use time::OffsetDateTime;
 use tonic::Code;
 
 use super::{FROM, PASSWORD, TO, becomes, gateway, list, operator, provider, relay, test, with_relay};
-use crate::{
-    operations::events::receive::signing,
-    support::{app::TestApp, caller::until, json_caller::client_builder, postgres::Database, setup::Setup},
+use crate::support::{
+    app::TestApp, caller::until, events::signing, json_caller::client_builder, postgres::Database, setup::Setup,
 };
 
 /// A service that receives the events of its provider `gateway`.

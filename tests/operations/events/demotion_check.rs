@@ -13,9 +13,9 @@ use postrider::{
     store::{DemotionCheck, Member, TestEmailAnswer},
 };
 
-use crate::{
-    store::outbox::{Draft, attempt, claim, settlement},
-    support::postgres::Database,
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
 };
 
 const HOUR: Duration = Duration::from_secs(3600);

@@ -20,16 +20,15 @@ use postrider::{
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::reports::{command, delays, message, record, setup};
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        app::TestApp,
-        caller::{email_to, emails, until},
-        postgres::Database,
-        program::run,
-        setup::Setup,
-    },
+use super::reports::{command, setup};
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, emails, until},
+    events::reports::{delays, message, record},
+    postgres::Database,
+    program::run,
+    setup::Setup,
+    visitor::Visitor,
 };
 
 fn events(message_id: &str, provider: &str, kind: DeliveryEventKind, count: usize) -> Vec<IncomingEvent> {

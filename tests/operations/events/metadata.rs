@@ -18,22 +18,21 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{
-    reports::{command, delays, record, setup},
+    reports::{command, setup},
     stream::{next, open, read},
     webhooks::{answer, posting_to, queued, with_webhook},
 };
-use crate::{
-    store::content::faulty_store::FaultyStore,
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        http_peer::HttpPeer,
-        json_caller::JsonCaller,
-        postgres::Database,
-        program::run,
-        setup::Setup,
-        smtp_client::SmtpClient,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    events::reports::{delays, record},
+    faulty_store::FaultyStore,
+    http_peer::HttpPeer,
+    json_caller::JsonCaller,
+    postgres::Database,
+    program::run,
+    setup::Setup,
+    smtp_client::SmtpClient,
 };
 
 const ADA: &str = "ada@example.net";

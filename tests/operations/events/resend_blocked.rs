@@ -17,18 +17,15 @@ use postrider::{
 use serde_json::json;
 use time::OffsetDateTime;
 
-use super::{
-    reports::{command, delays, of_client, record},
-    stream::read,
-    webhooks::with_webhook,
-};
-use crate::provider::http_api::{brevo, resend, sendgrid};
+use super::{reports::command, stream::read, webhooks::with_webhook};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
+    events::reports::{delays, of_client, record},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     program::run,
+    providers::{brevo, resend, sendgrid},
     setup::Setup,
 };
 

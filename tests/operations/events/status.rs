@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{
-    reports::{command, delays, message, record, setup},
+    reports::{command, setup},
     stream::{Events, next, open, read, read_all, reason},
     suppression::{email, suppress},
     webhooks::{answer, id_of, posting_to, queued, with_webhook},
@@ -30,6 +30,7 @@ use crate::support::{
     app::TestApp,
     caller::{Caller, PATIENCE, email_to, emails, until},
     documents::blocks,
+    events::reports::{delays, message, record},
     http_peer::HttpPeer,
     installed::openapi_script,
     postgres::Database,

@@ -21,10 +21,11 @@ use tokio::{
 use tonic::{Status, Streaming, transport::Endpoint};
 use tonic_types::StatusExt as _;
 
-use super::reports::{command, delays, message, of_client, record, remove, setup};
+use super::reports::{command, remove, setup};
 use crate::support::{
     app::TestApp,
     caller::{PATIENCE, until},
+    events::reports::{delays, message, of_client, record},
     own_server::own_server,
     postgres::Database,
     process::Process,

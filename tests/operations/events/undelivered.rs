@@ -10,10 +10,7 @@ use time::{Duration, OffsetDateTime};
 use uuid::Uuid;
 
 use super::demotion_check::East;
-use crate::{
-    operations::events::receive::signing::SECRET,
-    support::{setup::Setup, statements::StatementCounter},
-};
+use crate::support::{events::signing::SECRET, setup::Setup, statements::StatementCounter};
 
 /// A process for which the deliveries of `east` are watched, and those of `west` are not.
 struct Reading {

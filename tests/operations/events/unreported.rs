@@ -15,15 +15,13 @@ use postrider::{
 use serde_json::json;
 
 use super::demotion_check::East;
-use crate::{
-    store::outbox::{Draft, attempt, claim, settlement},
-    support::{
-        caller::{PATIENCE, email_to, until},
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 const HOUR: Duration = Duration::from_secs(3600);

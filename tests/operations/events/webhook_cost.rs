@@ -11,16 +11,19 @@ use postrider::{
 use secrecy::ExposeSecret as _;
 use serde_json::json;
 
-use super::{
-    reports::{delays, record},
-    webhooks::{answer, queued, with_webhook},
-};
-use crate::{
-    store::outbox::Draft,
-    support::{
-        caller::emails, http_peer::HttpPeer, other_version::OtherVersion, own_server::own_server, pgbouncer::Pgbouncer,
-        postgres::Database, process::Process, setup::Setup, web::WebPort,
-    },
+use super::webhooks::{answer, queued, with_webhook};
+use crate::support::{
+    caller::emails,
+    events::reports::{delays, record},
+    http_peer::HttpPeer,
+    other_version::OtherVersion,
+    outbox::Draft,
+    own_server::own_server,
+    pgbouncer::Pgbouncer,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 const EMAILS: usize = 20;

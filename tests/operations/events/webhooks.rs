@@ -20,23 +20,22 @@ use postrider::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::reports::{command, delays, message, record, remove, setup};
-use crate::{
-    store::content::faulty_store::FaultyStore,
-    support::{
-        app::TestApp,
-        caller::until,
-        certificates::certificates,
-        documents::blocks,
-        http_peer::{Behaviour, HttpPeer, Received, response},
-        installed::{PYTHON, installed, repository},
-        pgbouncer::Pgbouncer,
-        postgres::Database,
-        process::Process,
-        program::{run, run_with_input},
-        setup::Setup,
-        web::WebPort,
-    },
+use super::reports::{command, remove, setup};
+use crate::support::{
+    app::TestApp,
+    caller::until,
+    certificates::certificates,
+    documents::blocks,
+    events::reports::{delays, message, record},
+    faulty_store::FaultyStore,
+    http_peer::{Behaviour, HttpPeer, Received, response},
+    installed::{PYTHON, installed, repository},
+    pgbouncer::Pgbouncer,
+    postgres::Database,
+    process::Process,
+    program::{run, run_with_input},
+    setup::Setup,
+    web::WebPort,
 };
 
 const SECRET: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";

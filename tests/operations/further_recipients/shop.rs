@@ -11,15 +11,15 @@ use super::{
     providers::{Kind, Provider},
 };
 use crate::{
-    operations::events::reports::{command, record},
-    server::console::visitor::Visitor,
-    store::outbox::reported::event,
+    operations::events::reports::command,
     support::{
         app::TestApp,
         caller::{email_to, until},
+        events::reports::{event, record},
         problems::problems,
         program::{CommandOutput, run},
         setup::Setup,
+        visitor::Visitor,
     },
 };
 

@@ -3,9 +3,9 @@
 use postrider::proto::v1::Status;
 
 use super::{ADA, BOB, OTHER, System, to_three};
-use crate::{
-    server::console::visitor::{Answer, Visitor},
-    support::caller::email_to,
+use crate::support::{
+    caller::email_to,
+    visitor::{Answer, Visitor},
 };
 
 fn copy_of(answer: &Answer) -> &str {

@@ -8,10 +8,9 @@ use postrider::{
 };
 
 use super::{ADA, BOB, HIDDEN, OTHER, System, again, operator, resend, to_three};
-use crate::{
-    operations::events::reports::record,
-    store::outbox::reported::event,
-    support::caller::{email_to, until},
+use crate::support::{
+    caller::{email_to, until},
+    events::reports::{event, record},
 };
 
 async fn report(system: &System, id: &str, kind: DeliveryEventKind, address: &str) {

@@ -10,19 +10,17 @@ use postrider::{config::KeyHash, devtools::sandbox::smtp::SmtpServer};
 use serde_json::{Map, Value, json};
 
 use super::{Folder, KEY, arrived, relay};
-use crate::{
-    provider::http_api::{mappings, subject::SUBJECTS},
-    support::{
-        app::TestApp,
-        http_peer::{Behaviour, HttpPeer, Received},
-        installed::{PYTHON, installed, repository},
-        port::ReservedPort,
-        postfix::Postfix,
-        program::run,
-        setup::Setup,
-        smtp_client::SmtpClient,
-        token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
-    },
+use crate::support::{
+    app::TestApp,
+    http_peer::{Behaviour, HttpPeer, Received},
+    installed::{PYTHON, installed, repository},
+    port::ReservedPort,
+    postfix::Postfix,
+    program::run,
+    providers::{mappings, subject::SUBJECTS},
+    setup::Setup,
+    smtp_client::SmtpClient,
+    token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };
 
 const RECIPIENT: &str = "ada@example.com";

@@ -8,18 +8,18 @@ use super::{
     Folder,
     resets::{LINK, marking_recipe, run_django},
 };
-use crate::{
-    dispatch::demotion::asking_again::wait_until_read,
-    operations::events::receive::signing::{PASSWORD, Post},
-    support::{
-        caller::until,
-        documents::blocks,
-        installed::repository,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        smtp_peer::{Action, Script, SmtpPeer},
+use crate::support::{
+    caller::until,
+    documents::blocks,
+    events::{
+        signing::{PASSWORD, Post},
+        undelivered::wait_until_read,
     },
+    installed::repository,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 const EMAIL_ID: &str = "1vQm2X-4o5NDgrpK7d-8hTz";

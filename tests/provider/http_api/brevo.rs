@@ -1,57 +1,19 @@
 //! The adapter for Brevo: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::config::ApiService;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
-    Behaviour, HttpPeer, JSON, Subject, Way, api, build, carried_by_all, response, send_request, sent, summary, take,
-    to_one,
+    Behaviour, HttpPeer, build, carried_by_all, send_request, sent, summary, take, to_one,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
-use crate::{
-    operations::events::receive::{
-        EventFormat, accepted,
-        bodies::Report,
-        parsed,
-        signing::{PASSWORD, Post},
+use crate::support::{
+    providers::{
+        JSON, Way,
+        brevo::{SUBJECT, refusal},
     },
-    support::specimen::{attachment, mailbox},
+    specimen::{attachment, mailbox},
 };
-
-pub const SUBJECT: Subject = Subject {
-    kind: "brevo",
-    settings: |way: &Way| api(ApiService::Brevo, way),
-    accept: || response(201, JSON, r#"{"messageId":"id-1"}"#),
-    accept_status: 201,
-    refuse: || response(400, JSON, &refusal("missing_parameter", "subject is missing")),
-    bad_credentials: || response(401, JSON, &refusal("unauthorized", "Key not found")),
-    throttle_body: r#"{"code":"too_many_requests","message":"slow down"}"#,
-};
-
-fn refusal(code: &str, message: &str) -> String {
-    json!({"code": code, "message": message}).to_string()
-}
-
-pub const EVENTS: EventFormat = EventFormat {
-    settings: |setup, _| setup.set("providers.mail.events.secret", PASSWORD),
-    acceptance: |id| accepted(&json!({"messageId": format!("<{id}@mail.example>")})),
-    custom_fields: |body| parsed(body)["headers"]["X-Mailin-custom"].clone(),
-    event,
-    post: |signing| {
-        Post::new(if signing.events.len() == 1 { signing.first() } else { signing.all() })
-            .with("authorization", format!("Bearer {}", signing.password))
-    },
-    has_batches: true,
-};
-
-fn event(report: &Report<'_>) -> Value {
-    json!({
-        "event": report.word(["delivered", "deferred", "hard_bounce", "spam", "opened"]), "id": 26224,
-        "email": report.recipient, "message-id": "<first@mail.example>", "X-Mailin-custom": report.sent.custom,
-        "ts": report.at, "ts_event": report.at, "ts_epoch": report.at * 1000, "reason": report.reply,
-    })
-}
 
 #[tokio::test]
 async fn an_email_is_sent_as_the_api_documents_it() {

@@ -10,11 +10,12 @@ use tempfile::NamedTempFile;
 use tokio::net::TcpSocket;
 use tokio_rustls::TlsAcceptor;
 
-use super::{Behaviour, HttpPeer, KEY, mappings, subject::SUBJECTS};
+use super::{Behaviour, HttpPeer};
 use crate::support::{
     app::TestApp,
     caller::{emails, history, until},
     certificates::{Pair, TestCa},
+    providers::{KEY, mappings, subject::SUBJECTS},
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
     token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer},

@@ -7,11 +7,11 @@ use postrider::{
 };
 use serde_json::json;
 
-use super::{
-    Behaviour, HttpPeer, JSON, KEY, Subject, Way, api, brevo, build, gateway, health, mailgun, postmark, resend,
-    response, sendgrid, ses,
+use super::{Behaviour, HttpPeer, build, health, response};
+use crate::support::{
+    checks::{detail, steps},
+    providers::{JSON, KEY, Way, api, brevo, gateway, mailgun, postmark, resend, sendgrid, ses, subject::Subject},
 };
-use crate::support::checks::{detail, steps};
 
 const MAILGUN_WITH_DOMAIN: Subject = Subject {
     settings: |way: &Way| {

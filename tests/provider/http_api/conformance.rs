@@ -22,10 +22,11 @@ use tokio::{
 };
 
 use self::rows::ROWS;
-use super::{
-    Behaviour, HttpPeer, Way, build, carried_by_all, health, send_request, subject::SUBJECTS, summary, to_one,
+use super::{Behaviour, HttpPeer, build, carried_by_all, health, send_request, summary, to_one};
+use crate::support::{
+    clock::skip_time,
+    providers::{Way, postmark, subject::SUBJECTS},
 };
-use crate::support::clock::skip_time;
 
 #[tokio::test]
 async fn every_adapter_passes_every_row() {
@@ -58,7 +59,7 @@ async fn every_adapter_passes_every_row() {
 
 #[tokio::test]
 async fn a_process_that_was_frozen_reads_the_response() {
-    let (subject, listener) = (&super::postmark::SUBJECT, TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (subject, listener) = (&postmark::SUBJECT, TcpListener::bind("127.0.0.1:0").await.unwrap());
     let account = build(&(subject.settings)(&Way::to(&format!("http://{}", listener.local_addr().unwrap()))));
     let serve = async {
         let (mut socket, _) = listener.accept().await.unwrap();

@@ -3,8 +3,8 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders};
 
-use super::{sent, subject::SUBJECTS, to_one};
-use crate::support::specimen::attachment;
+use super::{sent, to_one};
+use crate::support::{providers::subject::SUBJECTS, specimen::attachment};
 
 /// The name of the first file of an email, as a mail program reads it.
 fn name_in(email: &[u8]) -> Option<String> {

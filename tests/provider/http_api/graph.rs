@@ -3,78 +3,32 @@
 mod checks;
 mod service;
 
-use std::{
-    sync::{LazyLock, mpsc},
-    time::Duration,
-};
+use std::time::Duration;
 
 use base64::{
     Engine,
     prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD},
 };
 use mail_parser::{Address, MessageParser};
-use postrider::{
-    config::{self, ApiService, GraphAccount, OAuth},
-    email::message::mime,
-};
+use postrider::email::message::mime;
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Received, Subject, Way, api, build, carried_by_all, response, send_request, sent,
-    summary, to_one, verdicts::assert_verdicts_for,
+    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent, summary, to_one,
+    verdicts::assert_verdicts_for,
 };
 use crate::support::{
+    providers::{
+        JSON, Way,
+        graph::{SHARED_TOKEN_URL, SUBJECT, account, error, refusal},
+    },
     specimen::mailbox,
-    token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer},
+    token_server::{MAILBOX, SCOPE},
 };
-
-pub const SUBJECT: Subject = Subject {
-    kind: "graph",
-    settings: |way: &Way| account(way, &SHARED_TOKEN_URL, None, Some(SCOPE)),
-    accept: || response(202, "", ""),
-    accept_status: 202,
-    refuse: || refusal(400, "ErrorMimeContentInvalidBase64String", "Invalid base64 string for MIME content."),
-    bad_credentials: || refusal(401, "InvalidAuthenticationToken", "Lifetime validation failed, the token is expired."),
-    throttle_body: r#"{"error":{"code":"ApplicationThrottled","message":"Application is over its MailboxConcurrency limit."}}"#,
-};
-
-/// The token server of the shared tests. It has a thread of its own, since each test has its own runtime.
-static SHARED_TOKEN_URL: LazyLock<String> = LazyLock::new(|| {
-    let (started, url) = mpsc::channel();
-    std::thread::spawn(move || {
-        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-            let server = TokenServer::start(Duration::from_secs(3600)).await;
-            // Short enough to fit into the text of a reply that echoes it.
-            server.tokens.set_length(40);
-            started.send(server.url()).unwrap();
-            std::future::pending::<()>().await;
-        });
-    });
-    url.recv().unwrap()
-});
 
 const DENIED: &str = "Access is denied. Check credentials and try again.";
 const BY_POLICY: &str =
     "Access to OData is disabled: [RAOP] : Blocked by tenant configured AppOnly AccessPolicy settings.";
-
-pub(super) fn account(way: &Way, token_url: &str, mailbox: Option<&str>, scope: Option<&str>) -> config::Provider {
-    let oauth = Box::new(OAuth {
-        token_url: Some(token_url.to_owned()),
-        client_id: Some(CLIENT_ID.to_owned()),
-        client_secret: Some(CLIENT_SECRET.into()),
-        scope: scope.map(str::to_owned),
-        ..OAuth::default()
-    });
-    api(ApiService::Graph(GraphAccount { mailbox: mailbox.map(str::to_owned), oauth }), way)
-}
-
-fn error(code: &str, message: &str) -> String {
-    json!({"error": {"code": code, "message": message, "innerError": {"request-id": "1"}}}).to_string()
-}
-
-fn refusal(status: u16, code: &str, message: &str) -> String {
-    response(status, JSON, &error(code, message))
-}
 
 fn issued(token: &str) -> Behaviour {
     let body = json!({"token_type": "Bearer", "expires_in": 3599, "access_token": token});

@@ -5,35 +5,20 @@ use postrider::{
     config::{ApiService, MailgunRegion},
     email::message::{Message, mime},
 };
-use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Received, Subject, Way, all_recipients, api, build, carried_by_all, response,
-    send_request, sent, summary, to_one,
+    Behaviour, HttpPeer, Received, all_recipients, build, carried_by_all, response, send_request, sent, summary,
+    to_one,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
-use crate::{
-    operations::events::receive::{
-        EventFormat, accepted,
-        bodies::{Fact, Report, merge},
-        signing::{PASSWORD, Post, Signing, mac, unique},
+use crate::support::{
+    checks::detail,
+    providers::{
+        JSON, Way, api,
+        mailgun::{SUBJECT, refusal},
     },
-    support::{checks::detail, specimen::message as everything},
+    specimen::message as everything,
 };
-
-pub const SUBJECT: Subject = Subject {
-    kind: "mailgun",
-    settings: |way: &Way| api(ApiService::mailgun(), way),
-    accept: || response(200, JSON, r#"{"id":"id-1","message":"Queued. Thank you."}"#),
-    accept_status: 200,
-    refuse: || response(400, JSON, &refusal("from parameter is not a valid address")),
-    bad_credentials: || response(401, "content-type: text/plain\r\n", "Forbidden"),
-    throttle_body: r#"{"message":"Too many requests"}"#,
-};
-
-fn refusal(message: &str) -> String {
-    json!({"message": message}).to_string()
-}
 
 /// The fields of the form in order, read by a third-party parser.
 pub(super) fn fields(request: &Received) -> Vec<(String, String)> {
@@ -51,44 +36,6 @@ pub(super) fn fields(request: &Received) -> Vec<(String, String)> {
 
 pub(super) fn of<'a>(fields: &'a [(String, String)], name: &str) -> Vec<&'a str> {
     fields.iter().filter(|(n, _)| n == name).map(|(_, value)| value.as_str()).collect()
-}
-
-pub const EVENTS: EventFormat = EventFormat {
-    settings: |setup, _| setup.set("providers.mail.events.secret", PASSWORD),
-    acceptance: |id| accepted(&json!({"id": format!("<{id}@mail.example>"), "message": "Queued. Thank you."})),
-    custom_fields,
-    event,
-    post,
-    has_batches: false,
-};
-
-fn event(report: &Report<'_>) -> Value {
-    let event = json!({
-        "event": report.word(["delivered", "failed", "failed", "complained", "opened"]), "id": report.id.to_string(),
-        "timestamp": report.at as f64 + 0.25, "recipient": report.recipient, "user-variables": report.sent.custom,
-        "message": {"headers": {"message-id": "first@mail.example", "to": report.sent.to.join(", ")}, "size": 812},
-        "delivery-status": {
-            "code": report.reply.get(..3).map(|code| code.parse::<u16>().unwrap()),
-            "message": report.reply.get(4..), "description": "", "attempt-no": 1,
-        },
-    });
-    match report.fact {
-        Fact::Delayed => merge(event, &json!({"severity": "temporary", "reason": "generic"})),
-        Fact::HardBounce(_) => merge(event, &json!({"severity": "permanent", "reason": "bounce"})),
-        _ => event,
-    }
-}
-
-fn custom_fields(form: &str) -> Value {
-    let (name, rest) = form.split_once("name=\"v:").unwrap().1.split_once('"').unwrap();
-    json!({name: rest.split_once("\r\n\r\n").unwrap().1.lines().next()})
-}
-
-fn post(signing: &Signing<'_>) -> Post {
-    let (at, token) = (signing.at, unique());
-    let signature = hex::encode(mac(signing.password, &format!("{at}{token}")));
-    let signature = json!({"timestamp": at.to_string(), "token": token, "signature": signature});
-    Post::new(json!({"signature": signature, "event-data": signing.events[0]}))
 }
 
 #[tokio::test]

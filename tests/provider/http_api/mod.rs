@@ -2,36 +2,33 @@
 
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
-pub mod brevo;
+mod brevo;
 mod broken_backups;
 mod checks;
 mod conformance;
 mod file_names;
-pub mod gateway;
 mod graph;
-pub mod mailgun;
-pub mod mappings;
+mod mailgun;
+mod mappings;
 mod nginx;
 mod own_sender;
 mod plain_text;
-pub mod postmark;
+mod postmark;
 mod proxy;
 mod quotes;
 mod real_replies;
-pub mod resend;
+mod resend;
 mod sdks;
 mod sender_header;
-pub mod sendgrid;
+mod sendgrid;
 mod service;
-pub mod ses;
-pub mod smtp;
-pub mod subject;
+mod ses;
 mod verdicts;
 
 use std::{sync::Arc, time::Duration};
 
 use postrider::{
-    config::{self, ApiProvider, ApiService, ProviderKind},
+    config,
     email::{
         delivery::{Outcome, ProviderSignal},
         message::Message,
@@ -40,38 +37,11 @@ use postrider::{
 };
 use serde_json::Value;
 
-use self::subject::Subject;
 use crate::support::{
     http_peer::{Behaviour, HttpPeer, Received, response},
+    providers::{self, Way, subject::Subject},
     specimen::{mailbox, message, send_request},
 };
-
-/// The key of every account.
-const KEY: &str = "k3y";
-
-/// How an account is reached in a test.
-#[derive(Clone)]
-pub struct Way {
-    url: String,
-    timeout: Duration,
-    connect_timeout: Duration,
-    ca_file: Option<postrider::config::Pem>,
-}
-
-impl Way {
-    fn to(url: &str) -> Self {
-        let patience = Duration::from_secs(20);
-        Self { url: url.to_owned(), timeout: patience, connect_timeout: patience, ca_file: None }
-    }
-}
-
-/// An account at one of the services, by the settings that a user would give.
-fn api(service: ApiService, way: &Way) -> config::Provider {
-    let Way { url, timeout, connect_timeout, ca_file } = way.clone();
-    let key = Some(KEY.to_owned().into());
-    let api = ApiProvider { key, url: Some(url), timeout, connect_timeout, ca_file, ..ApiProvider::new(service) };
-    config::Provider::new(ProviderKind::Api(api))
-}
 
 fn build(settings: &config::Provider) -> Arc<dyn Provider> {
     registry::build("account", settings).expect("valid settings")
@@ -133,9 +103,6 @@ fn health(health: ProviderSignal) -> String {
     }
 }
 
-/// The headers of an answer of JSON.
-const JSON: &str = "content-type: application/json\r\n";
-
 /// Removes a field from JSON, and returns it.
 fn take(json: &mut Value, field: &str) -> Value {
     json.as_object_mut().unwrap().remove(field).unwrap_or_default()
@@ -144,13 +111,16 @@ fn take(json: &mut Value, field: &str) -> Value {
 #[tokio::test]
 async fn tracking_is_turned_off_for_a_sensitive_email_and_for_no_other() {
     for (subject, option) in [
-        (&sendgrid::SUBJECT, r#""click_tracking":{"enable":false,"enable_text":false}"#),
-        (&postmark::SUBJECT, r#""TrackLinks":"None""#),
-        (&mailgun::SUBJECT, "name=\"o:tracking-clicks\"\r\n\r\nno\r\n"),
-        (&ses::SUBJECT, r#"{"Tracking":{"ClickTrackingEnabled":"DISABLED","OpenTrackingEnabled":"DISABLED"}}"#),
-        (&mappings::mailjet::SUBJECT, r#""TrackClicks":"disabled""#),
-        (&mappings::mandrill::SUBJECT, r#""track_clicks":false"#),
-        (&mappings::mailersend::SUBJECT, r#""track_clicks":false"#),
+        (&providers::sendgrid::SUBJECT, r#""click_tracking":{"enable":false,"enable_text":false}"#),
+        (&providers::postmark::SUBJECT, r#""TrackLinks":"None""#),
+        (&providers::mailgun::SUBJECT, "name=\"o:tracking-clicks\"\r\n\r\nno\r\n"),
+        (
+            &providers::ses::SUBJECT,
+            r#"{"Tracking":{"ClickTrackingEnabled":"DISABLED","OpenTrackingEnabled":"DISABLED"}}"#,
+        ),
+        (&providers::mappings::mailjet::SUBJECT, r#""TrackClicks":"disabled""#),
+        (&providers::mappings::mandrill::SUBJECT, r#""track_clicks":false"#),
+        (&providers::mappings::mailersend::SUBJECT, r#""track_clicks":false"#),
     ] {
         for sensitive in [true, false] {
             let (request, _) = sent(subject, Message { sensitive, ..to_one() }).await;
@@ -162,11 +132,11 @@ async fn tracking_is_turned_off_for_a_sensitive_email_and_for_no_other() {
 #[tokio::test]
 async fn the_opt_out_for_one_vendor_turns_tracking_off_at_the_others() {
     for (subject, option) in [
-        (&sendgrid::SUBJECT, r#""click_tracking":{"enable":false"#),
-        (&postmark::SUBJECT, r#""TrackLinks":"None""#),
-        (&mailgun::SUBJECT, "o:tracking-clicks"),
-        (&ses::SUBJECT, r#""ClickTrackingEnabled":"DISABLED""#),
-        (&mappings::mailjet::SUBJECT, r#""TrackClicks":"disabled""#),
+        (&providers::sendgrid::SUBJECT, r#""click_tracking":{"enable":false"#),
+        (&providers::postmark::SUBJECT, r#""TrackLinks":"None""#),
+        (&providers::mailgun::SUBJECT, "o:tracking-clicks"),
+        (&providers::ses::SUBJECT, r#""ClickTrackingEnabled":"DISABLED""#),
+        (&providers::mappings::mailjet::SUBJECT, r#""TrackClicks":"disabled""#),
     ] {
         let (request, _) = sent(subject, Message { tracking_opt_outs: ["X-MC-Track".into()].into(), ..to_one() }).await;
         assert!(String::from_utf8_lossy(&request.body).contains(option), "{}", subject.kind);

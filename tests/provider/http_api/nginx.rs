@@ -1,7 +1,10 @@
 //! A real nginx between the service and the provider, which answers with its own pages when the provider is gone.
 
-use super::{Way, build, carried_by_all, send_request, subject::SUBJECTS};
-use crate::support::nginx::Nginx;
+use super::{build, carried_by_all, send_request};
+use crate::support::{
+    nginx::Nginx,
+    providers::{Way, subject::SUBJECTS},
+};
 
 /// The outcome of each adapter, with that path before the provider's own.
 async fn outcomes(nginx: &Nginx, path: &str) -> Vec<String> {

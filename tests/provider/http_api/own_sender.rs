@@ -6,11 +6,14 @@ use postrider::{
     email::{delivery::OutcomeClass, message::Requirement},
 };
 
-use super::{
-    Behaviour, HttpPeer, Received, Subject, Way, all_recipients, build, graph, send_request, subject::SUBJECTS,
-    summary, to_one,
+use super::{Behaviour, HttpPeer, Received, all_recipients, build, send_request, summary, to_one};
+use crate::support::{
+    original,
+    providers::{
+        Way, graph,
+        subject::{SUBJECTS, Subject},
+    },
 };
-use crate::support::original;
 
 const OFFICE: &str = "office@mailbox.example";
 

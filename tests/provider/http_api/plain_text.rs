@@ -3,8 +3,11 @@
 use postrider::email::message::Requirement;
 use serde_json::{Value, json};
 
-use super::{Behaviour, HttpPeer, Way, brevo, build, send_request, sent, summary, to_one};
-use crate::support::original;
+use super::{Behaviour, HttpPeer, build, send_request, sent, summary, to_one};
+use crate::support::{
+    original,
+    providers::{Way, brevo},
+};
 
 /// The text and the HTML that Brevo gets for an email with these.
 async fn bodies_at_brevo(text: Option<&str>, html: Option<&str>) -> [Value; 2] {

@@ -15,7 +15,7 @@ use tempfile::NamedTempFile;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio_rustls::{TlsAcceptor, rustls::ServerConfig};
 
-use super::{Behaviour, HttpPeer, Subject, Way, build, response, send_request, summary, to_one};
+use super::{Behaviour, HttpPeer, build, response, send_request, summary, to_one};
 use crate::support::{
     app::TestApp,
     aws::{Aws, IDENTITY},
@@ -25,6 +25,10 @@ use crate::support::{
     forward_proxy::{ForwardProxy, PASSWORD, ProxyMode, USERNAME},
     postgres::Database,
     process::Process,
+    providers::{
+        Way, gateway, postmark, ses,
+        subject::{SUBJECTS, Subject},
+    },
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
 };
@@ -91,7 +95,7 @@ fn assert_accepted(outcome: &Outcome) {
 #[tokio::test]
 async fn every_http_api_is_reached_by_a_tunnel_and_does_not_get_the_password() {
     let trust = Trust::new();
-    for subject in super::subject::SUBJECTS {
+    for subject in SUBJECTS {
         for tls in [None, Some(trust.server())] {
             let proxy = ForwardProxy::start(ProxyMode::Tunnel, tls).await;
             let mut peer = HttpPeer::start_tls(&[Behaviour::Answer((subject.accept)())], trust.server()).await;
@@ -138,7 +142,7 @@ async fn a_proxy_on_this_machine_or_with_tls_does_not_make_the_relays_password_s
 async fn without_a_tunnel_nothing_is_sent_and_no_recipient_is_rejected() {
     let (trust, relay) = (Trust::new(), SmtpPeer::start([]).await);
     let mut gateway = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], trust.server()).await;
-    let providers = [trust.account(&super::gateway::SUBJECT, &gateway), smtp(trust.relay(&relay, SmtpTls::None))];
+    let providers = [trust.account(&gateway::SUBJECT, &gateway), smtp(trust.relay(&relay, SmtpTls::None))];
     let check = async |proxy: config::Proxy, expected: &str, cause: &str| {
         for provider in &providers {
             let outcome = send(provider.clone(), proxy.clone()).await;
@@ -201,7 +205,7 @@ async fn access_tokens_are_requested_through_the_proxy() {
 async fn sts_is_asked_through_the_proxy_and_the_sources_of_this_machine_are_not() {
     let (trust, aws) = (Trust::new(), Aws::start(Duration::from_hours(1)).await);
     let answering = async |answer: String| HttpPeer::start_tls(&[Behaviour::Answer(answer)], trust.server()).await;
-    let ses = answering((super::ses::SUBJECT.accept)()).await;
+    let ses = answering((ses::SUBJECT.accept)()).await;
     let sts =
         answering(response(400, "", "<ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>")).await;
     let mut agent = answering(response(503, "", "")).await;
@@ -304,7 +308,7 @@ async fn checks_go_through_the_proxy() {
     let proxy = ForwardProxy::start(ProxyMode::Tunnel, None).await;
     let api = HttpPeer::start_tls(&[Behaviour::Silent], trust.server()).await;
     let relay = SmtpPeer::start([Script::default().starttls(trust.acceptor())]).await;
-    let accounts = [trust.account(&super::postmark::SUBJECT, &api), smtp(trust.relay(&relay, SmtpTls::Starttls))];
+    let accounts = [trust.account(&postmark::SUBJECT, &api), smtp(trust.relay(&relay, SmtpTls::Starttls))];
     for account in accounts {
         let check_by = async |proxy| {
             let mut account = account.clone();

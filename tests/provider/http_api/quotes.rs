@@ -15,9 +15,10 @@ use proptest::{collection::vec, prelude::*, sample::select};
 use serde_json::json;
 use tokio::{net::TcpListener, runtime::Runtime};
 
-use super::{Way, build, subject::SUBJECTS, to_one};
+use super::{build, to_one};
 use crate::support::{
     generated,
+    providers::{Way, subject::SUBJECTS},
     smtp_peer::{Script, SmtpPeer},
     specimen::send_request,
 };

@@ -28,10 +28,11 @@ use postrider::{
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Behaviour, HttpPeer, Way, build, graph, health, response, send_request, subject::SUBJECTS, to_one};
+use super::{Behaviour, HttpPeer, build, health, response, send_request, to_one};
 use crate::{
     provider::smtp,
     support::{
+        providers::{Way, graph, subject::SUBJECTS},
         smtp_peer::{Script, SmtpPeer, say},
         specimen::mailbox,
     },

@@ -14,13 +14,11 @@ use postrider::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::{
-    Behaviour, HttpPeer, KEY, Received, Subject, Way, api, brevo, graph, mailgun, mappings, postmark, resend, sendgrid,
-    sent, ses, take,
-};
+use super::{Behaviour, HttpPeer, Received, mailgun, sent, take};
 use crate::support::{
     installed::{PYTHON, installed, repository},
     program::{CommandOutput, run, run_with_input},
+    providers::{self, KEY, Way, api, brevo, graph, mappings, postmark, resend, sendgrid, ses, subject::Subject},
     specimen::{attachment, mailbox, message},
 };
 
@@ -207,10 +205,10 @@ async fn brevo_gets_the_request_of_its_sdk() {
 #[ignore = "needs node"]
 async fn mailgun_gets_the_request_of_its_sdk_with_the_whole_email() {
     let message = with_every_field();
-    let fields = mailgun::fields(&sent(&mailgun::SUBJECT, message.clone()).await.0);
+    let fields = mailgun::fields(&sent(&providers::mailgun::SUBJECT, message.clone()).await.0);
     let (_, mime) = fields.iter().find(|(name, _)| name == "message").unwrap();
     assert_eq!(parsed(mime.as_bytes()).await, neutral_form(&without_bcc(&message)));
-    assert_same_request(&mailgun::SUBJECT, &message, mime.as_bytes(), &["authorization"]).await;
+    assert_same_request(&providers::mailgun::SUBJECT, &message, mime.as_bytes(), &["authorization"]).await;
 }
 
 /// Microsoft's SDK has no model of a request with MIME, and sends no token to a loopback address.

@@ -3,7 +3,8 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::email::message::EmailHeader;
 
-use super::{sent, subject::SUBJECTS, to_one};
+use super::{sent, to_one};
+use crate::support::providers::subject::SUBJECTS;
 
 #[tokio::test]
 async fn the_header_sender_is_left_out_only_where_it_is_not_taken() {

@@ -2,10 +2,11 @@
 
 use postrider::proto::v1::{GetStatusResponse, Mailbox, RecipientState, SendEmailRequest, Status};
 
-use super::{Behaviour, HttpPeer, JSON, response};
+use super::{Behaviour, HttpPeer, response};
 use crate::support::{
     app::TestApp,
     caller::{email_to, history},
+    providers::JSON,
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
 };

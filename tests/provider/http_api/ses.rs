@@ -8,46 +8,25 @@ use postrider::{
     email::message::mime,
     proto::v1::Status,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::{
-    Behaviour, HttpPeer, JSON, KEY, Received, Subject, Way, api, build, carried_by_all, response, send_request, sent,
+    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
-use crate::{
-    operations::events::receive::{
-        EventFormat, accepted,
-        bodies::{Fact, Report, merge, rfc3339},
-        parsed,
-        signing::{TOPIC, sns_message},
+use crate::support::{
+    aws::{Aws, IDENTITY},
+    caller::email_to,
+    postgres::Database,
+    process::Process,
+    providers::{
+        JSON, KEY, Way, api,
+        ses::{MESSAGE_REJECTED, SIGNATURE, SUBJECT, refusal},
     },
-    support::{
-        aws::{Aws, IDENTITY},
-        caller::email_to,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        specimen::message as everything,
-    },
+    setup::Setup,
+    specimen::message as everything,
 };
-
-pub const SUBJECT: Subject = Subject {
-    kind: "ses",
-    settings: |way: &Way| api(ApiService::ses("eu-central-1", "AKIDEXAMPLE"), way),
-    accept: || response(200, JSON, r#"{"MessageId":"id-1"}"#),
-    accept_status: 200,
-    refuse: || response(400, MESSAGE_REJECTED, &refusal("Duplicate header 'Comments'.")),
-    bad_credentials: || response(403, SIGNATURE, &refusal("The security token included in the request is invalid.")),
-    throttle_body: r#"{"message":"Too many requests"}"#,
-};
-
-const MESSAGE_REJECTED: &str = "x-amzn-errortype: MessageRejected\r\n";
-const SIGNATURE: &str = "x-amzn-errortype: UnrecognizedClientException:http://internal.amazon.com/coral/\r\n";
-
-fn refusal(message: &str) -> String {
-    json!({"message": message}).to_string()
-}
 
 fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -93,49 +72,6 @@ fn assert_signed_by(request: &Received, id: &str, secret: &str, session_token: O
     let steps = [&date[..8], "eu-central-1", "ses", "aws4_request"];
     let key = steps.iter().fold(format!("AWS4{secret}").into_bytes(), |key, step| hmac(&key, step.as_bytes()).to_vec());
     assert_eq!(field("Signature"), hex(&hmac(&key, text.as_bytes())));
-}
-
-pub const EVENTS: EventFormat = EventFormat {
-    settings: |setup, sns_url| {
-        setup
-            .set("providers.mail.region", "eu-central-1")
-            .set("providers.mail.access_key_id", "AKIDEXAMPLE")
-            .set("providers.mail.events.topics", [TOPIC])
-            .set("providers.mail.events.sns_url", sns_url)
-    },
-    acceptance: |id| accepted(&json!({"MessageId": id})),
-    custom_fields: |body| {
-        let body = parsed(body);
-        let tags = body["EmailTags"].as_array().unwrap().iter();
-        tags.map(|tag| (tag["Name"].as_str().unwrap(), json!([tag["Value"]]))).collect()
-    },
-    event,
-    post: |signing| {
-        let fields = json!({"Message": signing.first(), "Timestamp": rfc3339(signing.at)});
-        sns_message(signing.sns_url, signing.signer, &fields)
-    },
-    has_batches: false,
-};
-
-fn event(report: &Report<'_>) -> Value {
-    let failed = json!([{"emailAddress": report.recipient, "diagnosticCode": format!("smtp; {}", report.reply)}]);
-    let all: Vec<Value> = report.sent.to.iter().map(|address| json!({"emailAddress": address})).collect();
-    let details = match report.fact {
-        Fact::Delivered => json!({"recipients": [report.recipient], "smtpResponse": report.reply}),
-        Fact::Delayed => json!({"delayType": "General", "delayedRecipients": failed}),
-        Fact::HardBounce(_) => {
-            json!({"bounceType": "Permanent", "bounceSubType": "General", "bouncedRecipients": failed})
-        }
-        Fact::Complained => json!({"complainedRecipients": all, "complaintSubType": null}),
-        Fact::Opened => json!({"ipAddress": "192.0.2.1"}),
-    };
-    let tags = merge(json!({"ses:configuration-set": ["events"]}), &report.sent.custom);
-    let name = report.word(["delivery", "deliveryDelay", "bounce", "complaint", "open"]);
-    json!({
-        "eventType": report.word(["Delivery", "DeliveryDelay", "Bounce", "Complaint", "Open"]),
-        "mail": {"messageId": "first", "destination": report.sent.to, "tags": tags},
-        name: merge(details, &json!({"timestamp": rfc3339(report.at)})),
-    })
 }
 
 #[tokio::test]

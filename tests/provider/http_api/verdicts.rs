@@ -2,7 +2,8 @@
 
 use postrider::email::message::{Message, UnknownOutcome};
 
-use super::{Behaviour, HttpPeer, Subject, Way, all_recipients, build, response, send_request, summary, to_one};
+use super::{Behaviour, HttpPeer, all_recipients, build, response, send_request, summary, to_one};
+use crate::support::providers::{Way, subject::Subject};
 
 /// A response (status, headers, body) and the summary of the expected outcome.
 pub type Row<'a> = (u16, &'a str, &'a str, &'a str);

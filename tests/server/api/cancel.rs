@@ -10,9 +10,9 @@ use postrider::{
 use tonic::Code;
 
 use super::{client, refused, request, with_metadata, wrong_fields};
-use crate::{
-    store::outbox::{attempt, claim, settlement},
-    support::service::{Service, service, service_without_database},
+use crate::support::{
+    outbox::{attempt, claim, settlement},
+    service::{Service, service, service_without_database},
 };
 
 fn off(message_id: impl ToString) -> CancelEmailRequest {

@@ -23,9 +23,9 @@ use super::{
     messages::{operator, round, send},
     request, wrong_fields,
 };
-use crate::{
-    store::outbox::{attempt, claim, settlement},
-    support::service::{Service, service},
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service},
 };
 
 const ANNA: &str = "anna@example.org";
@@ -268,7 +268,7 @@ async fn a_retried_request_does_not_email_an_erased_person_again() {
 #[tokio::test]
 async fn messages_can_be_erased_page_by_page() {
     let service = service().await;
-    let draft = crate::store::outbox::Draft::default();
+    let draft = Draft::default();
     draft.accept(&service.database.outbox, 2_500).await;
     service
         .database

@@ -20,9 +20,9 @@ use prost_types::Timestamp;
 use tonic::{Code, transport::Channel};
 
 use super::{client, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::{
-    store::outbox::{attempt, claim, settlement},
-    support::service::{Service, service, service_without_database},
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service, service_without_database},
 };
 
 pub async fn operator(service: &Service) -> OperatorServiceClient<Channel> {
@@ -205,7 +205,7 @@ async fn a_list_spans_several_days() {
     outbox.database().measure_clock().await.expect("the time of today");
     let mut ids = BTreeSet::new();
     for age in [Duration::ZERO, day, 2 * day] {
-        let draft = crate::store::outbox::Draft { age, ..Default::default() };
+        let draft = Draft { age, ..Default::default() };
         ids.extend(draft.accept(outbox, 2).await);
     }
     let newest_first: Vec<String> = ids.iter().rev().map(MessageId::to_string).collect();

@@ -7,7 +7,10 @@ use postrider::{
         ProviderName,
     },
     operations::status::matching_recipients,
-    proto::v1::{self as pb, ListMessagesRequest, MessageFilter, SendEmailRequest},
+    proto::{
+        v1 as pb,
+        v1::{ListMessagesRequest, MessageFilter, SendEmailRequest},
+    },
     store::{DeliveryFilter, Filter, LastProvider},
 };
 
@@ -16,9 +19,9 @@ use super::{
     messages::{operator, send},
     request, wrong_fields,
 };
-use crate::{
-    store::outbox::{attempt, claim, settlement},
-    support::service::{Service, service},
+use crate::support::{
+    outbox::{attempt, claim, settlement},
+    service::{Service, service},
 };
 
 /// An event of the provider `primary`: the index of its recipient, its kind and its cause, each as SQL.

@@ -19,9 +19,9 @@ use super::{
     messages::{operator, person, round, send},
     request, wrong_fields,
 };
-use crate::{
-    store::outbox::claim,
-    support::service::{Service, service},
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service},
 };
 
 pub fn ids(ids: &[&str]) -> Option<MessageSelection> {
@@ -157,8 +157,8 @@ async fn a_retried_message_has_all_its_rounds_and_its_time_again() {
     let [one] = &claimed[..] else { panic!("{claimed:?}") };
     assert_eq!((one.lease.id.to_string(), one.state.rounds, one.open.clone()), (id.clone(), 0, None));
     assert!(one.state.give_up_at > outbox.clock().now() + Duration::from_secs(24 * 3600));
-    let accepted = crate::store::outbox::attempt("primary", &[OutcomeClass::Accepted]);
-    outbox.settle(&[crate::store::outbox::settlement(one, 1, vec![accepted])]).await.expect("settled");
+    let accepted = attempt("primary", &[OutcomeClass::Accepted]);
+    outbox.settle(&[settlement(one, 1, vec![accepted])]).await.expect("settled");
     let history = vec![EventKind::Attempt, EventKind::Retried, EventKind::Attempt];
     assert_eq!(told(&service, &id).await, (Status::SuccessSent, history));
     service.database.tally_is_exact().await;
@@ -173,7 +173,7 @@ async fn a_retried_message_without_attempts_is_untried_again() {
         status: delivery::Status::FailedNotRetryable,
         open: vec![postrider::email::message::RecipientIndex(0)],
     };
-    let usual = crate::store::outbox::settlement(&claimed, 1, vec![]);
+    let usual = settlement(&claimed, 1, vec![]);
     let settlement = postrider::store::Settlement { next: nobody, ..usual };
     service.database.outbox.settle(&[settlement]).await.expect("settled");
     assert_eq!(retry(&service, ids(&[&id]), false).await, 1);
@@ -227,7 +227,7 @@ async fn matching_messages_are_retried_and_dispatchers_are_notified() {
 #[tokio::test]
 async fn a_selection_larger_than_a_batch_is_retried_completely() {
     let service = service().await;
-    crate::store::outbox::Draft::default().accept(&service.database.outbox, 1_500).await;
+    Draft::default().accept(&service.database.outbox, 1_500).await;
     let failed = "update pending set status = 'FAILED_RETRIES_EXHAUSTED', failed_at = now(), due_at = null";
     service.database.execute(failed).await;
     let moved = "insert into tally (day, status, n) select day_of(id), v.status, v.n from pending,

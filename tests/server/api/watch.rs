@@ -17,13 +17,11 @@ use tokio::time::timeout;
 use tonic::{Code, Streaming, transport::Channel};
 
 use super::{client, refused, request, statuses::make_unreadable, with_metadata, wrong_fields};
-use crate::{
-    store::outbox::{Draft, attempt, claim, settlement},
-    support::{
-        caller::{PATIENCE, until},
-        service::{Service, service, service_with, service_without_database},
-        statements::StatementCounter,
-    },
+use crate::support::{
+    caller::{PATIENCE, until},
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service, service_with, service_without_database},
+    statements::StatementCounter,
 };
 
 type Changes = Streaming<WatchStatusResponse>;

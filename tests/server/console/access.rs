@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use postrider::proto::v1::{Attachment, ProviderMode, SendEmailRequest, Status};
 
-use super::{KEY, System, column, hashes, open_message, sign_in, url};
+use super::{KEY, System, column, hashes, open_message, sign_in};
 use crate::support::{
     app::TestApp,
     browser::Browser,
@@ -13,6 +13,7 @@ use crate::support::{
     chromium::Scripts,
     documents::blocks,
     nginx::Nginx,
+    visitor::url,
 };
 
 /// A second process on the system's database, with a client for each scope. The key of each is its scope.

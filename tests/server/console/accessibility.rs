@@ -3,11 +3,12 @@
 use fantoccini::key::Key;
 use postrider::proto::v1::{ProviderMode, Status};
 
-use super::{KEY, System, url};
+use super::{KEY, System};
 use crate::support::{
     browser::{Browser, PHONE_WIDTH},
     caller::{email_to, emails, until},
     chromium::Scripts,
+    visitor::url,
 };
 
 #[tokio::test]

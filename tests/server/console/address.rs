@@ -2,7 +2,8 @@
 
 use postrider::proto::v1::Mailbox;
 
-use super::{KEY, System, access::with_clients, email_about, visitor::Visitor};
+use super::{KEY, System, access::with_clients, email_about};
+use crate::support::visitor::Visitor;
 
 #[tokio::test]
 async fn an_address_has_its_emails_and_its_suppressions_which_an_operator_removes_there() {

@@ -4,11 +4,12 @@ use std::time::{Duration, SystemTime};
 
 use postrider::proto::v1::{SendEmailRequest, Status};
 
-use super::{BAD_CONTENT, KEY, System, column, visitor::Visitor};
+use super::{BAD_CONTENT, KEY, System, column};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, held},
     chromium::Scripts,
+    visitor::Visitor,
 };
 
 const RETRIED: &str = "event where kind = 'RETRIED'";

@@ -2,10 +2,11 @@
 
 use postrider::proto::v1::{EraseMessagesRequest, operator_service_client::OperatorServiceClient};
 
-use super::{KEY, System, short, visitor::Visitor};
+use super::{KEY, System, short};
 use crate::support::{
     caller::{email_to, until},
     postgres::Database,
+    visitor::Visitor,
 };
 
 #[tokio::test]

@@ -6,8 +6,11 @@ use postrider::{
     store::{ClientCounts, StatisticsWriter},
 };
 
-use super::{KEY, System, visitor::Visitor};
-use crate::support::caller::{email_to, until};
+use super::{KEY, System};
+use crate::support::{
+    caller::{email_to, until},
+    visitor::Visitor,
+};
 
 /// The targets of the links in a client's row: its name, then each figure that is not zero.
 fn links_of(page: &str, client: &str) -> Vec<String> {

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 use reqwest::Method;
 use sqlx::{AssertSqlSafe, Postgres, Transaction};
 
-use super::{KEY, System, visitor::Visitor};
+use super::{KEY, System};
 use crate::support::{
     caller::{emails, until},
     own_server::own_server,
     postgres::Database,
+    visitor::Visitor,
 };
 
 /// Blocks all statements on a table until the transaction is dropped.

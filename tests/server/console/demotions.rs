@@ -8,12 +8,13 @@ use postrider::{
 };
 use time::{Duration, OffsetDateTime, macros::datetime};
 
-use super::{KEY, System, accessibility::check_page, column, visitor::Visitor};
+use super::{KEY, System, accessibility::check_page, column};
 use crate::support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
     postgres::Database,
     setup::Setup,
+    visitor::Visitor,
 };
 
 const BLOCKED: DemotionReason = DemotionReason::Cause(EventCause::Ip);

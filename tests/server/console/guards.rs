@@ -3,13 +3,11 @@
 use postrider::{config::Settings, monitoring::telemetry::version};
 use reqwest::Method;
 
-use super::{
-    KEY, System, hashes,
-    visitor::{Answer, Visitor},
-};
+use super::{KEY, System, hashes};
 use crate::support::{
     app::TestApp,
     caller::{emails, until},
+    visitor::{Answer, Visitor},
 };
 
 /// Each action, with fields that make it change something.

@@ -2,10 +2,11 @@
 
 use postrider::proto::v1::{Priority, SendEmailRequest};
 
-use super::{KEY, System, access::with_clients, visitor::Visitor};
+use super::{KEY, System, access::with_clients};
 use crate::support::{
     caller::{email_to, emails, until},
     problems::{listed, problems},
+    visitor::Visitor,
 };
 
 async fn sees(visitor: &Visitor, text: &str) {

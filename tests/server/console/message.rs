@@ -9,11 +9,14 @@ use postrider::{
 use reqwest::Method;
 use time::OffsetDateTime;
 
-use super::{
-    KEY, System, hashes,
+use super::{KEY, System, hashes};
+use crate::support::{
+    app::TestApp,
+    caller::email_to,
+    postgres::Database,
+    smtp_client::SmtpClient,
     visitor::{Answer, Visitor},
 };
-use crate::support::{app::TestApp, caller::email_to, postgres::Database, smtp_client::SmtpClient};
 
 const ADA: &str = "ada@example.net";
 const VIEWS: &str = "audit_log where action = 'VIEW_CONTENT'";

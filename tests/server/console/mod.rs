@@ -1,5 +1,5 @@
 //! The console in a real Chromium. Tests run without scripts unless they need them, which shows that every action works
-//! without. Tests that only check headers or texts use plain HTTP requests (`visitor.rs`), which are faster.
+//! without. Tests that only check headers or texts use plain HTTP requests (`Visitor`), which are faster.
 
 mod access;
 mod accessibility;
@@ -25,7 +25,6 @@ mod search;
 mod silent_faults;
 mod task;
 mod time_zones;
-pub mod visitor;
 mod webhooks;
 
 use std::sync::Arc;
@@ -48,6 +47,7 @@ use crate::support::{
     chromium::Scripts,
     postgres::Database,
     setup::Setup,
+    visitor::url,
 };
 
 const KEY: &str = "k3y";
@@ -199,10 +199,6 @@ fn email_about(address: &str, subject: &str) -> SendEmailRequest {
 
 fn hashes(key: &str) -> Vec<String> {
     vec![KeyHash::from_key(key.as_bytes()).to_string()]
-}
-
-fn url(app: &TestApp, page: &str) -> String {
-    format!("http://{}/console/{page}", app.web_address())
 }
 
 async fn sign_in(browser: &Browser, key: &str) {

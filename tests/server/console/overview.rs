@@ -2,10 +2,11 @@
 
 use postrider::proto::v1::ProviderMode;
 
-use super::{KEY, System, access::with_clients, visitor::Visitor};
+use super::{KEY, System, access::with_clients};
 use crate::support::{
     app::TestApp,
     caller::{email_to, until},
+    visitor::Visitor,
 };
 
 async fn sees(visitor: &Visitor, text: &str) {

@@ -11,11 +11,12 @@ use postrider::{
     store::{Notifier, Store},
 };
 
-use super::{KEY, System, visitor::Visitor};
+use super::{KEY, System};
 use crate::support::{
     caller::{emails, until},
     postgres::Database,
     statements::StatementCounter,
+    visitor::Visitor,
 };
 
 /// The operator of a process with these settings.

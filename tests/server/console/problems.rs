@@ -7,12 +7,13 @@ use std::{
 
 use postrider::proto::v1::{Priority, SendEmailRequest, Status};
 
-use super::{KEY, System, column, short, visitor::Visitor};
+use super::{KEY, System, column, short};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, held, until},
     chromium::Scripts,
     postgres::Database,
+    visitor::Visitor,
 };
 
 /// For faults that only the HTTP provider has.

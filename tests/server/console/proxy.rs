@@ -3,11 +3,13 @@
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use reqwest::Method;
 
-use super::{
-    System, hashes,
+use super::{System, hashes};
+use crate::support::{
+    app::TestApp,
+    documents::blocks,
+    nginx::Nginx,
     visitor::{Answer, Visitor},
 };
-use crate::support::{app::TestApp, documents::blocks, nginx::Nginx};
 
 const PROXY: (&str, &str) = ("postrider-proxy-key", "key-of-proxy");
 const USER: &str = "x-forwarded-user";

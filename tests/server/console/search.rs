@@ -2,10 +2,11 @@
 
 use postrider::proto::v1::SendEmailRequest;
 
-use super::{KEY, System, access::with_clients, column, email_about, short, visitor::Visitor};
+use super::{KEY, System, access::with_clients, column, email_about, short};
 use crate::support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
+    visitor::Visitor,
 };
 
 /// The IDs of the messages that a page lists.

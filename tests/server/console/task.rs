@@ -2,8 +2,8 @@
 
 use postrider::proto::v1::Status;
 
-use super::{System, access::with_clients, accessibility::check_page, column, sign_in, url};
-use crate::support::{browser::Browser, caller::until, chromium::Scripts};
+use super::{System, access::with_clients, accessibility::check_page, column, sign_in};
+use crate::support::{browser::Browser, caller::until, chromium::Scripts, visitor::url};
 
 const INVOICE: &str = "Invoice 2026-1042";
 

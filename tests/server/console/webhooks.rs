@@ -1,15 +1,14 @@
 //! The page of failed webhooks, and their card on the overview.
 
-use super::{KEY, System, accessibility::check_page, column, hashes, short, visitor::Visitor};
-use crate::{
-    operations::events::reports::{delays, record},
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        chromium::Scripts,
-        http_peer::{Behaviour, HttpPeer, response},
-        postgres::Database,
-    },
+use super::{KEY, System, accessibility::check_page, column, hashes, short};
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    chromium::Scripts,
+    events::reports::{delays, record},
+    http_peer::{Behaviour, HttpPeer, response},
+    postgres::Database,
+    visitor::Visitor,
 };
 
 /// A system in which three webhooks were given up, their endpoint, which works again, and the message of the first.

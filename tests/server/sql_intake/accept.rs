@@ -19,15 +19,13 @@ use serde_json::{Value, json};
 use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 use tonic_types::StatusExt as _;
 
-use crate::{
-    store::outbox::intake::express_path,
-    support::{
-        app::TestApp,
-        caller::{Caller, until},
-        postgres::Database,
-        service::{service, service_with},
-        setup::Setup,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{Caller, until},
+    outbox::express_path,
+    postgres::Database,
+    service::{service, service_with},
+    setup::Setup,
 };
 
 /// A valid request with this idempotency key, which may be empty.

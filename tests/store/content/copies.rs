@@ -10,8 +10,8 @@ use sqlx::{Connection as _, PgConnection};
 use time::{Duration, OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
-use super::faulty_store::FaultyStore;
 use crate::support::{
+    faulty_store::FaultyStore,
     own_server::own_server,
     postgres::Database,
     standby::{say, standby_of},

@@ -11,9 +11,10 @@ use postrider::{
     },
 };
 
-use super::{TestBed, faulty_store::FaultyStore};
+use super::TestBed;
 use crate::support::{
     caller::email_to,
+    faulty_store::FaultyStore,
     invoice::{Invoice, SENDER},
     postgres::Database,
     process::Process,

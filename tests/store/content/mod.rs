@@ -4,7 +4,6 @@ mod access;
 mod compression;
 mod copies;
 mod faults;
-pub mod faulty_store;
 mod operating;
 mod outages;
 mod problems;

@@ -10,15 +10,13 @@ use postrider::{
 };
 
 use super::{TestBed, resend, show, submit, submit_mime, with_every_way_in};
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        app::TestApp,
-        bucket::Bucket,
-        caller::until,
-        invoice::{BODY_WORD, Invoice},
-        setup::Setup,
-    },
+use crate::support::{
+    app::TestApp,
+    bucket::Bucket,
+    caller::until,
+    invoice::{BODY_WORD, Invoice},
+    setup::Setup,
+    visitor::Visitor,
 };
 
 const FIELDS: Invoice = Invoice(1);

@@ -2,8 +2,11 @@
 
 use postrider::proto::v1::{Problem, ProblemSeverity, Status};
 
-use super::{TestBed, faulty_store::FaultyStore, incompressible};
-use crate::support::problems::{listed, not_listed};
+use super::{TestBed, incompressible};
+use crate::support::{
+    faulty_store::FaultyStore,
+    problems::{listed, not_listed},
+};
 
 const FAILING: &str = "CONTENT_STORE_FAILING";
 const NOT_SWEPT: &str = "CONTENT_STORE_NOT_SWEPT";

@@ -10,14 +10,12 @@ use postrider::{
 };
 
 use super::{TestBed, first_attachment, incompressible, resend, with_every_way_in};
-use crate::{
-    store::outbox::Draft,
-    support::{
-        bucket::Bucket,
-        caller::email_to,
-        invoice::{BODY_WORD, Invoice},
-        postgres::Database,
-    },
+use crate::support::{
+    bucket::Bucket,
+    caller::email_to,
+    invoice::{BODY_WORD, Invoice},
+    outbox::Draft,
+    postgres::Database,
 };
 
 /// The first bytes of every zstd frame (RFC 8878, section 3.1.1).

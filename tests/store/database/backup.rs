@@ -18,7 +18,6 @@ use time::OffsetDateTime;
 use tokio::process::Command;
 
 use super::server::connect;
-use crate::server::console::visitor::Visitor;
 use crate::support::{
     caller::{email_to, emails, until},
     documents::blocks_under,
@@ -27,6 +26,7 @@ use crate::support::{
     process::Process,
     program::{CommandOutput, postrider, run},
     setup::Setup,
+    visitor::Visitor,
     web::WebPort,
 };
 

@@ -13,16 +13,14 @@ use postrider::{
 use secrecy::ExposeSecret as _;
 use tokio::time::{sleep, timeout};
 
-use crate::{
-    store::outbox::Draft,
-    support::{
-        caller::{PATIENCE, email_to, emails, until},
-        own_server::own_server,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        web::WebPort,
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, emails, until},
+    outbox::Draft,
+    own_server::own_server,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

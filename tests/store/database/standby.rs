@@ -5,18 +5,16 @@ use std::{pin::pin, time::Duration};
 use postrider::devtools::sandbox::postgres::{Mode, Postgres};
 use tokio::time::timeout;
 
-use crate::{
-    store::outbox::Draft,
-    support::{
-        caller::{PATIENCE, email_to, until},
-        intake_source::{ORDER, Shop},
-        own_server::own_server,
-        postgres::Database,
-        process::Process,
-        setup::Setup,
-        smtp_client::SmtpClient,
-        standby::standby_of,
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    intake_source::{ORDER, Shop},
+    outbox::Draft,
+    own_server::own_server,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    smtp_client::SmtpClient,
+    standby::standby_of,
 };
 
 const EMAIL: &str = "From: shop@example.com\r\nTo: ada@example.net\r\nSubject: Hi\r\nMessage-ID: <1@example.com>\r\n\

@@ -25,12 +25,10 @@ use super::{
     },
     world::World,
 };
-use crate::{
-    store::outbox::{Draft, attempt, claim},
-    support::{
-        documents::{blocks, read},
-        postgres::Database,
-    },
+use crate::support::{
+    documents::{blocks, read},
+    outbox::{Draft, attempt, claim},
+    postgres::Database,
 };
 
 /// The status before and after.

@@ -12,8 +12,11 @@ use postrider::{
 };
 use tokio::{sync::Barrier, task::JoinSet};
 
-use super::{DAY, Draft, HOUR, attempt, claim, claimed_one, settlement};
-use crate::support::postgres::Database;
+use super::claimed_one;
+use crate::support::{
+    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
+    postgres::Database,
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_calls_with_one_key_store_one_message_and_return_its_id() {

@@ -8,8 +8,10 @@ use postrider::{
     store::{ClaimedMessage, Settlement},
 };
 
-use super::{Draft, claim, settlement_of};
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{Draft, HOUR, claim, settlement_of},
+    postgres::Database,
+};
 
 fn of_domain(domain: &str) -> BlockReason {
     BlockReason {
@@ -27,7 +29,7 @@ fn of_domain(domain: &str) -> BlockReason {
 fn met(db: &Database, claimed: &ClaimedMessage, block_reason: Option<&BlockReason>) -> Settlement {
     let next = Next::Retry {
         status: Status::NotYetSent,
-        due_at: db.outbox.clock().now() + super::HOUR,
+        due_at: db.outbox.clock().now() + HOUR,
         open: vec![RecipientIndex(0)],
         try_first: None,
         deferral: None,
@@ -63,7 +65,7 @@ async fn messages_wait_by_block_reason_and_the_oldest_are_released_first() {
     let first_three: Vec<MessageId> = claimed.iter().step_by(3).map(|one| one.lease.id).take(3).collect();
     let let_go = db.outbox.unblock(&one, 3).await.unwrap();
     assert_eq!(let_go.iter().map(|lane| (lane.lane, lane.count)).collect::<Vec<_>>(), [(claimed[0].lane, 3)]);
-    assert!(let_go[0].due_at <= db.outbox.clock().now() && let_go[0].due_at > db.outbox.clock().now() - super::HOUR);
+    assert!(let_go[0].due_at <= db.outbox.clock().now() && let_go[0].due_at > db.outbox.clock().now() - HOUR);
     assert_eq!(ids(&db).await, first_three);
     // Claimed messages are not released.
     assert_eq!(db.outbox.unblock(&one, 100).await.unwrap()[0].count, 1);
@@ -74,7 +76,7 @@ async fn messages_wait_by_block_reason_and_the_oldest_are_released_first() {
 #[tokio::test]
 async fn a_message_that_is_not_released_is_due_in_time_and_expires() {
     let db = Database::new().await;
-    Draft { expire_in: Some(2 * super::HOUR), ..Draft::default() }.accept(&db.outbox, 2).await;
+    Draft { expire_in: Some(2 * HOUR), ..Draft::default() }.accept(&db.outbox, 2).await;
     let claimed = claim(&db.outbox, 2).await;
     let way = of_domain("one.example");
     db.outbox.settle(&claimed.iter().map(|one| met(&db, one, Some(&way))).collect::<Vec<_>>()).await.unwrap();

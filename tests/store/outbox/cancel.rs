@@ -1,5 +1,6 @@
 //! Cancellation of messages.
 
+use HistoryKind::{Attempt, Canceled, Expired};
 use postrider::{
     email::{
         delivery::{Next, OutcomeClass, ProviderName, Status},
@@ -8,10 +9,13 @@ use postrider::{
     store::{ClaimedMessage, HistoryKind, LeaseStatus, SettleResult},
 };
 
-use super::{Draft, HOUR, attempt, claim, claimed_one, let_delays_pass, settlement, settlement_of};
-use crate::support::{caller::until, postgres::Database, statements::StatementCounter};
-
-use HistoryKind::{Attempt, Canceled, Expired};
+use super::{claimed_one, let_delays_pass};
+use crate::support::{
+    caller::until,
+    outbox::{Draft, HOUR, attempt, claim, settlement, settlement_of},
+    postgres::Database,
+    statements::StatementCounter,
+};
 
 async fn cancel(db: &Database, id: MessageId) -> Option<Status> {
     db.outbox.cancel(&[id], None).await.unwrap()[0]

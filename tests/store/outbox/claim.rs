@@ -19,10 +19,12 @@ use sqlx::PgPool;
 use time::OffsetDateTime;
 use tokio::{task::JoinSet, time::sleep};
 
-use super::{
-    DAY, Draft, HOUR, SECOND, attempt, begin, claim, claimed_one, let_leases_run_out, policy, request, request_of,
+use super::{begin, claimed_one, let_leases_run_out};
+use crate::support::{
+    database_relay::DatabaseRelay,
+    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, policy, request, request_of},
+    postgres::Database,
 };
-use crate::support::{database_relay::DatabaseRelay, postgres::Database};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_claims_take_each_message_once() {

@@ -12,8 +12,14 @@ use postrider::{
 use secrecy::ExposeSecret;
 use tokio::time::{sleep, timeout};
 
-use super::{Draft, HOUR, attempt, begin, claim, settlement};
-use crate::support::{caller::until, database_relay::DatabaseRelay, own_server::from_template, postgres::Database};
+use super::begin;
+use crate::support::{
+    caller::until,
+    database_relay::DatabaseRelay,
+    outbox::{Draft, HOUR, attempt, claim, settlement},
+    own_server::from_template,
+    postgres::Database,
+};
 
 /// More than the time limits of a statement, of the check of an idle connection and of a new connection together.
 const IN_TIME: Duration = Duration::from_secs(10);

@@ -10,8 +10,12 @@ use postrider::{
     store::{ContentPurge, StoreError},
 };
 
-use super::{Draft, attempt, claim, erase::erase, settlement};
-use crate::support::{caller::until, postgres::Database};
+use super::erase::erase;
+use crate::support::{
+    caller::until,
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
+};
 
 #[tokio::test]
 async fn only_sent_messages_lose_their_content_and_keep_their_record() {

@@ -11,8 +11,11 @@ use postrider::{
 };
 use time::{OffsetDateTime, macros::datetime};
 
-use super::{Draft, HOUR, attempt, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement, settlement_of};
-use crate::support::postgres::Database;
+use super::{claimed_one, let_delays_pass, let_leases_run_out};
+use crate::support::{
+    outbox::{Draft, HOUR, attempt, claim, settlement, settlement_of},
+    postgres::Database,
+};
 
 const UNTIL: OffsetDateTime = datetime!(2031-05-06 07:08:09.123456 UTC);
 

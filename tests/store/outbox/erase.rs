@@ -7,12 +7,13 @@ use postrider::{
 };
 
 use super::{
-    attempt, claim,
     retention::retention,
     retirement::{accept_old, old_day},
-    settlement,
 };
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{attempt, claim, settlement},
+    postgres::Database,
+};
 
 /// Erases an address in the whole outbox, and returns how many messages were erased.
 pub(super) async fn erase(outbox: &Outbox, address: &str) -> u64 {

@@ -1,22 +1,26 @@
 //! Group commit and the express path.
 
+use std::{sync::Arc, time::Duration};
+
 use futures_util::{FutureExt as _, future::join_all};
 use postrider::{
-    config::{self, Dispatch, ProviderKind, SmtpProvider},
-    dispatch::{
-        chain::{Chain, ManagedProviders},
-        dispatcher::{ExpressPath, ExpressReceiver},
+    config::Dispatch,
+    dispatch::dispatcher::ExpressReceiver,
+    email::{
+        delivery::{OutcomeClass, Status},
+        message::{MessageId, UnknownOutcome},
     },
-    email::delivery::Status,
     intake::{CommitQueue, Error, Receipt},
-    provider::{health::registry::ProviderRegistry, registry},
-    store::{Notifier, StoreError},
+    store::{AcceptResult, NewMessage, Notifier, StoreError},
 };
 use sqlx::{Postgres, Transaction};
-use tokio_util::sync::CancellationToken;
+use time::OffsetDateTime;
 
-use super::*;
-use crate::support::statements::StatementCounter;
+use crate::support::{
+    outbox::{Draft, HOUR, SECOND, attempt, claim, express_path, settlement},
+    postgres::Database,
+    statements::StatementCounter,
+};
 
 const PLENTY: usize = 64 * 1024 * 1024;
 
@@ -275,26 +279,6 @@ async fn a_missing_partition_is_not_an_error_of_the_message() {
     assert!(matches!(answer, Err(Error::Outbox(StoreError::NotSetUp(_)))), "{answer:?}");
     db.outbox.create_partitions(1).await.unwrap();
     intake.accept(Draft::default().new_message(&db.outbox)).await.unwrap();
-}
-
-/// The express path to a dispatcher with so many send slots, which knows the lane of the default draft and that nothing
-/// waits in it. Its provider is never called.
-pub async fn express_path(db: &Database, settings: &Dispatch, wake: &Notifier) -> (ExpressPath, ExpressReceiver) {
-    db.execute(
-        "insert into lane (chain, priority, client) values ('default', 'NORMAL', 'shop') on conflict do nothing",
-    )
-    .await;
-    let clock = db.outbox.clock();
-    let provider = config::Provider::new(ProviderKind::Smtp(SmtpProvider::new("localhost")));
-    let adapter = registry::build("primary", &provider).unwrap();
-    let providers = ManagedProviders::new([(adapter, provider)], &ProviderRegistry::default(), clock);
-    let chain = Chain::new("default", &config::Chain::from_iter(["primary"]), &providers).unwrap();
-    let chains = config::Reloadable::new(BTreeMap::from([("default".to_owned(), chain)]));
-    let (path, receiver) =
-        ExpressReceiver::new(settings, config::Settings::default().budgets(), &chains, wake, CancellationToken::new());
-    let lanes = db.outbox.list_lanes().await.unwrap().into_iter().map(|seen| LaneDue { earliest: None, ..seen });
-    receiver.refresh(lanes.collect(), clock.now());
-    (path, receiver)
 }
 
 /// An intake with an express path, and the lanes that it reported.

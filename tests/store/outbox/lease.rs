@@ -8,8 +8,11 @@ use postrider::{
     store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult},
 };
 
-use super::{Draft, HOUR, SECOND, attempt, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement};
-use crate::support::postgres::Database;
+use super::{claimed_one, let_delays_pass, let_leases_run_out};
+use crate::support::{
+    outbox::{Draft, HOUR, SECOND, attempt, claim, settlement},
+    postgres::Database,
+};
 
 const HELD: LeaseStatus = LeaseStatus::Held { cancel_requested: false };
 

@@ -8,8 +8,10 @@ use std::sync::{
 use postrider::{email::delivery::OutcomeClass, store::Settlement};
 use tokio::task::JoinSet;
 
-use super::{Draft, attempt, claim, settlement};
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
+};
 
 /// Tasks that accept and send messages until they are stopped.
 #[derive(Clone)]

@@ -12,8 +12,11 @@ use postrider::{
     store::{DueWork, LaneId, LaneMode, Member, Membership, Notifier},
 };
 
-use super::{DAY, Draft, HOUR, claim, claimed_one, let_leases_run_out, request};
-use crate::support::postgres::Database;
+use super::{claimed_one, let_leases_run_out};
+use crate::support::{
+    outbox::{DAY, Draft, HOUR, claim, request},
+    postgres::Database,
+};
 
 fn presence(roles: &str, chains: &[&str]) -> Member {
     let roles: Roles = roles.parse().unwrap();

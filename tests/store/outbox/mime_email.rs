@@ -7,9 +7,10 @@ use postrider::{
     store::{NewMessage, StoreError},
 };
 
-use super::{Draft, erase::erase};
+use super::erase::erase;
 use crate::support::{
     original::{self, MAIL_FROM, STRANGER},
+    outbox::Draft,
     postgres::Database,
 };
 

@@ -10,7 +10,7 @@ mod connections;
 mod content_removal;
 mod decisions;
 mod erase;
-pub mod intake;
+mod intake;
 mod lease;
 mod load;
 mod membership;
@@ -22,7 +22,7 @@ mod positions;
 mod provider_state;
 mod query;
 mod refused_text;
-pub mod reported;
+mod reported;
 mod retention;
 mod retirement;
 mod settle;
@@ -30,164 +30,15 @@ mod statistics;
 mod status_events;
 mod tally;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
-
 use postrider::{
-    email::{
-        delivery::{
-            Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy,
-            Round, Verdict, next,
-        },
-        message::{
-            ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
-            UnknownOutcome,
-        },
-    },
-    store::{
-        AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, LeaseStatus, NewMessage,
-        Outbox, Settlement,
-    },
+    email::message::RecipientIndex,
+    store::{ClaimedMessage, LeaseStatus},
 };
-use time::OffsetDateTime;
 
-use crate::support::postgres::Database;
-
-const SECOND: Duration = Duration::from_secs(1);
-const HOUR: Duration = Duration::from_secs(3600);
-const DAY: Duration = Duration::from_secs(24 * 3600);
-
-/// Builds test messages.
-#[derive(Clone)]
-pub struct Draft {
-    pub client: &'static str,
-    pub chain: &'static str,
-    pub key: Option<(String, &'static str)>,
-    pub priority: Priority,
-    pub unknown_outcome: UnknownOutcome,
-    pub recipients: usize,
-    pub wait: Duration,
-    pub expire_in: Option<Duration>,
-    pub age: Duration,
-}
-
-impl Default for Draft {
-    fn default() -> Self {
-        Self {
-            client: "shop",
-            chain: "default",
-            key: None,
-            priority: Priority::Normal,
-            unknown_outcome: UnknownOutcome::Resend,
-            recipients: 1,
-            wait: Duration::ZERO,
-            expire_in: None,
-            age: Duration::ZERO,
-        }
-    }
-}
-
-impl Draft {
-    pub fn keyed(key: impl Into<String>, request: &'static str) -> Self {
-        Self { key: Some((key.into(), request)), ..Self::default() }
-    }
-
-    pub fn new_message(&self, outbox: &Outbox) -> NewMessage {
-        let accepted_at = outbox.clock().now() - self.age;
-        let mailbox = |text: String| Mailbox { name: None, address: EmailAddress::parse(&text).unwrap() };
-        let email = Email {
-            from: mailbox("billing@example.com".into()),
-            to: (0..self.recipients).map(|n| mailbox(format!("secret-{n}@example.org"))).collect(),
-            cc: Vec::new(),
-            bcc: Vec::new(),
-            reply_to: Vec::new(),
-            subject: "Invoice".into(),
-            text: Some("Please find it attached.".into()),
-            html: None,
-            attachments: Vec::new(),
-            headers: Vec::new(),
-            tags: vec!["a".into(), "b".into()],
-            metadata: BTreeMap::new(),
-            document_type: Some("INVOICE".into()),
-            origin: Default::default(),
-            repairs: Vec::new(),
-        };
-        let message = Message {
-            id: MessageId::new_at(accepted_at),
-            client: ClientId::new(self.client),
-            accepted_at,
-            correlation_id: "order-7".into(),
-            trace: TraceContext { traceparent: "00-a-b-01".into(), tracestate: "x=1".into() },
-            priority: self.priority,
-            unknown_outcome: self.unknown_outcome,
-            ignores_suppression: false,
-            sensitive: false,
-            scheduled_for: (!self.wait.is_zero()).then(|| accepted_at + self.wait),
-            expire_at: None,
-            not_through: None,
-            marked_by: None,
-            blanket_mark: None,
-            tracking_opt_outs: [].into(),
-            email,
-        };
-        NewMessage {
-            message: Arc::new(message),
-            chain: self.chain.into(),
-            idempotency: self.key.as_ref().map(|(key, request)| IdempotencyKey {
-                key: key.clone(),
-                fingerprint: request.as_bytes().to_vec(),
-                ..Default::default()
-            }),
-            send_at: accepted_at + self.wait,
-            expire_at: self.expire_in.map(|wait| accepted_at + wait),
-            give_up_at: accepted_at + 3 * DAY,
-        }
-    }
-
-    /// Accepts that many messages, and returns their ids.
-    pub async fn accept(&self, outbox: &Outbox, count: usize) -> Vec<MessageId> {
-        let messages: Vec<NewMessage> = (0..count).map(|_| self.new_message(outbox)).collect();
-        let accepted = outbox.accept(&messages).await.unwrap();
-        assert!(accepted.iter().all(|answer| *answer == AcceptResult::New), "{accepted:?}");
-        messages.iter().map(|new| new.message.id).collect()
-    }
-}
-
-/// A request for up to `limit` messages of every lane of a chain, from the beginning.
-async fn request_of(outbox: &Outbox, chain: &str, provider: &str, limit: usize) -> ClaimRequest {
-    let seen = outbox.list_lanes().await.unwrap().into_iter().filter(|seen| seen.lane.chain == chain);
-    let from_beginning = |seen: LaneDue| LaneClaim {
-        lane: seen.lane.id,
-        chain: seen.lane.chain,
-        provider: ProviderName::new(provider),
-        since: None,
-        limit,
-    };
-    ClaimRequest {
-        lanes: seen.map(from_beginning).collect(),
-        limit,
-        lease: 30 * SECOND,
-        max_rounds: 3,
-        idempotent: Vec::new(),
-        may_reclaim: true,
-    }
-}
-
-async fn request(outbox: &Outbox, limit: usize) -> ClaimRequest {
-    request_of(outbox, "default", "primary", limit).await
-}
-
-/// Claims up to that many messages from any lane. The outbox's clock may be slightly ahead of the database's, so this
-/// waits until messages that were just accepted are due.
-pub async fn claim(outbox: &Outbox, limit: usize) -> Vec<ClaimedMessage> {
-    let now = outbox.clock().now();
-    loop {
-        let claims = outbox.claim(&request(outbox, limit).await).await.unwrap();
-        let is_a_moment_behind = claims.at < now && now - claims.at < SECOND;
-        if !claims.messages.is_empty() || !is_a_moment_behind {
-            return claims.messages;
-        }
-    }
-}
+use crate::support::{
+    outbox::{Draft, claim},
+    postgres::Database,
+};
 
 /// Accepts a message and claims it.
 async fn claimed_one(db: &Database, draft: &Draft) -> ClaimedMessage {
@@ -217,50 +68,4 @@ async fn let_leases_run_out(db: &Database) {
 /// Ends all retry delays.
 async fn let_delays_pass(db: &Database) {
     db.execute("update pending set due_at = now() where status in ('NOT_YET_SENT', 'REQUIRED_RESEND')").await;
-}
-
-/// An attempt with an outcome class for each recipient.
-pub fn attempt(provider: &str, classes: &[OutcomeClass]) -> Attempt {
-    let verdict =
-        |class: OutcomeClass| Verdict::new(class, OutcomeScope::Provider, format!("code {class:?}"), "so it said");
-    let verdicts = (0u16..).zip(classes).map(|(index, &class)| (RecipientIndex(index), verdict(class))).collect();
-    Attempt {
-        provider: Some(ProviderName::new(provider)),
-        // Postgres stores microseconds.
-        started_at: OffsetDateTime::now_utc().truncate_to_microsecond(),
-        duration: Duration::from_micros(12_345),
-        recognizes_key_for: None,
-        outcome: Outcome {
-            verdicts,
-            provider_message_id: Some("their-id".into()),
-            signal: ProviderSignal::Healthy,
-            cause: None,
-        },
-        skipped: Vec::new(),
-    }
-}
-
-fn policy() -> RetryPolicy {
-    RetryPolicy {
-        max_rounds: 3,
-        base_delay: 60 * SECOND,
-        growth: Growth::Linear,
-        ceiling: HOUR,
-        jitter: 0.0,
-        max_deferral_retries: 2,
-        has_quick_retries: false,
-        longest_wait: 72 * HOUR,
-    }
-}
-
-/// What a dispatcher writes back after these attempts.
-pub fn settlement(claimed: &ClaimedMessage, recipients: u16, attempts: Vec<Attempt>) -> Settlement {
-    let round = Round { attempts, ..Round::default() };
-    let open = claimed.open.clone().unwrap_or_else(|| (0..recipients).map(RecipientIndex).collect());
-    let decided = next(&claimed.state, &open, &round, &policy(), OffsetDateTime::now_utc(), 0.5);
-    settlement_of(claimed, round.attempts, decided)
-}
-
-fn settlement_of(claimed: &ClaimedMessage, attempts: Vec<Attempt>, next: Next) -> Settlement {
-    Settlement::new(claimed.lease, claimed.state.rounds + 1, Round { attempts, ..Round::default() }, next)
 }

@@ -10,8 +10,10 @@ use postrider::{
     store::LaneMode,
 };
 
-use super::{Draft, HOUR, attempt, claim, settlement};
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{Draft, HOUR, attempt, claim, settlement},
+    postgres::Database,
+};
 
 async fn oldest_due(db: &Database) -> Vec<(Priority, Duration)> {
     db.outbox.oldest_due().await.unwrap()

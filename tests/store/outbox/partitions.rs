@@ -9,8 +9,10 @@ use postrider::{
 use sqlx::Connection;
 use tokio::task::JoinSet;
 
-use super::Draft;
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{DAY, Draft},
+    postgres::Database,
+};
 
 const DAYS: &str = "pg_inherits where inhparent in ('message'::regclass, 'event'::regclass)";
 
@@ -93,7 +95,7 @@ async fn waiting_for_a_locked_table_does_not_block_others() {
 #[tokio::test]
 async fn a_message_without_a_partition_is_refused_and_the_others_are_not() {
     let db = Database::new().await;
-    let lost = Draft { age: 5 * super::DAY, ..Draft::default() }.new_message(&db.outbox);
+    let lost = Draft { age: 5 * DAY, ..Draft::default() }.new_message(&db.outbox);
     let error = db.outbox.accept(&[lost]).await.unwrap_err();
     assert!(error.to_string().contains("no partition"), "{error}");
     Draft::default().accept(&db.outbox, 1).await;

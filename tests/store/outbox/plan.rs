@@ -11,8 +11,10 @@ use postrider::{
     store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store},
 };
 
-use super::{Draft, attempt, claim, settlement};
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{Draft, HOUR, attempt, claim, settlement},
+    postgres::Database,
+};
 
 /// How many rows of each table were read: by sequential scans, and by an index.
 async fn rows_read(db: &Database) -> BTreeMap<String, (i64, i64)> {
@@ -78,7 +80,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
         demotion_wait: None,
         daily_demand: None,
     };
-    Draft { wait: super::HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
+    Draft { wait: HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
     let nobodys = Draft::default().new_message(&db.outbox).message.id;
     let settings = config::Database { max_connections: 1, ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
@@ -159,7 +161,7 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
         assert!(page.messages.is_empty(), "no message is there for the backlog");
         assert!(page.next.is_some() || filter.correlation_id.is_some(), "a page is rather short than slow");
     }
-    let retry = RetryOptions { include_outcome_unknown: false, longest_wait: super::HOUR, dry_run: false, limit: None };
+    let retry = RetryOptions { include_outcome_unknown: false, longest_wait: HOUR, dry_run: false, limit: None };
     let retried = outbox.retry(&ids, retry).await.unwrap();
     assert_eq!(retried.iter().map(|(_, count)| count).sum::<u64>(), 1);
     outbox.database().close().await;
@@ -178,7 +180,7 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
 async fn messages_that_lose_their_content_are_found_by_an_index() {
     let db = Database::new().await;
     db.execute("analyze; alter table pending set (autovacuum_enabled = false)").await;
-    Draft { wait: super::HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
+    Draft { wait: HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
     db.store.close().await;
     fill(&db).await;
     db.execute(

@@ -10,8 +10,10 @@ use postrider::{
 use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
 use time::OffsetDateTime;
 
-use super::{Draft, HOUR, attempt, request, settlement};
-use crate::support::postgres::Database;
+use crate::support::{
+    outbox::{Draft, HOUR, attempt, request, settlement},
+    postgres::Database,
+};
 
 /// How many pages of `pending` and its indexes were read, and how many index entries of due messages, including those
 /// of dead rows.

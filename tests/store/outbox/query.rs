@@ -8,8 +8,12 @@ use postrider::{
     store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
 };
 
-use super::{Draft, attempt, claim, let_delays_pass, let_leases_run_out, request, settlement};
-use crate::support::{postgres::Database, statements::StatementCounter};
+use super::{let_delays_pass, let_leases_run_out};
+use crate::support::{
+    outbox::{DAY, Draft, HOUR, attempt, claim, request, settlement},
+    postgres::Database,
+    statements::StatementCounter,
+};
 
 #[tokio::test]
 async fn statuses_are_returned_only_to_their_client_and_in_the_requested_order() {
@@ -67,7 +71,7 @@ async fn the_number_of_statements_does_not_grow_with_the_messages() {
         assert!(contents.iter().all(|(_, content)| content.is_ok()));
         assert_eq!(statements.take(), 1, "contents of {count}");
         let leases: Vec<_> = claimed.iter().map(|one| one.lease).collect();
-        db.outbox.renew(&leases, super::HOUR).await.unwrap();
+        db.outbox.renew(&leases, HOUR).await.unwrap();
         assert_eq!(statements.take(), 1, "renewal of {count}");
         let class =
             |index: usize| if index.is_multiple_of(2) { OutcomeClass::Accepted } else { OutcomeClass::Unavailable };
@@ -129,8 +133,8 @@ async fn a_status_reads_only_the_partitions_of_its_messages() {
     let db = Database::new().await;
     db.outbox.create_partitions(100).await.unwrap();
     let mut ids = Draft::default().accept(&db.outbox, 2).await;
-    ids.push(Draft { age: super::DAY, ..Draft::default() }.accept(&db.outbox, 1).await[0]);
-    let tomorrow = MessageId::new_at(db.outbox.clock().now() + super::DAY);
+    ids.push(Draft { age: DAY, ..Draft::default() }.accept(&db.outbox, 1).await[0]);
+    let tomorrow = MessageId::new_at(db.outbox.clock().now() + DAY);
     // A statement that opens a locked table must not wait for it.
     db.execute("do $$ begin execute format('alter database %I set lock_timeout = 1', current_database()); end $$")
         .await;
@@ -172,7 +176,7 @@ async fn only_messages_that_have_changed_are_returned_again() {
     let mut told = changes(&db, &mut watched).await;
     told.sort_by_key(|id| taken.iter().position(|taken| taken == id));
     assert_eq!(told, taken);
-    db.outbox.renew(&[claimed[0].lease], super::HOUR).await.unwrap();
+    db.outbox.renew(&[claimed[0].lease], HOUR).await.unwrap();
     assert_eq!(changes(&db, &mut watched).await, [], "a lease renewal is not a change");
     db.outbox.settle(&[settlement(&claimed[0], 1, vec![attempt("primary", &[OutcomeClass::Accepted])])]).await.unwrap();
     assert_eq!(changes(&db, &mut watched).await, [taken[0]]);

@@ -8,8 +8,11 @@ use postrider::{
     store::{LeaseStatus, SettleResult},
 };
 
-use super::{Draft, attempt, begin, claim, claimed_one, let_leases_run_out, settlement};
-use crate::support::postgres::Database;
+use super::{begin, claimed_one, let_leases_run_out};
+use crate::support::{
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
+};
 
 /// A check on the history, and the code, text and ID that are stored despite it.
 const REFUSALS: [(&str, &str); 2] =

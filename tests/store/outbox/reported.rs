@@ -2,39 +2,20 @@
 
 use postrider::{
     email::{
-        delivery::{
-            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Status,
-        },
-        message::{EmailAddress, MessageId, UnknownOutcome},
+        delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
+        message::UnknownOutcome,
     },
     store::ClaimedMessage,
 };
-use time::OffsetDateTime;
 
-use super::{Draft, attempt, begin, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement};
-use crate::{operations::events::reports::record, support::postgres::Database};
+use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
+use crate::support::{
+    events::reports::{event, record},
+    outbox::{Draft, attempt, claim, settlement},
+    postgres::Database,
+};
 
 const POLICIES: [UnknownOutcome; 2] = [UnknownOutcome::Resend, UnknownOutcome::Hold];
-
-/// An event of a provider about a message, and about one address if that is not empty.
-pub fn event(id: MessageId, provider: &str, kind: DeliveryEventKind, address: &str) -> IncomingEvent {
-    let bounce = Bounce { permanent: true, reason: BounceReason::Other };
-    IncomingEvent {
-        event: DeliveryEvent {
-            kind,
-            bounce: (kind == DeliveryEventKind::Bounced).then_some(bounce),
-            cause: None,
-            at: OffsetDateTime::now_utc(),
-            recipient: EmailAddress::parse(address).ok(),
-            provider: ProviderName::new(provider),
-            code: String::new(),
-            detail: String::new(),
-        },
-        deduplication_key: String::new(),
-        message_id: Some(id),
-        provider_message_id: None,
-    }
-}
 
 async fn report(db: &Database, claimed: &ClaimedMessage, provider: &str, kind: DeliveryEventKind, address: &str) {
     record(db, vec![event(claimed.lease.id, provider, kind, address)]).await;

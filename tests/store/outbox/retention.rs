@@ -12,10 +12,11 @@ use postrider::{
 };
 use sqlx::Connection;
 
-use super::{DAY, Draft, HOUR, attempt, claim, let_delays_pass, settlement};
+use super::let_delays_pass;
 use crate::support::{
     app::TestApp,
     caller::until,
+    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
     postgres::Database,
     problems::{listed, problems},
     setup::Setup,

@@ -20,12 +20,12 @@ use sqlx::Connection;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{
-    DAY, Draft, attempt, claim, let_delays_pass,
+    let_delays_pass,
     retention::{days, make_day, retention, turn},
-    settlement,
 };
 use crate::support::{
     caller::{PATIENCE, until},
+    outbox::{DAY, Draft, attempt, claim, settlement},
     postgres::Database,
 };
 

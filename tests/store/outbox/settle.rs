@@ -11,10 +11,12 @@ use postrider::{
 };
 use tokio::task::JoinSet;
 
-use super::{
-    Draft, SECOND, attempt, begin, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement, settlement_of,
+use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
+use crate::support::{
+    outbox::{Draft, SECOND, attempt, claim, settlement, settlement_of},
+    postgres::Database,
+    statements::StatementCounter,
 };
-use crate::support::{postgres::Database, statements::StatementCounter};
 
 async fn status(db: &Database, id: MessageId) -> MessageStatus {
     db.outbox.status(&[id], None).await.unwrap().remove(0)

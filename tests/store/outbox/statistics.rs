@@ -14,8 +14,12 @@ use postrider::{
 };
 use time::OffsetDateTime;
 
-use super::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement};
-use crate::support::{caller::until, postgres::Database, statements::StatementCounter};
+use crate::support::{
+    caller::until,
+    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement},
+    postgres::Database,
+    statements::StatementCounter,
+};
 
 async fn write(store: &Store) {
     StatisticsWriter::new(store.statistics.clone()).write().await.unwrap();

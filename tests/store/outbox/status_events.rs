@@ -12,11 +12,12 @@ use postrider::{
     },
 };
 
-use super::{
-    DAY, Draft, HOUR, attempt, begin, claim, claimed_one, erase::erase, let_leases_run_out, settle::taken_over,
-    settlement, settlement_of,
+use super::{begin, claimed_one, erase::erase, let_leases_run_out, settle::taken_over};
+use crate::support::{
+    caller::until,
+    outbox::{DAY, Draft, HOUR, attempt, claim, settlement, settlement_of},
+    postgres::Database,
 };
-use crate::support::{caller::until, postgres::Database};
 
 /// The advisory lock under which events get their positions.
 const EVENT_POSITIONS: i64 = 0x0070_6f73_7472_696e;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use postrider::{devtools::sandbox::postgres::Postgres, email::delivery::Status, store::Outbox};
 use sqlx::Connection;
 
-use super::Draft;
-use crate::support::{app::TestApp, caller::email_to, own_server::from_template, postgres::Database, setup::Setup};
+use crate::support::{
+    app::TestApp, caller::email_to, outbox::Draft, own_server::from_template, postgres::Database, setup::Setup,
+};
 
 /// How many pages a count reads, as Postgres reports.
 async fn pages_read(db: &Database) -> i64 {

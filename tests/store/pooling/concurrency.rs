@@ -21,9 +21,9 @@ use postrider::{
 use tokio::task::JoinSet;
 
 use super::{BOTH, Neighbour, Pooled, claim_of};
-use crate::{
-    store::outbox::{Draft, attempt, settlement},
-    support::pgbouncer::SHARED,
+use crate::support::{
+    outbox::{Draft, attempt, settlement},
+    pgbouncer::SHARED,
 };
 
 const TASKS: usize = 300;

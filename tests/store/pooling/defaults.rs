@@ -12,9 +12,9 @@ use postrider::{
 };
 
 use super::{BOTH, Pooled, claim_of};
-use crate::{
-    store::outbox::{Draft, attempt, settlement},
-    support::postgres::Database,
+use crate::support::{
+    outbox::{Draft, attempt, settlement},
+    postgres::Database,
 };
 
 /// A database with the worst defaults, and with tables of our names in its `search_path`.

@@ -7,9 +7,9 @@ use postrider::{
 };
 
 use super::{BOTH, Pooled, claim_of};
-use crate::{
-    store::outbox::{Draft, attempt, settlement},
-    support::postgres::Database,
+use crate::support::{
+    outbox::{Draft, attempt, settlement},
+    postgres::Database,
 };
 
 /// Names that are misread if they are not quoted.

@@ -14,14 +14,12 @@ use time::OffsetDateTime;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{BOTH, Pooled, claim_of};
-use crate::{
-    store::outbox::{Draft, attempt, settlement},
-    support::{
-        app::TestApp,
-        caller::{emails, has_unknown, until},
-        process::Process,
-        setup::Setup,
-    },
+use crate::support::{
+    app::TestApp,
+    caller::{emails, has_unknown, until},
+    outbox::{Draft, attempt, settlement},
+    process::Process,
+    setup::Setup,
 };
 
 fn word(pooling: Pooling) -> &'static str {

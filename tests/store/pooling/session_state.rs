@@ -11,15 +11,13 @@ use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
 use tokio::task::JoinSet;
 
 use super::{BOTH, Neighbour, Pooled, claim_of};
-use crate::{
-    store::outbox::Draft,
-    support::{
-        caller::{email_to, until},
-        intake_source::reading_by,
-        pgbouncer::{Pgbouncer, SHARED},
-        postgres::Database,
-        process::Process,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    intake_source::reading_by,
+    outbox::Draft,
+    pgbouncer::{Pgbouncer, SHARED},
+    postgres::Database,
+    process::Process,
 };
 
 /// Checks that every connection of the pooler returns that value.

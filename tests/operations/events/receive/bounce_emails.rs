@@ -7,14 +7,14 @@ use postrider::{email::message::MessageId, proto::v1::Status};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::{
-    Account, Kind, Sent,
-    bodies::{Fact, UNKNOWN_USER},
-    email_to_all, now,
-    particulars::suspended_at,
-    signing::{PASSWORD, SECRET, standard_webhook},
-};
+use super::{Account, Kind, UNKNOWN_USER, email_to_all, particulars::suspended_at};
 use crate::support::{
+    events::{
+        Sent,
+        bodies::Fact,
+        now,
+        signing::{PASSWORD, SECRET, standard_webhook},
+    },
     postfix::Postfix,
     program::{CommandOutput, postrider, run_with_input},
 };

@@ -7,13 +7,16 @@ use proptest::{
 };
 use serde_json::{Value, json};
 
-use super::{
-    Account, Kind, Sent,
-    bodies::{Fact, UNKNOWN_USER},
-    now,
-    signing::{Post, Signer},
+use super::{Account, Kind, UNKNOWN_USER};
+use crate::support::{
+    events::{
+        Sent,
+        bodies::Fact,
+        now,
+        signing::{Post, Signer},
+    },
+    generated,
 };
-use crate::support::generated;
 
 const KINDS: [Kind; 7] =
     [Kind::Http, Kind::Sendgrid, Kind::Mailgun, Kind::Postmark, Kind::Resend, Kind::Ses, Kind::Brevo];

@@ -3,13 +3,16 @@
 use postrider::{app::App, proto::v1::Status};
 use serde_json::{Value, json};
 
-use super::{
-    Account, Kind, Sent,
-    bodies::{Fact, UNKNOWN_USER},
-    now,
-    signing::{Post, Signer},
+use super::{Account, Kind, UNKNOWN_USER};
+use crate::support::{
+    database_relay::DatabaseRelay,
+    events::{
+        Sent,
+        bodies::Fact,
+        now,
+        signing::{Post, Signer},
+    },
 };
-use crate::support::database_relay::DatabaseRelay;
 
 const DAY: i64 = 24 * 3600;
 

@@ -10,13 +10,15 @@ use tokio::{
     time::timeout,
 };
 
-use super::{
-    Account, Kind,
-    bodies::{Fact, UNKNOWN_USER, merge},
-    now,
-    signing::{PASSWORD, standard_webhook},
+use super::{Account, Kind, UNKNOWN_USER};
+use crate::support::{
+    caller::{PATIENCE, until},
+    events::{
+        bodies::{Fact, merge},
+        now,
+        signing::{PASSWORD, standard_webhook},
+    },
 };
-use crate::support::caller::{PATIENCE, until};
 
 /// The first line of the response; empty if the connection is closed without one.
 async fn status_line(stream: TcpStream) -> String {

@@ -4,14 +4,14 @@ use postrider::{config, proto::v1::Status};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{
-    Account, Kind,
-    bodies::{UNKNOWN_USER, merge, rfc3339},
-    in_short, now,
-    signing::{PASSWORD, Post, SECRET, standard_webhook},
-};
+use super::{Account, Kind, UNKNOWN_USER, in_short};
 use crate::support::{
     caller::{email_to, history, until},
+    events::{
+        bodies::{merge, rfc3339},
+        now,
+        signing::{PASSWORD, Post, SECRET, standard_webhook},
+    },
     installed::repository,
     postgres::Database,
     process::Process,

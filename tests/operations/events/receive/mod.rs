@@ -1,6 +1,5 @@
 //! Providers post events to the listener of a running service.
 
-pub mod bodies;
 mod bounce_emails;
 mod by_machine;
 mod conformance;
@@ -8,7 +7,6 @@ mod listener;
 mod mapped;
 mod particulars;
 mod settings;
-pub mod signing;
 
 use std::net::SocketAddr;
 
@@ -19,36 +17,20 @@ use postrider::{
 };
 use serde_json::{Value, json};
 
-use self::{
-    bodies::Report,
-    signing::{Post, Signing},
-};
-use crate::{
-    provider::http_api::{brevo, gateway, mailgun, mappings, postmark, resend, sendgrid, ses, smtp},
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        http_peer::{Behaviour, HttpPeer, response},
-        setup::Setup,
-        smtp_peer::SmtpPeer,
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    events::{
+        CLOSE, EventFormat, Sent,
+        bodies::{Fact, Report},
+        now,
+        signing::{PASSWORD, Post, Signer, Signing, sns_certificate, sns_message},
     },
+    http_peer::{Behaviour, HttpPeer, response},
+    providers::{brevo, gateway, mailgun, mappings, postmark, resend, sendgrid, ses, smtp},
+    setup::Setup,
+    smtp_peer::SmtpPeer,
 };
-
-/// How a kind of provider reports events. Each is in the provider's file in `tests/provider/http_api`.
-pub struct EventFormat {
-    /// Adds the settings of its events to the provider "mail". The text is the URL of the test's SNS server.
-    pub settings: fn(Setup, &str) -> Setup,
-    /// The response that accepts an email, with this ID in the provider's own form.
-    pub acceptance: fn(&str) -> Behaviour,
-    /// What the provider echoes in events, from the body of our request or from our SMTP commands.
-    pub custom_fields: fn(&str) -> Value,
-    /// One event.
-    pub event: fn(&Report<'_>) -> Value,
-    /// The request that posts events.
-    pub post: fn(&Signing<'_>) -> Post,
-    /// Whether a request can have several events.
-    pub has_batches: bool,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -87,7 +69,7 @@ impl Kind {
 }
 
 /// A service with the provider "mail", and the servers of that provider.
-pub struct Account {
+struct Account {
     kind: Kind,
     setup: Setup,
     app: TestApp,
@@ -95,15 +77,6 @@ pub struct Account {
     relay: SmtpPeer,
     sns: HttpPeer,
     client: reqwest::Client,
-}
-
-/// What a provider knows of an email that it accepted.
-#[derive(Clone)]
-pub struct Sent {
-    pub id: String,
-    pub to: Vec<String>,
-    /// The part of our request that the provider echoes in events.
-    pub custom: Value,
 }
 
 impl Account {
@@ -115,7 +88,7 @@ impl Account {
     async fn start_with(kind: Kind, change: impl FnOnce(Setup) -> Setup) -> Self {
         let api = HttpPeer::start(&["first", "later"].map(kind.format().acceptance)).await;
         let relay = SmtpPeer::start([]).await;
-        let certificate = if kind == Kind::Ses { signing::sns_certificate() } else { "" };
+        let certificate = if kind == Kind::Ses { sns_certificate() } else { "" };
         let sns = HttpPeer::start(&[Behaviour::Answer(response(200, CLOSE, certificate))]).await;
         let setup = Setup::new().set("events.listen", "127.0.0.1:0").set("server.call_timeout", "2m");
         let setup = match kind {
@@ -149,6 +122,34 @@ impl Account {
             _ => String::from_utf8_lossy(&self.api.request().await.body).into_owned(),
         };
         (self.kind.format().custom_fields)(&sent)
+    }
+
+    /// An event about the first recipient.
+    fn event(&self, sent: &Sent, fact: Fact) -> Value {
+        self.event_at(sent, &sent.to[0], fact, now())
+    }
+
+    fn event_at(&self, sent: &Sent, recipient: &str, fact: Fact, at: i64) -> Value {
+        let reply = match fact {
+            Fact::Delivered => "250 2.0.0 Ok",
+            Fact::Delayed => "451 4.3.0 Try again later",
+            Fact::HardBounce(reply) => reply,
+            Fact::Complained | Fact::Opened => "",
+        };
+        (self.kind.format().event)(&Report { sent, recipient, fact, reply, at, id: rand::random() })
+    }
+
+    fn signed(&self, events: &[Value]) -> Post {
+        self.signed_by(Signer::Provider, now(), events)
+    }
+
+    fn signed_by(&self, signer: Signer, at: i64, events: &[Value]) -> Post {
+        let password = [PASSWORD, "the-secret-of-a-stranger"][signer as usize];
+        (self.kind.format().post)(&Signing { sns_url: &self.sns.base(), signer, password, at, events })
+    }
+
+    fn sns_message(&self, signer: Signer, fields: &Value) -> Post {
+        sns_message(&self.sns.base(), signer, fields)
     }
 
     async fn post(&self, post: &Post) -> (u16, Value) {
@@ -196,20 +197,10 @@ impl Account {
     }
 }
 
+const UNKNOWN_USER: Fact = Fact::HardBounce("550 5.1.1 User unknown");
+
 /// The longest mailbox name that is allowed.
 const BOUNCES: &str = "bounces-of-shop@shop.example";
-
-pub const CLOSE: &str = "Connection: close\r\n";
-
-/// A response that accepts an email.
-pub fn accepted(body: &Value) -> Behaviour {
-    Behaviour::Answer(response(200, &format!("{CLOSE}Content-Type: application/json\r\n"), &body.to_string()))
-}
-
-/// The JSON body of our request.
-pub fn parsed(body: &str) -> Value {
-    serde_json::from_str(body).unwrap()
-}
 
 fn mailbox(address: impl AsRef<str>) -> Mailbox {
     Mailbox { address: address.as_ref().to_owned(), name: String::new() }
@@ -224,8 +215,4 @@ fn email_to_all(to: &[impl AsRef<str>]) -> SendEmailRequest {
 /// "Delivered", or for a bounce "Bounced MailboxFull", followed by its cause.
 fn in_short(event: &DeliveryEvent) -> String {
     format!("{:?} {:?} {:?}", event.kind(), event.bounce_reason(), event.cause()).replace(" Unspecified", "")
-}
-
-fn now() -> i64 {
-    time::OffsetDateTime::now_utc().unix_timestamp()
 }

@@ -4,14 +4,14 @@ use postrider::{email::delivery::ProviderName, provider::health::ProviderMode};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::{
-    Account, CLOSE, Kind, Sent,
-    bodies::{Fact, UNKNOWN_USER, merge},
-    mailbox,
-    signing::{CERTIFICATE_PATH, Signer, TOPIC, sns_certificate},
-};
+use super::{Account, Kind, UNKNOWN_USER, mailbox};
 use crate::support::{
     caller::{email_to, until},
+    events::{
+        CLOSE, Sent,
+        bodies::{Fact, merge},
+        signing::{CERTIFICATE_PATH, Signer, TOPIC, sns_certificate},
+    },
     http_peer::{Behaviour, HttpPeer, response},
     process::Process,
 };

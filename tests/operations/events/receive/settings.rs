@@ -2,12 +2,11 @@
 
 use postrider::config;
 
-use super::{
-    Account, Kind,
-    bodies::UNKNOWN_USER,
-    signing::{PASSWORD, SECRET},
+use super::{Account, Kind, UNKNOWN_USER};
+use crate::support::{
+    app::TestApp,
+    events::signing::{PASSWORD, SECRET},
 };
-use crate::support::app::TestApp;
 
 #[test]
 fn settings_that_cannot_authenticate_events_are_refused() {

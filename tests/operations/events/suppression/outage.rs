@@ -7,11 +7,11 @@ use postrider::{
 };
 
 use crate::{
-    operations::events::reports::{command, record},
-    store::outbox::reported::event,
+    operations::events::reports::command,
     support::{
         app::TestApp,
         caller::email_to,
+        events::reports::{event, record},
         problems::{listed, not_listed},
         program::run,
         setup::Setup,

@@ -7,12 +7,14 @@ use tempfile::NamedTempFile;
 use tokio::net::{TcpListener, TcpSocket};
 
 use crate::{
-    provider::http_api::{
-        Behaviour, HttpPeer, JSON, KEY, Subject, Way, build, health, response, send_request, subject::SUBJECTS, to_one,
-    },
+    provider::http_api::{Behaviour, HttpPeer, build, health, response, send_request, to_one},
     support::{
         certificates::TestCa,
         checks::{detail, steps},
+        providers::{
+            JSON, KEY, Way,
+            subject::{SUBJECTS, Subject},
+        },
     },
 };
 

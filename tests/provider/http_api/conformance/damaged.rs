@@ -22,13 +22,16 @@ use time::OffsetDateTime;
 
 use super::mime_email::{addressing, mime, texts};
 use crate::{
-    provider::http_api::{
-        Way, all_recipients, build,
-        subject::{SUBJECTS, Subject},
+    provider::{
+        http_api::{all_recipients, build},
+        smtp,
     },
-    provider::smtp,
     support::{
         http_peer::{Behaviour, HttpPeer, Received},
+        providers::{
+            Way,
+            subject::{SUBJECTS, Subject},
+        },
         smtp_peer::{Script, SmtpPeer, say},
         specimen::send_request,
     },

@@ -10,13 +10,14 @@ use serde_json::Value;
 
 use super::damaged::{Damage, Specimen};
 use crate::{
-    provider::http_api::{
-        Way, build, gateway, graph, mailgun, postmark, resend, sendgrid, sent, ses,
-        subject::{SUBJECTS, Subject},
-    },
+    provider::http_api::{build, mailgun, sent},
     support::{
         http_peer::{Behaviour, HttpPeer, Received, response},
         original::{self, ENVELOPE, MESSAGE_ID, PDF, REQUIREMENTS, STRANGER},
+        providers::{
+            self, Way, gateway, graph, postmark, resend, sendgrid, ses,
+            subject::{SUBJECTS, Subject},
+        },
         specimen::send_request,
     },
 };
@@ -168,7 +169,7 @@ async fn an_acceptance_names_the_repairs_that_its_provider_needed() {
         (&sendgrid::SUBJECT, cron, "repeated headers joined or left out", r#""X-Cron-Env":"<A=1>, <B=2>""#),
         (&postmark::SUBJECT, cron, "", r#""Value":"<B=2>""#),
         (&postmark::SUBJECT, long, "subject cut", r#"label la""#),
-        (&mailgun::SUBJECT, long, "long header folded", "label\r\n label"),
+        (&providers::mailgun::SUBJECT, long, "long header folded", "label\r\n label"),
         (&postmark::SUBJECT, empty, "line end added to an empty file", r#""Content":"Cg==""#),
         (&graph::SUBJECT, empty, "", "orders.csv"),
         (&resend::SUBJECT, |it| it.remove("Subject"), "subject added", r#""subject":"(no subject)""#),

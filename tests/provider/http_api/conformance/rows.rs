@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use End::{Certified, Does, Interrupts, Late, Nobody, Outlasts, Redirects};
 use postrider::email::message::UnknownOutcome::{self, Hold, Resend};
 
-use super::{super::Subject, HttpPeer, Way, build, message, send, send_request, uniform};
+use super::{HttpPeer, build, message, send, send_request, uniform};
 use crate::support::{
     certificates::certificates,
     http_peer::{Behaviour, response},
+    providers::{Way, subject::Subject},
 };
 
 pub struct Row {
@@ -36,8 +38,6 @@ enum End {
     /// No server.
     Nobody,
 }
-
-use End::{Certified, Does, Interrupts, Late, Nobody, Outlasts, Redirects};
 
 const fn row(name: &'static str, unknown: UnknownOutcome, end: End, expected: &'static str) -> Row {
     Row { name, unknown, end, expected }

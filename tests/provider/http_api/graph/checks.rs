@@ -3,11 +3,15 @@
 use postrider::email::delivery::Check;
 use serde_json::json;
 
-use super::{DENIED, SUBJECT, account, issued, jwt, permitted, refusal};
+use super::{DENIED, issued, jwt, permitted};
 use crate::{
-    provider::http_api::{Behaviour, HttpPeer, JSON, Way, build, health, response, send_request, summary, to_one},
+    provider::http_api::{Behaviour, HttpPeer, build, health, response, send_request, summary, to_one},
     support::{
         checks::{detail, steps},
+        providers::{
+            JSON, Way,
+            graph::{SUBJECT, account, refusal},
+        },
         token_server::MAILBOX,
     },
 };

@@ -5,13 +5,14 @@ use postrider::{
     proto::v1::{Attachment, DeliveryEventKind, Status},
 };
 
-use super::{DENIED, SUBJECT, issued, permitted, refusal};
+use super::{DENIED, issued, permitted};
 use crate::{
     provider::http_api::{Behaviour, HttpPeer, response},
     support::{
         app::TestApp,
         caller::{email_to, emails, history},
         program::{postrider, run_with_input},
+        providers::graph::{SUBJECT, refusal},
         setup::Setup,
         smtp_peer::SmtpPeer,
     },

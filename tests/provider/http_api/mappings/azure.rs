@@ -5,19 +5,24 @@ use std::time::Duration;
 use postrider::proto::v1::{SendEmailRequest, Status};
 use serde_json::json;
 
-use super::{add, assert_checks, settings, with_every_field};
+use super::{assert_checks, with_every_field};
 use crate::{
-    provider::http_api::{JSON, Subject, response, sent, verdicts::assert_verdicts},
+    provider::http_api::{response, sent, verdicts::assert_verdicts},
     support::{
         app::TestApp,
         caller::email_to,
         http_peer::{Behaviour, HttpPeer},
+        providers::{
+            JSON,
+            mappings::{add, settings},
+            subject::Subject,
+        },
         setup::Setup,
         token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
     },
 };
 
-pub const SUBJECT: Subject = Subject {
+const SUBJECT: Subject = Subject {
     kind: "azure",
     settings: |way| settings("azure", way),
     accept: || response(202, JSON, r#"{"id":"id-1","status":"Running","error":null}"#),

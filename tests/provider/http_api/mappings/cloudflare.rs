@@ -3,13 +3,16 @@
 use postrider::email::{delivery::OutcomeClass, message::EmailHeader};
 use serde_json::json;
 
-use super::{assert_checks, settings, with_every_field};
+use super::{assert_checks, with_every_field};
 use crate::{
     provider::http_api::{
-        Behaviour, HttpPeer, JSON, Subject, Way, all_recipients, build, response, send_request, sent, to_one,
+        Behaviour, HttpPeer, all_recipients, build, response, send_request, sent, to_one,
         verdicts::{assert_verdicts, assert_verdicts_for},
     },
-    support::specimen::{attachment, mailbox},
+    support::{
+        providers::{JSON, Way, mappings::settings, subject::Subject},
+        specimen::{attachment, mailbox},
+    },
 };
 
 pub const SUBJECT: Subject = Subject {

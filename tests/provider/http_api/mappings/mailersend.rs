@@ -3,28 +3,17 @@
 use postrider::email::message::EmailHeader;
 use serde_json::json;
 
-use super::{assert_checks, settings};
-use crate::provider::http_api::{
-    JSON, Subject, carried_by_all, response, sent, to_one,
-    verdicts::{assert_verdicts, assert_verdicts_for},
+use super::assert_checks;
+use crate::{
+    provider::http_api::{
+        carried_by_all, sent, to_one,
+        verdicts::{assert_verdicts, assert_verdicts_for},
+    },
+    support::providers::{
+        JSON,
+        mappings::mailersend::{SUBJECT, UNAUTHENTICATED, refusal},
+    },
 };
-
-pub const SUBJECT: Subject = Subject {
-    kind: "mailersend",
-    settings: |way| settings("mailersend", way),
-    // The empty body has the type of a web page.
-    accept: || response(202, "content-type: text/html; charset=UTF-8\r\nX-Message-Id: id-1\r\n", ""),
-    accept_status: 202,
-    refuse: || response(422, JSON, &refusal("subject", "The subject field is required.")),
-    bad_credentials: || response(401, JSON, UNAUTHENTICATED),
-    throttle_body: r#"{"message":"Too Many Attempts."}"#,
-};
-
-const UNAUTHENTICATED: &str = r#"{"message":"Unauthenticated."}"#;
-
-fn refusal(field: &str, text: &str) -> String {
-    json!({"message": "The given data was invalid.", "errors": {field: [text]}}).to_string()
-}
 
 fn suppressed(warning: &str, address: &str) -> String {
     json!({"warnings": [{"type": warning, "recipients": [{"email": address, "reasons": ["blocklisted"]}]}]}).to_string()

@@ -1,77 +1,23 @@
-//! The mapping for Mailjet: its requests, the outcomes of responses, and the format of its events.
+//! The mapping for Mailjet: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::email::message::EmailHeader;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{assert_checks, settings};
+use super::assert_checks;
 use crate::{
-    operations::events::receive::{
-        EventFormat, accepted,
-        bodies::{Fact, Report, merge},
-        parsed,
-        signing::{PASSWORD, Post},
-    },
     provider::http_api::{
-        JSON, Subject, carried_by_all, response, sent, to_one,
+        carried_by_all, sent, to_one,
         verdicts::{assert_verdicts, assert_verdicts_for},
     },
-    support::specimen::mailbox,
-};
-
-pub const SUBJECT: Subject = Subject {
-    kind: "mailjet",
-    settings: |way| settings("mailjet", way),
-    accept: || response(200, JSON, &success(FIRST_ID).to_string()),
-    accept_status: 200,
-    refuse: || response(400, JSON, &refusal("send-0011", "Header cannot be customized", "Headers[\"Date\"]")),
-    bad_credentials: || response(401, JSON, WRONG_KEY),
-    throttle_body: "",
-};
-
-/// An odd number above 2^53, which a floating-point number would change.
-const FIRST_ID: u64 = 576_460_765_503_091_475;
-
-const WRONG_KEY: &str =
-    r#"{"ErrorCode":"mj-0015","StatusCode":401,"ErrorMessage":"API key authentication/authorization failure."}"#;
-
-fn success(id: u64) -> Value {
-    let to =
-        json!({"Email": "anna@example.com", "MessageUUID": "c7b0201f-29ab-4f01-b42a-8d437201397d", "MessageID": id});
-    json!({"Messages": [{"Status": "success", "CustomID": "", "To": [to], "Cc": [], "Bcc": []}]})
-}
-
-fn refusal(code: &str, message: &str, field: &str) -> String {
-    let error = json!({"ErrorCode": code, "ErrorMessage": message, "ErrorRelatedTo": [field]});
-    json!({"Messages": [{"Status": "error", "Errors": [error]}]}).to_string()
-}
-
-pub const EVENTS: EventFormat = EventFormat {
-    settings: |setup, _| setup.set("providers.mail.events.secret", PASSWORD),
-    acceptance: |id| accepted(&success(if id == "first" { FIRST_ID } else { FIRST_ID + 1 })),
-    custom_fields: |body| parsed(body)["Messages"][0]["CustomID"].clone(),
-    event,
-    post: |signing| {
-        let pair = BASE64_STANDARD.encode(format!("mailjet:{}", signing.password));
-        let body = if signing.events.len() == 1 { signing.first() } else { signing.all() };
-        Post::new(body).with("authorization", format!("Basic {pair}"))
+    support::{
+        providers::{
+            JSON,
+            mappings::mailjet::{FIRST_ID, SUBJECT, refusal},
+        },
+        specimen::mailbox,
     },
-    has_batches: true,
 };
-
-fn event(report: &Report<'_>) -> Value {
-    let event = json!({
-        "event": report.word(["sent", "bounce", "bounce", "spam", "open"]), "time": report.at, "MessageID": FIRST_ID,
-        "email": report.recipient, "CustomID": report.sent.custom.as_str().unwrap_or(""), "Payload": "",
-    });
-    let details = match report.fact {
-        Fact::Delivered => json!({"smtp_reply": format!("sent ({})", report.reply)}),
-        Fact::Delayed => json!({"hard_bounce": false, "error": "greylisted", "comment": report.reply}),
-        Fact::HardBounce(reply) => json!({"hard_bounce": true, "error": "user unknown", "comment": reply}),
-        Fact::Complained | Fact::Opened => Value::Null,
-    };
-    merge(event, &details)
-}
 
 #[tokio::test]
 async fn empty_fields_and_reserved_headers_are_left_out_and_repeated_headers_are_joined() {

@@ -2,13 +2,16 @@
 
 use serde_json::json;
 
-use super::{assert_checks, settings, with_every_field};
-use crate::provider::http_api::{
-    JSON, Subject, response, sent,
-    verdicts::{assert_verdicts, assert_verdicts_for},
+use super::{assert_checks, with_every_field};
+use crate::{
+    provider::http_api::{
+        response, sent,
+        verdicts::{assert_verdicts, assert_verdicts_for},
+    },
+    support::providers::{JSON, mappings::settings, subject::Subject},
 };
 
-pub const SUBJECT: Subject = Subject {
+const SUBJECT: Subject = Subject {
     kind: "smtp2go",
     settings: |way| settings("smtp2go", way),
     accept: || response(200, JSON, &result(4, &[])),

@@ -10,13 +10,11 @@ use tokio::{
 };
 
 use super::site::{GONE, IN_TIME, Relay, Sent, Site};
-use crate::{
-    operations::events::receive::signing::SECRET,
-    support::{
-        caller::{PATIENCE, email_to, until},
-        problems::{not_listed, problems},
-        program::{postrider, run_with_input},
-    },
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    events::signing::SECRET,
+    problems::{not_listed, problems},
+    program::{postrider, run_with_input},
 };
 
 /// The promise for an email whose first provider fails.

@@ -13,17 +13,15 @@ use serde_json::json;
 use time::OffsetDateTime;
 use tokio::net::TcpStream;
 
-use crate::{
-    operations::events::receive::signing::SECRET,
-    support::{
-        caller::{email_to, until},
-        mail_server::{MailServer, Software},
-        port::ReservedPort,
-        postgres::Database,
-        problems::{listed, problems},
-        process::Process,
-        setup::Setup,
-    },
+use crate::support::{
+    caller::{email_to, until},
+    events::signing::SECRET,
+    mail_server::{MailServer, Software},
+    port::ReservedPort,
+    postgres::Database,
+    problems::{listed, problems},
+    process::Process,
+    setup::Setup,
 };
 
 /// The time from the call that sends an email to its delivery. A mistake costs a minute or more.

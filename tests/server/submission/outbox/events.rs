@@ -6,13 +6,11 @@ use postrider::{
 };
 
 use super::{System, content, email};
-use crate::{
-    operations::events::receive::signing::SECRET,
-    support::{
-        original::{ENVELOPE, MAIL_FROM, MESSAGE_ID, STRANGER},
-        program::{postrider, run_with_input},
-        setup::Setup,
-    },
+use crate::support::{
+    events::signing::SECRET,
+    original::{ENVELOPE, MAIL_FROM, MESSAGE_ID, STRANGER},
+    program::{postrider, run_with_input},
+    setup::Setup,
 };
 
 fn with_events(setup: Setup) -> Setup {

@@ -11,13 +11,11 @@ use postrider::{
 use serde_json::{Value, json};
 
 use super::{System, content, email, original_of};
-use crate::{
-    server::console::visitor::Visitor,
-    support::{
-        caller::until,
-        original::{self, ENVELOPE, MAIL_FROM, PDF, STRANGER},
-        program::{postrider, run},
-    },
+use crate::support::{
+    caller::until,
+    original::{self, ENVELOPE, MAIL_FROM, PDF, STRANGER},
+    program::{postrider, run},
+    visitor::Visitor,
 };
 
 async fn show(system: &System, arguments: &[&str]) -> String {

@@ -8,7 +8,6 @@ use ring::hmac;
 use serde_json::{Value, json};
 
 use super::{
-    Account,
     bodies::{merge, rfc3339},
     now,
 };
@@ -17,12 +16,12 @@ pub const PASSWORD: &str = "the-secret-of-this-test!";
 /// The same bytes in the form of Standard Webhooks.
 pub const SECRET: &str = "whsec_dGhlLXNlY3JldC1vZi10aGlzLXRlc3Qh";
 pub const TOPIC: &str = "arn:aws:sns:eu-central-1:123456789012:ses-events";
-pub(super) const CERTIFICATE_PATH: &str = "/SimpleNotificationService-9c6465fa7f48.pem";
+pub const CERTIFICATE_PATH: &str = "/SimpleNotificationService-9c6465fa7f48.pem";
 
 #[derive(Clone)]
 pub struct Post {
-    pub(super) headers: Vec<(String, String)>,
-    pub(super) body: String,
+    pub headers: Vec<(String, String)>,
+    pub body: String,
 }
 
 #[derive(Clone, Copy)]
@@ -65,21 +64,6 @@ pub fn sns_certificate() -> &'static str {
         rcgen::CertificateParams::new(["sns.example".to_owned()]).unwrap().self_signed(&RSA_KEYS[0]).unwrap().pem()
     });
     &PEM
-}
-
-impl Account {
-    pub(super) fn signed(&self, events: &[Value]) -> Post {
-        self.signed_by(Signer::Provider, now(), events)
-    }
-
-    pub(super) fn signed_by(&self, signer: Signer, at: i64, events: &[Value]) -> Post {
-        let password = [PASSWORD, "the-secret-of-a-stranger"][signer as usize];
-        (self.kind.format().post)(&Signing { sns_url: &self.sns.base(), signer, password, at, events })
-    }
-
-    pub(super) fn sns_message(&self, signer: Signer, fields: &Value) -> Post {
-        sns_message(&self.sns.base(), signer, fields)
-    }
 }
 
 /// A notification, with these fields changed before it is signed.
@@ -145,11 +129,11 @@ pub fn standard_webhook(prefix: &str, password: &str, at: i64, body: String) -> 
         .with(&format!("{prefix}-signature"), format!("v1,b2xkIGtleQ== v1,{signature}"))
 }
 
-pub fn mac(key: &str, text: &str) -> hmac::Tag {
+pub(crate) fn mac(key: &str, text: &str) -> hmac::Tag {
     hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), text.as_bytes())
 }
 
-pub fn unique() -> String {
+pub(crate) fn unique() -> String {
     format!("{:032x}", rand::random::<u128>())
 }
 

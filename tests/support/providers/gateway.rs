@@ -3,12 +3,15 @@
 use postrider::config::{self, HttpProvider, ProviderKind};
 use serde_json::{Value, json};
 
-use super::{JSON, KEY, Subject, Way, response};
-use crate::operations::events::receive::{
-    EventFormat, accepted,
-    bodies::{Report, rfc3339},
-    parsed,
-    signing::{SECRET, standard_webhook},
+use super::{JSON, KEY, Way, subject::Subject};
+use crate::support::{
+    events::{
+        EventFormat, accepted,
+        bodies::{Report, rfc3339},
+        parsed,
+        signing::{SECRET, standard_webhook},
+    },
+    http_peer::response,
 };
 
 pub const SUBJECT: Subject = Subject {

@@ -3,8 +3,7 @@
 use reqwest::{Method, RequestBuilder, header::HeaderMap, redirect::Policy};
 use url::form_urlencoded::Serializer;
 
-use super::url;
-use crate::support::app::TestApp;
+use super::app::TestApp;
 
 #[derive(Clone)]
 pub struct Visitor {
@@ -116,4 +115,8 @@ impl Answer {
     fn token(&self) -> String {
         self.body.split_once(r#"name="token" value=""#).expect("a form").1.split('"').next().unwrap().to_owned()
     }
+}
+
+pub fn url(app: &TestApp, page: &str) -> String {
+    format!("http://{}/console/{page}", app.web_address())
 }

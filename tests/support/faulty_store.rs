@@ -14,7 +14,7 @@ use postrider::store::{Outbox, Store, content_store::ContentStore};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::{net::TcpListener, task::JoinHandle};
 
-use crate::support::{postgres::Database, setup::Setup};
+use super::{postgres::Database, setup::Setup};
 
 const ETAG: (&str, &str) = ("etag", "\"1\"");
 

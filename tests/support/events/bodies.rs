@@ -4,7 +4,7 @@ use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use self::Fact::{Complained, Delayed, Delivered, HardBounce, Opened};
-use super::{Account, Sent, now};
+use super::Sent;
 
 #[derive(Clone, Copy, Debug)]
 pub enum Fact {
@@ -17,8 +17,6 @@ pub enum Fact {
     Opened,
 }
 
-pub(super) const UNKNOWN_USER: Fact = HardBounce("550 5.1.1 User unknown");
-
 pub struct Report<'a> {
     pub sent: &'a Sent,
     pub recipient: &'a str,
@@ -26,23 +24,6 @@ pub struct Report<'a> {
     pub reply: &'a str,
     pub at: i64,
     pub id: u64,
-}
-
-impl Account {
-    /// An event about the first recipient.
-    pub(super) fn event(&self, sent: &Sent, fact: Fact) -> Value {
-        self.event_at(sent, &sent.to[0], fact, now())
-    }
-
-    pub(super) fn event_at(&self, sent: &Sent, recipient: &str, fact: Fact, at: i64) -> Value {
-        let reply = match fact {
-            Delivered => "250 2.0.0 Ok",
-            Delayed => "451 4.3.0 Try again later",
-            HardBounce(reply) => reply,
-            Complained | Opened => "",
-        };
-        (self.kind.format().event)(&Report { sent, recipient, fact, reply, at, id: rand::random() })
-    }
 }
 
 impl Report<'_> {

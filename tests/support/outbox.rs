@@ -1,0 +1,233 @@
+//! Accepts, claims and settles messages directly in the outbox.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use postrider::{
+    config::{self, Dispatch, ProviderKind, SmtpProvider},
+    dispatch::{
+        chain::{Chain, ManagedProviders},
+        dispatcher::{ExpressPath, ExpressReceiver},
+    },
+    email::{
+        delivery::{
+            Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy,
+            Round, Verdict, next,
+        },
+        message::{
+            ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
+            UnknownOutcome,
+        },
+    },
+    provider::{health::registry::ProviderRegistry, registry},
+    store::{
+        AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, Notifier, Outbox,
+        Settlement,
+    },
+};
+use time::OffsetDateTime;
+use tokio_util::sync::CancellationToken;
+
+use super::postgres::Database;
+
+pub const SECOND: Duration = Duration::from_secs(1);
+pub const HOUR: Duration = Duration::from_secs(3600);
+pub const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Builds test messages.
+#[derive(Clone)]
+pub struct Draft {
+    pub client: &'static str,
+    pub chain: &'static str,
+    pub key: Option<(String, &'static str)>,
+    pub priority: Priority,
+    pub unknown_outcome: UnknownOutcome,
+    pub recipients: usize,
+    pub wait: Duration,
+    pub expire_in: Option<Duration>,
+    pub age: Duration,
+}
+
+impl Default for Draft {
+    fn default() -> Self {
+        Self {
+            client: "shop",
+            chain: "default",
+            key: None,
+            priority: Priority::Normal,
+            unknown_outcome: UnknownOutcome::Resend,
+            recipients: 1,
+            wait: Duration::ZERO,
+            expire_in: None,
+            age: Duration::ZERO,
+        }
+    }
+}
+
+impl Draft {
+    pub fn keyed(key: impl Into<String>, request: &'static str) -> Self {
+        Self { key: Some((key.into(), request)), ..Self::default() }
+    }
+
+    pub fn new_message(&self, outbox: &Outbox) -> NewMessage {
+        let accepted_at = outbox.clock().now() - self.age;
+        let mailbox = |text: String| Mailbox { name: None, address: EmailAddress::parse(&text).unwrap() };
+        let email = Email {
+            from: mailbox("billing@example.com".into()),
+            to: (0..self.recipients).map(|n| mailbox(format!("secret-{n}@example.org"))).collect(),
+            cc: Vec::new(),
+            bcc: Vec::new(),
+            reply_to: Vec::new(),
+            subject: "Invoice".into(),
+            text: Some("Please find it attached.".into()),
+            html: None,
+            attachments: Vec::new(),
+            headers: Vec::new(),
+            tags: vec!["a".into(), "b".into()],
+            metadata: BTreeMap::new(),
+            document_type: Some("INVOICE".into()),
+            origin: Default::default(),
+            repairs: Vec::new(),
+        };
+        let message = Message {
+            id: MessageId::new_at(accepted_at),
+            client: ClientId::new(self.client),
+            accepted_at,
+            correlation_id: "order-7".into(),
+            trace: TraceContext { traceparent: "00-a-b-01".into(), tracestate: "x=1".into() },
+            priority: self.priority,
+            unknown_outcome: self.unknown_outcome,
+            ignores_suppression: false,
+            sensitive: false,
+            scheduled_for: (!self.wait.is_zero()).then(|| accepted_at + self.wait),
+            expire_at: None,
+            not_through: None,
+            marked_by: None,
+            blanket_mark: None,
+            tracking_opt_outs: [].into(),
+            email,
+        };
+        NewMessage {
+            message: Arc::new(message),
+            chain: self.chain.into(),
+            idempotency: self.key.as_ref().map(|(key, request)| IdempotencyKey {
+                key: key.clone(),
+                fingerprint: request.as_bytes().to_vec(),
+                ..Default::default()
+            }),
+            send_at: accepted_at + self.wait,
+            expire_at: self.expire_in.map(|wait| accepted_at + wait),
+            give_up_at: accepted_at + 3 * DAY,
+        }
+    }
+
+    /// Accepts that many messages, and returns their ids.
+    pub async fn accept(&self, outbox: &Outbox, count: usize) -> Vec<MessageId> {
+        let messages: Vec<NewMessage> = (0..count).map(|_| self.new_message(outbox)).collect();
+        let accepted = outbox.accept(&messages).await.unwrap();
+        assert!(accepted.iter().all(|answer| *answer == AcceptResult::New), "{accepted:?}");
+        messages.iter().map(|new| new.message.id).collect()
+    }
+}
+
+/// A request for up to `limit` messages of every lane of a chain, from the beginning.
+pub async fn request_of(outbox: &Outbox, chain: &str, provider: &str, limit: usize) -> ClaimRequest {
+    let seen = outbox.list_lanes().await.unwrap().into_iter().filter(|seen| seen.lane.chain == chain);
+    let from_beginning = |seen: LaneDue| LaneClaim {
+        lane: seen.lane.id,
+        chain: seen.lane.chain,
+        provider: ProviderName::new(provider),
+        since: None,
+        limit,
+    };
+    ClaimRequest {
+        lanes: seen.map(from_beginning).collect(),
+        limit,
+        lease: 30 * SECOND,
+        max_rounds: 3,
+        idempotent: Vec::new(),
+        may_reclaim: true,
+    }
+}
+
+pub async fn request(outbox: &Outbox, limit: usize) -> ClaimRequest {
+    request_of(outbox, "default", "primary", limit).await
+}
+
+/// Claims up to that many messages from any lane. The outbox's clock may be slightly ahead of the database's, so this
+/// waits until messages that were just accepted are due.
+pub async fn claim(outbox: &Outbox, limit: usize) -> Vec<ClaimedMessage> {
+    let now = outbox.clock().now();
+    loop {
+        let claims = outbox.claim(&request(outbox, limit).await).await.unwrap();
+        let is_a_moment_behind = claims.at < now && now - claims.at < SECOND;
+        if !claims.messages.is_empty() || !is_a_moment_behind {
+            return claims.messages;
+        }
+    }
+}
+
+/// An attempt with an outcome class for each recipient.
+pub fn attempt(provider: &str, classes: &[OutcomeClass]) -> Attempt {
+    let verdict =
+        |class: OutcomeClass| Verdict::new(class, OutcomeScope::Provider, format!("code {class:?}"), "so it said");
+    let verdicts = (0u16..).zip(classes).map(|(index, &class)| (RecipientIndex(index), verdict(class))).collect();
+    Attempt {
+        provider: Some(ProviderName::new(provider)),
+        // Postgres stores microseconds.
+        started_at: OffsetDateTime::now_utc().truncate_to_microsecond(),
+        duration: Duration::from_micros(12_345),
+        recognizes_key_for: None,
+        outcome: Outcome {
+            verdicts,
+            provider_message_id: Some("their-id".into()),
+            signal: ProviderSignal::Healthy,
+            cause: None,
+        },
+        skipped: Vec::new(),
+    }
+}
+
+pub fn policy() -> RetryPolicy {
+    RetryPolicy {
+        max_rounds: 3,
+        base_delay: 60 * SECOND,
+        growth: Growth::Linear,
+        ceiling: HOUR,
+        jitter: 0.0,
+        max_deferral_retries: 2,
+        has_quick_retries: false,
+        longest_wait: 72 * HOUR,
+    }
+}
+
+/// What a dispatcher writes back after these attempts.
+pub fn settlement(claimed: &ClaimedMessage, recipients: u16, attempts: Vec<Attempt>) -> Settlement {
+    let round = Round { attempts, ..Round::default() };
+    let open = claimed.open.clone().unwrap_or_else(|| (0..recipients).map(RecipientIndex).collect());
+    let decided = next(&claimed.state, &open, &round, &policy(), OffsetDateTime::now_utc(), 0.5);
+    settlement_of(claimed, round.attempts, decided)
+}
+
+pub fn settlement_of(claimed: &ClaimedMessage, attempts: Vec<Attempt>, next: Next) -> Settlement {
+    Settlement::new(claimed.lease, claimed.state.rounds + 1, Round { attempts, ..Round::default() }, next)
+}
+
+/// The express path to a dispatcher with so many send slots, which knows the lane of the default draft and that nothing
+/// waits in it. Its provider is never called.
+pub async fn express_path(db: &Database, settings: &Dispatch, wake: &Notifier) -> (ExpressPath, ExpressReceiver) {
+    db.execute(
+        "insert into lane (chain, priority, client) values ('default', 'NORMAL', 'shop') on conflict do nothing",
+    )
+    .await;
+    let clock = db.outbox.clock();
+    let provider = config::Provider::new(ProviderKind::Smtp(SmtpProvider::new("localhost")));
+    let adapter = registry::build("primary", &provider).unwrap();
+    let providers = ManagedProviders::new([(adapter, provider)], &ProviderRegistry::default(), clock);
+    let chain = Chain::new("default", &config::Chain::from_iter(["primary"]), &providers).unwrap();
+    let chains = config::Reloadable::new(BTreeMap::from([("default".to_owned(), chain)]));
+    let (path, receiver) =
+        ExpressReceiver::new(settings, config::Settings::default().budgets(), &chains, wake, CancellationToken::new());
+    let lanes = db.outbox.list_lanes().await.unwrap().into_iter().map(|seen| LaneDue { earliest: None, ..seen });
+    receiver.refresh(lanes.collect(), clock.now());
+    (path, receiver)
+}
