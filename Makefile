@@ -24,7 +24,7 @@ CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 
 # Too slow for test-peers.
-MODEL_TEST := store::model::exhaustive::larger_worlds_have_the_same_properties
+MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help postgres program run demo test test-peers check lint-tests dist sqlx openapi \
@@ -55,12 +55,12 @@ test: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 3)
 test: export GLIBC_TUNABLES ?= glibc.malloc.hugetlb=1:glibc.malloc.top_pad=0x800000:glibc.malloc.mmap_threshold=0x2000000
 test: postgres
 	@.ci/packages openssl=openssl
-	cargo test --locked
+	cargo test --locked --no-fail-fast
 
 test-peers: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 2)
 test-peers: postgres
 	@.ci/peers
-	cargo test --locked -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
+	cargo test --locked --no-fail-fast -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
 
 check: postgres lint-tests
 	@.ci/packages shellcheck=shellcheck pyflakes3=pyflakes3
@@ -69,7 +69,7 @@ check: postgres lint-tests
 	  tests/deploy/production.sh tests/support/mail_server/*.sh deploy/examples/curl/*.sh
 	pyflakes3 deploy/examples/python/*.py tests/released/harness tests/peers/sdks tests/peers/resend_api \
 	  tests/peers/submission/with_django_accounts.py tests/delay tests/memory
-	cargo fmt --check
+	cargo fmt --all --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
 	.ci/buf
@@ -91,24 +91,24 @@ sqlx:
 	.ci/sqlx
 
 openapi:
-	POSTRIDER_TEST_REWRITE=1 cargo test --locked --test it openapi::
+	POSTRIDER_TEST_REWRITE=1 cargo test --locked --test server openapi::
 
 endurance: postgres
-	POSTRIDER_TEST_ENDURANCE=long cargo test --locked --test it endurance:: -- --include-ignored --nocapture --test-threads=1
+	POSTRIDER_TEST_ENDURANCE=long cargo test --locked --test dispatch endurance:: -- --include-ignored --nocapture --test-threads=1
 
-# The unit tests run for that many minutes, all concurrently, and then the others.
-FUZZ_MINUTES ?= 15
+# Each test program that has such tests runs them concurrently, for that many minutes.
+FUZZ_MINUTES ?= 7
 fuzz: postgres
 	POSTRIDER_TEST_FUZZ=$(FUZZ_MINUTES) cargo test --locked --no-fail-fast by_machine -- --include-ignored --nocapture --test-threads=32
 
 model:
-	cargo test --locked --test it $(MODEL_TEST) -- --ignored --nocapture
+	cargo test --locked --test store $(MODEL_TEST) -- --ignored --nocapture
 
 histories:
-	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test it generated_histories -- --nocapture
+	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test dispatch generated_histories -- --nocapture
 
 simulation:
-	cargo test --release --locked --test it $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
+	cargo test --release --locked --test dispatch $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
 
 # Ignores Cargo.lock, as `cargo install` does for users. The result depends on the day, so CI does not run it.
 newest: postgres

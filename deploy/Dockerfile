@@ -11,17 +11,24 @@ ARG BUILD_BASE=docker.io/library/rust:${RUST}-slim-trixie
 ARG DEV_BASE=docker.io/library/debian:trixie-slim
 ARG PRODUCTION_BASE=gcr.io/distroless/cc-debian13:nonroot
 
+# The workspace with empty sources.
+FROM ${BUILD_BASE} AS manifests
+WORKDIR /build
+COPY . .
+RUN find . -type f ! -name 'Cargo.*' ! -name build.rs ! -name lib.rs ! -name main.rs -delete \
+    && find . -type d -empty -delete \
+    && for file in $(find . -name '*.rs'); do echo 'pub fn main() {}' > "$file"; done
+
+
 FROM ${BUILD_BASE} AS build
 WORKDIR /build
 
 # SQL statements are checked against the data in .sqlx, so the build needs no database.
 ENV SQLX_OFFLINE=true
 
-# Builds the dependencies with an empty program. This layer is built again only if Cargo.toml or Cargo.lock change.
-COPY Cargo.toml Cargo.lock ./
-RUN mkdir src tests \
-    && echo 'fn main() {}' > build.rs && cp build.rs src/main.rs && cp build.rs tests/main.rs && touch src/lib.rs \
-    && cargo build --release --locked --bin postrider
+# Builds the dependencies. This layer is built again only if a Cargo.toml or Cargo.lock changes.
+COPY --from=manifests /build ./
+RUN cargo build --release --locked --bin postrider
 
 COPY deploy/packages/notices deploy/packages/
 RUN deploy/packages/notices LICENSE-THIRD-PARTY
@@ -30,7 +37,7 @@ RUN deploy/packages/notices LICENSE-THIRD-PARTY
 COPY . .
 # The commit that `postrider --version` and the console name.
 ARG REVISION
-RUN touch build.rs src/lib.rs src/main.rs \
+RUN touch build.rs src/*.rs src/*/*.rs \
     && BUILD_COMMIT="$REVISION" cargo build --release --locked --bin postrider
 
 # The default settings file: the port for metrics and probes, which the health check uses.

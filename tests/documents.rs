@@ -8,13 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use postrider::{
-    email::delivery::{OutcomeClass, Status},
-    monitoring::problem::ProblemCode,
-    server::api::ErrorReason,
-};
-
-use crate::support::{
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_monitoring::problem::ProblemCode;
+use postrider_server::api::ErrorReason;
+use postrider_test_support::{
     documents::{anchors, blocks_of_all, files, links, pages, read},
     postgres::Database,
     secrets::Secrets,

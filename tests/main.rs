@@ -1,7 +1,7 @@
-//! The integration tests, in one program so that they are linked once.
+//! The tests of the program as a whole, and of the crates that have no test program of their own.
 //!
-//! Most modules test the module of `src` that has their name. `deploy`, `documents`, `map`, `peers` and `released` test
-//! the project as a whole, and `support` has the shared parts.
+//! Most modules test the crate that has their name. `deploy`, `documents`, `peers`, `released` and `workspace` test the
+//! project.
 
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
@@ -10,14 +10,8 @@ mod cli;
 mod config;
 mod deploy;
 mod devtools;
-mod dispatch;
 mod documents;
-mod map;
 mod monitoring;
-mod operations;
 mod peers;
-mod provider;
 mod released;
-mod server;
-mod store;
-mod support;
+mod workspace;

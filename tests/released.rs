@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use crate::support::installed::{PYTHON, installed, repository};
+use postrider_test_support::installed::{PYTHON, installed, repository};
 
 #[test]
 #[ignore = "needs python"]

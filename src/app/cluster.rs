@@ -14,21 +14,18 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_config::Reloadable;
+use postrider_dispatch::chain::ManagedProviders;
+use postrider_email::delivery::ProviderName;
+use postrider_health::LimitShare;
+use postrider_monitoring::{
+    problem::{Problem, ProblemSources, Severity},
+    telemetry::{OutboxGauges, log},
+};
+use postrider_primitives::backoff::Backoff;
+use postrider_store::{Cluster, Member, Membership, Notifier, Outbox, StoreError};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
-
-use crate::{
-    config::Reloadable,
-    dispatch::chain::ManagedProviders,
-    email::delivery::ProviderName,
-    monitoring::{
-        problem::{Problem, ProblemSources, Severity},
-        telemetry::{OutboxGauges, log},
-    },
-    primitives::backoff::Backoff,
-    provider::health::LimitShare,
-    store::{Cluster, Member, Membership, Notifier, Outbox, StoreError},
-};
 
 /// The minimum time between two updates for other processes. It batches the changes of a provider whose health flaps.
 const SHARE_INTERVAL: Duration = Duration::from_secs(1);

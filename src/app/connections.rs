@@ -2,22 +2,20 @@
 //! database.
 
 use futures_util::future::join_all;
+use postrider_config::{self as config, Settings};
+use postrider_email::{
+    delivery::{CheckStep, StepResult, TestAddresses},
+    message::Message,
+};
+use postrider_operations::checks::{test_message, test_unrecorded};
+use postrider_provider::registry;
+use postrider_store::{Store, StoreError, content_store::ContentStore};
 use time::OffsetDateTime;
 
 use super::StartError;
-use crate::{
-    config::{self, Settings},
-    email::{
-        delivery::{CheckStep, StepResult, TestAddresses},
-        message::Message,
-    },
-    operations::checks::{test_message, test_unrecorded},
-    provider::registry,
-    store::{Store, StoreError, content_store::ContentStore},
-};
 
 /// The results of testing the database, the content store and each provider, step by step.
-pub(crate) struct ConnectionTests {
+pub struct ConnectionTests {
     pub database: Vec<CheckStep>,
     /// Empty if there is no content store.
     pub content_store: Vec<CheckStep>,
@@ -28,10 +26,7 @@ pub(crate) struct ConnectionTests {
 /// Tests the database and the content store, then all providers concurrently. Given a sender and a recipient, it also
 /// sends a test email through each provider. Fails if an address is invalid or not allowed; the error names the field
 /// `from` or `to`.
-pub(crate) async fn test_connections(
-    settings: &Settings,
-    email: Option<(String, String)>,
-) -> Result<ConnectionTests, String> {
+pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
     // This message is never sent, so it needs no provider name. Building it validates the addresses, and its recipient
     // is looked up in the suppression list.

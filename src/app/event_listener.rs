@@ -3,15 +3,13 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
+use postrider_config::Settings;
+use postrider_monitoring::telemetry::log;
+use postrider_net::listen;
+use postrider_server::event_receiver::{EventEndpoints, serve_events};
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
-use crate::{
-    config::Settings,
-    monitoring::telemetry::log,
-    net::listen,
-    server::event_receiver::{EventEndpoints, serve_events},
-};
 
 /// Returns the bound address, and a future that serves it until `stop` is canceled. If this process has no such port,
 /// there is no address and the future only waits for `stop`.

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-
-use crate::store::{FaultKind, StoreError};
+use postrider_store::{FaultKind, StoreError};
 
 /// The faults of the jobs whose last run failed, by the job's name.
 #[derive(Debug, Default)]

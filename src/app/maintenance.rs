@@ -8,6 +8,14 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, TryFutureExt as _, future::join};
+use postrider_config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings};
+use postrider_health::demotion::DemotionSettings;
+use postrider_monitoring::telemetry::{self, OutboxGauges, log};
+use postrider_operations::operator::{Operator, resending_clients};
+use postrider_store::{
+    AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
+    PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,
+};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
@@ -19,16 +27,6 @@ use super::{
     problem_metrics,
     problem_sources::{CleanupFailures, SweepFailures},
     readiness::MIN_DAYS_AHEAD,
-};
-use crate::{
-    config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
-    monitoring::telemetry::{self, OutboxGauges, log},
-    operations::operator::{Operator, resending_clients},
-    provider::health::demotion::DemotionSettings,
-    store::{
-        AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
-        PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,
-    },
 };
 
 /// The delay before the next check while there is no partition for new messages.

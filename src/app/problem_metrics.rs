@@ -6,17 +6,14 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode},
+    telemetry::{self, ProblemGauges, ProblemLabels},
+};
+use postrider_operations::operator::Operator;
 use tokio::{
     sync::Notify,
     time::{Instant, sleep},
-};
-
-use crate::{
-    monitoring::{
-        problem::{Problem, ProblemCode},
-        telemetry::{self, ProblemGauges, ProblemLabels},
-    },
-    operations::operator::Operator,
 };
 
 /// An older list is not exported. Prometheus, too, drops a sample at this age.
@@ -67,8 +64,9 @@ fn labels(problem: &Problem) -> ProblemLabels {
 
 #[cfg(test)]
 mod tests {
+    use postrider_monitoring::problem::{ProblemSubject, Severity};
+
     use super::*;
-    use crate::monitoring::problem::{ProblemSubject, Severity};
 
     #[test]
     fn domains_and_times_make_no_series() {

@@ -5,20 +5,18 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
+use postrider_intake::CallResults;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, ProblemSource, Severity},
+    readiness::DatabaseState,
+};
+use postrider_store::{Outbox, PartitionStatus, StoreError, content_store::ContentStore};
 use time::{Duration, OffsetDateTime};
 use tokio::sync::watch;
 
 use super::{
     faults::affects_all_statements,
     readiness::{MIN_DAYS_AHEAD, ReadinessInputs},
-};
-use crate::{
-    intake::CallResults,
-    monitoring::{
-        problem::{Problem, ProblemCode, ProblemSource, Severity},
-        readiness::DatabaseState,
-    },
-    store::{Outbox, PartitionStatus, StoreError, content_store::ContentStore},
 };
 
 /// A failed job is retried at the next run, so a single failure is not reported.

@@ -2,27 +2,22 @@
 //!
 //! Each provider is built once, so that the chains that name it share its circuit breaker and its limits.
 
+use postrider_config::{ApiProvider, ApiService, Changes, ProviderKind, Settings};
+use postrider_dispatch::chain::{ConfiguredProvider, ManagedProviders};
+use postrider_email::{
+    delivery::{EventCause, ProviderName},
+    message::Clock,
+};
+use postrider_health::{
+    CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
+    registry::{ProviderRegistry, ProviderState},
+};
+use postrider_monitoring::telemetry::{self, ProviderGauges};
+use postrider_provider::{self as provider, registry::BuildError};
+use postrider_store::{Cluster, content_store::ContentStore};
 use time::OffsetDateTime;
 
 use super::StartError;
-use crate::{
-    config::{ApiProvider, ApiService, Changes, ProviderKind, Settings},
-    dispatch::chain::{ConfiguredProvider, ManagedProviders},
-    email::{
-        delivery::{EventCause, ProviderName},
-        message::Clock,
-    },
-    monitoring::telemetry::{self, ProviderGauges},
-    provider::{
-        self,
-        health::{
-            CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
-            registry::{ProviderRegistry, ProviderState},
-        },
-        registry::BuildError,
-    },
-    store::{Cluster, content_store::ContentStore},
-};
 
 /// Builds the providers of the settings. A provider whose settings did not change keeps its current adapter.
 pub(super) fn build(
@@ -59,11 +54,11 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
 /// Builds the providers and the content store as `serve` would, without connecting, and returns the errors and the
 /// warnings. Missing environment variables for an AWS role are only a warning, since they exist only where the service
 /// runs.
-pub(crate) fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
+pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let mut errors = Vec::new();
     let mut warnings = Vec::new();
     warnings.extend(super::connections::test_email_warning(settings));
-    warnings.extend(crate::operations::notice::email_warning(settings));
+    warnings.extend(postrider_operations::notice::email_warning(settings));
     for (name, provider) in &settings.providers {
         warnings.extend(provider::registry::warnings(name, provider));
         let Err(error) = provider::registry::build(name, provider) else { continue };
@@ -145,11 +140,10 @@ fn scope_label(demotion: &Demotion) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use postrider_health::{Cooldown, DemotionScope, OpenCircuit, ProviderHealth};
     use time::{Duration, macros::datetime};
 
     use super::*;
-    use crate::provider::health::DemotionScope;
-    use crate::provider::health::{Cooldown, OpenCircuit, ProviderHealth};
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 

@@ -3,24 +3,22 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
+use postrider_config::Reloadable;
+use postrider_dispatch::chain::{ChainCapacity, Chains};
+use postrider_email::message::Clock;
+use postrider_health::registry::ProviderRegistry;
+use postrider_monitoring::{
+    readiness::{DatabaseState, Readiness},
+    telemetry::{self, log},
+};
+use postrider_server::{api::GrpcHealth, web::LifecycleHandle};
+use postrider_store::{FaultKind, Outbox, PartitionStatus, StoreError};
 use tokio::{
     sync::{Notify, watch},
     time::{Instant, sleep},
 };
 
 use super::faults::affects_all_statements;
-use crate::{
-    config::Reloadable,
-    dispatch::chain::{ChainCapacity, Chains},
-    email::message::Clock,
-    monitoring::{
-        readiness::{DatabaseState, Readiness},
-        telemetry::{self, log},
-    },
-    provider::health::registry::ProviderRegistry,
-    server::{api::GrpcHealth, web::LifecycleHandle},
-    store::{FaultKind, Outbox, PartitionStatus, StoreError},
-};
 
 /// An operator is warned if partitions exist for fewer days ahead than this.
 pub(super) const MIN_DAYS_AHEAD: u32 = 2;

@@ -3,11 +3,14 @@
 
 use std::time::Duration;
 
+use postrider_config::Reloadable;
+use postrider_monitoring::telemetry::log;
+use postrider_server::clients::ClientDirectory;
+use postrider_store::RefusedEmails;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::JobFailures;
-use crate::{config::Reloadable, monitoring::telemetry::log, server::clients::ClientDirectory, store::RefusedEmails};
 
 /// The delay after each write. It limits the load that refusals put on the database.
 const WRITE_DELAY: Duration = Duration::from_secs(2);

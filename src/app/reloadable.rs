@@ -5,22 +5,21 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{Changes, Fingerprint, Reloadable, Role, Settings};
+use postrider_dispatch::chain::{Chains, ConfiguredProvider, ManagedProviders};
+use postrider_email::policy::Policies;
+use postrider_health::registry::ProviderRegistry;
+use postrider_intake::IntakeRules;
+use postrider_operations::webhooks::{WebhookWorkers, Webhooks};
+use postrider_provider::ProviderLists;
+use postrider_server::{
+    clients::{ClientDirectory, DEFAULT_CLIENT},
+    event_receiver::EventSources,
+};
+use postrider_store::{Cluster, Member, Notifier, ReloadFailure, Store, content_store::ContentStore};
 use tokio::time::timeout;
 
 use super::{StartError, providers};
-use crate::{
-    config::{Changes, Fingerprint, Reloadable, Role, Settings},
-    dispatch::chain::{Chains, ConfiguredProvider, ManagedProviders},
-    email::policy::Policies,
-    intake::IntakeRules,
-    operations::webhooks::{WebhookWorkers, Webhooks},
-    provider::{ProviderLists, health::registry::ProviderRegistry},
-    server::{
-        clients::{ClientDirectory, DEFAULT_CLIENT},
-        event_receiver::EventSources,
-    },
-    store::{Cluster, Member, Notifier, ReloadFailure, Store, content_store::ContentStore},
-};
 
 /// How long a reload waits for the database. It must be possible to revoke a key while the database does not answer.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -9,22 +9,20 @@
 
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
+use postrider_config::{Changes, ReloadResult, Settings, SettingsSource};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::{
+    file_watch::{CHECK_INTERVAL, ChangeDetector},
+    sha256,
+};
+use postrider_store::ReloadFailure;
 use time::OffsetDateTime;
 use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
 
 use super::reloadable::ReloadableParts;
-use crate::{
-    config::{Changes, ReloadResult, Settings, SettingsSource},
-    monitoring::telemetry::{self, log},
-    primitives::{
-        file_watch::{CHECK_INTERVAL, ChangeDetector},
-        sha256,
-    },
-    store::ReloadFailure,
-};
 
 /// Reloads the settings of a running process.
-pub(crate) struct Reloader {
+pub struct Reloader {
     parts: ReloadableParts,
     /// The settings file as it was last accepted.
     source: SettingsSource,
@@ -46,7 +44,7 @@ impl Reloader {
     }
 
     /// Reloads at each of these signals, and when a file changes. Never returns.
-    pub(crate) async fn run(mut self, mut hangups: Signal) {
+    pub async fn run(mut self, mut hangups: Signal) {
         loop {
             match timeout(CHECK_INTERVAL, hangups.recv()).await {
                 Ok(Some(())) => self.on_signal().await,

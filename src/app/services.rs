@@ -7,6 +7,21 @@ use futures_util::{
     FutureExt as _,
     future::{BoxFuture, join},
 };
+use postrider_config::{Role, Settings};
+use postrider_dispatch::dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials};
+use postrider_email::delivery::RetryPolicy;
+use postrider_health::registry::ProviderRegistry;
+use postrider_intake::Intake;
+use postrider_monitoring::{
+    problem::ProblemSources,
+    readiness::{DatabaseState, SharedProcessState},
+    telemetry::{self, OutboxGauges, log},
+};
+use postrider_net::MemoryBudget;
+use postrider_operations::{checks::Checker, notice::NoticeSender, operator::Operator, status::StatusLookup};
+use postrider_primitives::backoff;
+use postrider_server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers};
+use postrider_store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore};
 use secrecy::SecretString;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -22,23 +37,6 @@ use super::{
     reloadable::ReloadableParts,
     undelivered::UndeliveredJob,
     with_background,
-};
-use crate::{
-    config::{Role, Settings},
-    dispatch::dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials},
-    email::delivery::RetryPolicy,
-    intake::Intake,
-    monitoring::{
-        problem::ProblemSources,
-        readiness::{DatabaseState, SharedProcessState},
-        telemetry::{self, OutboxGauges, log},
-    },
-    net::MemoryBudget,
-    operations::{checks::Checker, notice::NoticeSender, operator::Operator, status::StatusLookup},
-    primitives::backoff,
-    provider::health::registry::ProviderRegistry,
-    server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers},
-    store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore},
 };
 
 /// The delay doubles with each retry, so the start waits about 13 s in all for the database.

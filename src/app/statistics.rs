@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::telemetry::log;
+use postrider_store::{FaultKind, StatisticsStore, StatisticsWriter};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::faults::affects_all_statements;
-use crate::{
-    monitoring::telemetry::log,
-    store::{FaultKind, StatisticsStore, StatisticsWriter},
-};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 

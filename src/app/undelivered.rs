@@ -3,15 +3,13 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{Reloadable, Settings};
+use postrider_health::undelivered::UndeliveredAddresses;
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Store, StoreError, UndeliveredReader};
 use tokio::time::{Instant, sleep};
 
 use super::faults::{JobFailures, affects_all_statements};
-use crate::{
-    config::{Reloadable, Settings},
-    monitoring::telemetry::log,
-    provider::health::undelivered::UndeliveredAddresses,
-    store::{Store, StoreError, UndeliveredReader},
-};
 
 /// The time between two reads while there is traffic.
 const INTERVAL: Duration = Duration::from_secs(5);

@@ -1,13 +1,13 @@
 //! Reads the status of any client's message through `OperatorService`. `status` and `watch` fall back to this if the
 //! API key has an operator scope, but not the scope `read`, which `EmailService` requires.
 
+use postrider_proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 use tonic::{Code, Status};
 
 use super::{
     CommandError,
     connection::{ConnectionOptions, OperatorClient},
 };
-use crate::proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 
 /// Whether a call failed with PERMISSION_DENIED. A key that `EmailService` denies may still be allowed to call
 /// `OperatorService`.

@@ -6,16 +6,14 @@ use clap::{
     Args,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
+use postrider_devtools::bench::{self, BenchError, Options, SCENARIOS, Scale, Scenario};
+use postrider_monitoring::telemetry;
 use secrecy::SecretString;
 
 use super::{
     CommandError, ExitStatus,
     output::{self, Format},
     serve::StopSignals,
-};
-use crate::{
-    devtools::bench::{self, BenchError, Options, SCENARIOS, Scale, Scenario},
-    monitoring::telemetry,
 };
 
 /// Measure the performance of this build, compared with what the machine can do.

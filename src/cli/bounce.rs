@@ -6,15 +6,13 @@ use std::{
 };
 
 use clap::Args;
+use postrider_config::{Pem, read_secret, show_file};
+use postrider_primitives::webhook_secret::WebhookSecret;
+use postrider_provider::events::BounceForwarder;
 use secrecy::ExposeSecret as _;
 use url::Url;
 
 use super::{CommandError, ExitStatus, output};
-use crate::{
-    config::{Pem, read_secret, show_file},
-    primitives::webhook_secret::WebhookSecret,
-    provider::events::BounceForwarder,
-};
 
 /// Report a bounce or a complaint that a mail server pipes to standard input.
 ///

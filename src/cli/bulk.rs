@@ -1,6 +1,11 @@
 //! `postrider cancel` and `postrider erase`: commands that change many messages.
 
 use clap::Args;
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{
+    self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
+    GetMessageRequest, GetStatusRequest,
+};
 use serde_json::json;
 use tonic::{Code, Response, Status};
 
@@ -12,13 +17,6 @@ use super::{
     output::{self, Format},
     status_output::{self, PARTLY_SENT},
     values::status_name,
-};
-use crate::{
-    primitives::plural::counted,
-    proto::v1::{
-        self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest,
-        EraseMessagesResponse, GetMessageRequest, GetStatusRequest,
-    },
 };
 
 /// The options that `cancel` and `retry` share.

@@ -1,18 +1,16 @@
 //! `postrider check-config`.
 
 use clap::Args;
+use postrider_app as app;
+use postrider_config::{self as config, Settings};
+use postrider_email::delivery::StepResult;
+use postrider_monitoring::telemetry;
 
 use super::{
     CommandError, ConfigFile, ExitStatus,
     config_file::settings_error,
     output::{self, cell, table},
     providers::{TestEmailOptions, exit_status_of_tests},
-};
-use crate::{
-    app,
-    config::{self, Settings},
-    email::delivery::StepResult,
-    monitoring::telemetry,
 };
 
 /// Check the settings, report every mistake, and print those in effect.

@@ -3,9 +3,9 @@
 use std::{env, path::PathBuf};
 
 use clap::Args;
+use postrider_config::SettingsErrors;
 
 use super::CommandError;
-use crate::config::SettingsErrors;
 
 /// Runs a command with the user and the settings of the Debian package's service. That file is no default, since it
 /// would add to the settings of those who give them all in the environment.

@@ -17,6 +17,8 @@ use clap::{
     parser::ValueSource,
 };
 use http::{Uri, uri::Authority};
+use postrider_config::{self as config, Pem, Profile, read_certificates, read_private_key, show_file};
+use postrider_proto::v1::{email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient};
 use rustls::{CertificateError, RootCertStore};
 use secrecy::{ExposeSecret, SecretString};
 use tonic::{
@@ -28,10 +30,6 @@ use tonic::{
 use super::{
     CommandError,
     transport::{self, CONNECT_TIMEOUT, Http1, Transport},
-};
-use crate::{
-    config::{self, Pem, Profile, read_certificates, read_private_key, show_file},
-    proto::v1::{email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient},
 };
 
 /// The largest response accepted. `GetMessage` returns an email twice: as fields and as MIME.

@@ -2,14 +2,13 @@
 
 use std::{panic, path::Path};
 
-use super::{CommandError, input_files::read_file};
-use crate::{
-    email::{
-        eml,
-        policy::{Draft, DraftAttachment, DraftMailbox},
-    },
-    proto::v1,
+use postrider_email::{
+    eml,
+    policy::{Draft, DraftAttachment, DraftMailbox},
 };
+use postrider_proto::v1;
+
+use super::{CommandError, input_files::read_file};
 
 pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     let file = read_file(path)?;

@@ -3,6 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
+use postrider_email::delivery::text_after_code;
+use postrider_proto::v1::{
+    DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent,
+};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -12,10 +16,6 @@ use super::{
     output::{self, Format, cell},
     status_output::{bounce_reason, delivery_json, event_cause, recipient_json},
     values::{enum_name, or_null, status_name, time_text},
-};
-use crate::{
-    email::delivery::text_after_code,
-    proto::v1::{DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent},
 };
 
 /// The delay before the stream is reopened.

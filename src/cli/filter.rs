@@ -3,6 +3,13 @@
 use std::{collections::BTreeMap, time::SystemTime};
 
 use clap::Args;
+use postrider_monitoring::wording::SubjectCounts;
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{
+    DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds, MessageSelection,
+    MessageSummary, OutcomeClass, Status, message_selection::Selection,
+};
+use postrider_server::contract::from_proto::has_recipient_filter;
 use prost_types::Timestamp;
 
 use super::{
@@ -13,15 +20,6 @@ use super::{
     status_output::PARTLY_SENT,
     table::fit_lines,
     values::{enum_name, time_text},
-};
-use crate::{
-    monitoring::wording::SubjectCounts,
-    primitives::plural::counted,
-    proto::v1::{
-        DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds,
-        MessageSelection, MessageSummary, OutcomeClass, Status, message_selection::Selection,
-    },
-    server::contract::from_proto::has_recipient_filter,
 };
 
 /// Message filters. A message has to match all that are given.
@@ -174,7 +172,7 @@ pub(super) async fn subjects_table(
     client: &mut OperatorClient,
 ) -> Result<String, CommandError> {
     let mut matching = SelectedMessages::Matching { filter: filter.clone().into(), page_token: String::new() };
-    let mut counts = SubjectCounts::new();
+    let mut counts = SubjectCounts::default();
     while let Some(page) = matching.next_page(service, client).await? {
         counts.add(page.into_iter().map(|message| message.subject));
         if matches!(matching, SelectedMessages::Matching { .. }) && counts.stop_at_limit() {

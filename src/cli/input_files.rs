@@ -8,15 +8,13 @@ use std::{
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use bytes::Bytes;
+use postrider_config as config;
+use postrider_proto::v1;
+use postrider_server::contract::json_request::{self, JsonError};
 use prost_types::Timestamp;
 use serde_json::{Value, json};
 
 use super::{CommandError, values::enum_name};
-use crate::{
-    config,
-    proto::v1,
-    server::contract::json_request::{self, JsonError},
-};
 
 /// Reads a file, or standard input for "-".
 pub(super) fn read_file(path: &Path) -> Result<Vec<u8>, CommandError> {

@@ -6,6 +6,9 @@ use std::{
 };
 
 use clap::Args;
+use postrider_email::delivery::text_after_code;
+use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon};
+use postrider_proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageFilter, MessageSummary, Status};
 use serde_json::{Value, json};
 
 use super::{
@@ -17,11 +20,6 @@ use super::{
     status_output::{PARTLY_SENT, delivery_json, delivery_label},
     table::Table,
     values::{enum_name, or_null, status_name, time_cell, time_text},
-};
-use crate::{
-    email::delivery::text_after_code,
-    monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon},
-    proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageFilter, MessageSummary, Status},
 };
 
 const MAX_PAGE_SIZE: usize = 1_000;
@@ -310,9 +308,9 @@ fn detail_cell(message: &MessageSummary) -> String {
 #[cfg(test)]
 mod tests {
     use clap::{Command, FromArgMatches as _};
+    use postrider_proto::v1::DeliveryFilter;
 
     use super::*;
-    use crate::proto::v1::DeliveryFilter;
 
     #[test]
     fn a_kind_of_event_is_sent_in_the_field_that_an_older_service_knows() {

@@ -3,6 +3,11 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use postrider_monitoring::wording;
+use postrider_proto::v1::{
+    ChainQueue, DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest,
+    ListLanesResponse, OldestDue, Priority, RunningVersion, SetLaneModeRequest,
+};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -14,13 +19,6 @@ use super::{
     send::PriorityArg,
     table::{Table, fit_lines},
     values::{enum_name, or_null, status_name, time_text},
-};
-use crate::{
-    monitoring::wording,
-    proto::v1::{
-        ChainQueue, DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest,
-        ListLanesResponse, OldestDue, Priority, RunningVersion, SetLaneModeRequest,
-    },
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.
@@ -282,8 +280,9 @@ fn overview_text(overview: &GetOverviewResponse) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto::v1::{Priority, Status, StatusCount};
+
     use super::*;
-    use crate::proto::v1::{Priority, Status, StatusCount};
 
     #[test]
     fn the_overview_is_printed_as_tables() {

@@ -13,12 +13,12 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
+use postrider_monitoring::telemetry::printable;
 use serde_json::Value;
 use tonic::{Code, TimeoutExpired};
 use tonic_types::StatusExt as _;
 
 use super::table::Table;
-use crate::monitoring::telemetry::printable;
 
 /// The maximum width of a subject in a table, in characters.
 pub(super) const SUBJECT_WIDTH: usize = 60;
@@ -225,7 +225,7 @@ pub(crate) enum ExitStatus {
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
-pub enum CommandError {
+pub(crate) enum CommandError {
     /// Wrong arguments or settings.
     #[error("{0}")]
     Usage(String),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use postrider_proto::v1::{ClientEmails, ClientOverview, EmailCounts};
 use prost_types::Timestamp;
 use serde_json::{Map, Value, json};
 
@@ -10,7 +11,6 @@ use super::{
     output::{cell, table},
     providers::time_to_second,
 };
-use crate::proto::v1::{ClientEmails, ClientOverview, EmailCounts};
 
 pub(super) fn clients_json(overview: &ClientOverview) -> Value {
     json!({
@@ -76,8 +76,9 @@ fn peak_text(overview: &ClientOverview, client: &ClientEmails) -> Option<String>
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto::v1::RefusalCount;
+
     use super::*;
-    use crate::proto::v1::RefusalCount;
 
     #[test]
     fn a_client_is_printed_with_its_busiest_interval_and_its_reasons() {

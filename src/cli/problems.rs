@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use postrider_monitoring::problem::{ProblemCode, is_implied, json_object, steps_text};
+use postrider_proto::v1::{
+    ChannelTest, ListProblemsRequest, ListProblemsResponse, MarkRefusedEmailsSeenRequest, Problem, TestAlertsRequest,
+};
 use serde_json::{Value, json};
 use tonic::Code;
 
@@ -14,13 +18,6 @@ use super::{
     providers::{exit_status_of_tests, time_to_second},
     table::{line_width, wrapped},
     values::{enum_name, or_null},
-};
-use crate::{
-    monitoring::problem::{ProblemCode, is_implied, json_object, steps_text},
-    proto::v1::{
-        ChannelTest, ListProblemsRequest, ListProblemsResponse, MarkRefusedEmailsSeenRequest, Problem,
-        TestAlertsRequest,
-    },
 };
 
 /// The label of the further problems of an incident.
@@ -185,8 +182,9 @@ fn problem_text(label: &str, problem: &Problem, width: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto::v1::ProblemSeverity;
+
     use super::*;
-    use crate::proto::v1::ProblemSeverity;
 
     #[test]
     fn each_incident_is_a_paragraph_without_its_empty_fields() {

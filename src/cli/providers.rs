@@ -3,6 +3,13 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
+use postrider_email::delivery::CheckStep;
+use postrider_health::Condition;
+use postrider_proto::v1::{
+    EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
+    ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
+    TestStep, TestStepResult,
+};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -12,15 +19,6 @@ use super::{
     output::{Format, cell, clear_progress, show_progress, table},
     table::{fit_lines, line_width, wrapped},
     values::{enum_name, or_null, time_text},
-};
-use crate::{
-    email::delivery::CheckStep,
-    proto::v1::{
-        EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
-        ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
-        TestStep, TestStepResult,
-    },
-    provider::health::Condition,
 };
 
 /// How often a full test asks for the delivery of its email.
@@ -389,8 +387,9 @@ pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto::v1::{CircuitState, ProviderProblem};
+
     use super::*;
-    use crate::proto::v1::{CircuitState, ProviderProblem};
 
     fn provider(name: &str, condition: ProviderCondition) -> Provider {
         Provider {

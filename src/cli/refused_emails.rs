@@ -1,6 +1,7 @@
 //! The refused emails in `postrider list`. They are printed only with `--refused`, so that no script takes one for a
 //! message.
 
+use postrider_proto::v1::{ListRefusedEmailsRequest, MessageFilter, RefusedEmail};
 use serde_json::{Value, json};
 
 use super::{
@@ -10,7 +11,6 @@ use super::{
     table::Table,
     values::{or_null, time_cell, time_text},
 };
-use crate::proto::v1::{ListRefusedEmailsRequest, MessageFilter, RefusedEmail};
 
 const HEADERS: [&str; 8] = ["REFUSED", "CLIENT", "REASON", "ACCEPTED LATER", "TO", "SUBJECT", "ID", "DETAIL"];
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use postrider_proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
 use serde_json::{Value, json};
 
 use super::{
@@ -15,7 +16,6 @@ use super::{
     suppressions::entry_json,
     values::{enum_name, or_null, time_text},
 };
-use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
 
 /// The maximum number of calls to `ResendMessage` while the service is unavailable.
 const MAX_ATTEMPTS: u32 = 3;

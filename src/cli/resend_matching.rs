@@ -3,6 +3,8 @@
 
 use std::time::SystemTime;
 
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{ResendMessagesRequest, ResendMessagesResponse};
 use serde_json::json;
 
 use super::{
@@ -12,10 +14,6 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     filter::subjects_table,
     output::{self, Format},
-};
-use crate::{
-    primitives::plural::counted,
-    proto::v1::{ResendMessagesRequest, ResendMessagesResponse},
 };
 
 /// Resends all messages that match the filter of `request`.

@@ -1,6 +1,7 @@
 //! `postrider retry`.
 
 use clap::Args;
+use postrider_proto::v1::{MessageSelection, RetryMessagesRequest, RetryMessagesResponse, SkippedMessage, Status};
 use serde_json::{Value, json};
 
 use super::{
@@ -11,7 +12,6 @@ use super::{
     output, status_output,
     values::status_name,
 };
-use crate::proto::v1::{MessageSelection, RetryMessagesRequest, RetryMessagesResponse, SkippedMessage, Status};
 
 /// Retry failed messages.
 ///

@@ -3,6 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, ValueEnum};
+use postrider_proto::v1;
 use serde_json::json;
 use tonic::Code;
 use tonic_types::StatusExt as _;
@@ -16,7 +17,6 @@ use super::{
     status, status_output,
     values::status_name,
 };
-use crate::proto::v1;
 
 /// Send an email through a running service.
 ///

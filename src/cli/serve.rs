@@ -3,15 +3,13 @@
 use std::{env, ffi::OsString, process, thread, time::Duration};
 
 use clap::Args;
+use postrider_app::{self as app, App, StartError};
+use postrider_config::{self as config, Roles, Settings, SettingsSource, Web};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_server::web;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::{CommandError, ConfigFile, ExitStatus, config_file::settings_error, output};
-use crate::{
-    app::{self, App, StartError},
-    config::{self, Roles, Settings, SettingsSource, Web},
-    monitoring::telemetry::{self, log},
-    server::web,
-};
 
 /// Run the service: the gRPC API, the dispatcher and maintenance, or some of them.
 ///

@@ -7,6 +7,9 @@ use std::{
 };
 
 use clap::Args;
+use postrider_email::message::{safe_filename, split_extension};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox, SendEmailRequest};
 use serde_json::{Value, json};
 
 use super::{
@@ -17,11 +20,6 @@ use super::{
     status_output,
     table::fit_lines,
     values::{enum_name, or_null},
-};
-use crate::{
-    email::message::{safe_filename, split_extension},
-    primitives::plural::counted,
-    proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox, SendEmailRequest},
 };
 
 /// Show one message of any client, with its content.

@@ -4,13 +4,11 @@
 use std::env;
 
 use clap::{Args, Subcommand, ValueEnum};
+use postrider_config::{self as config, IntakeReader, Settings};
+use postrider_primitives::rfc3339;
+use postrider_server::sql_intake::{self, ResumeResult, SetupError};
 
 use super::{CommandError, ConfigFile, ExitStatus, config_file::settings_error, output};
-use crate::{
-    config::{self, IntakeReader, Settings},
-    primitives::rfc3339,
-    server::sql_intake::{self, ResumeResult, SetupError},
-};
 
 /// Set up sending by SQL, inside a transaction of the caller's database.
 #[derive(Debug, Args)]

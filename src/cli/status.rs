@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use clap::Args;
+use postrider_primitives::backoff::Backoff;
+use postrider_proto::v1::{GetStatusRequest, GetStatusResponse};
 use tokio::time::Instant;
 
 use super::{
@@ -11,10 +13,6 @@ use super::{
     output::{self, Format},
     status_output::{exit_status, progress_lines, to_json, to_text},
     table::fit_lines,
-};
-use crate::{
-    primitives::backoff::Backoff,
-    proto::v1::{GetStatusRequest, GetStatusResponse},
 };
 
 /// Show the status and the history of a message.

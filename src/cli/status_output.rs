@@ -2,15 +2,13 @@
 
 use std::time::SystemTime;
 
+use postrider_monitoring::wording;
+use postrider_proto::v1::{self, GetStatusResponse};
 use serde_json::{Value, json};
 
 use super::{
     ExitStatus, output,
     values::{enum_name, or_null, status_name, time_cell, time_text},
-};
-use crate::{
-    monitoring::wording,
-    proto::v1::{self, GetStatusResponse},
 };
 
 /// What people are shown instead of the status if only some recipients got the email.

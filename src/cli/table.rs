@@ -2,10 +2,9 @@
 
 use std::{env, io};
 
+use postrider_monitoring::telemetry::printable;
 use terminal_size::terminal_size_of;
 use unicode_width::UnicodeWidthStr as _;
-
-use crate::monitoring::telemetry::printable;
 
 /// What stands between two columns.
 const GAP: &str = "  ";

@@ -1,9 +1,9 @@
 //! Formats single values of the API for all commands: the names of enums, times, and texts that may be empty.
 
+use postrider_primitives::rfc3339;
+use postrider_proto::v1;
 use serde_json::Value;
 use time::OffsetDateTime;
-
-use crate::{primitives::rfc3339, proto::v1};
 
 /// The name of a status without its prefix.
 pub(super) fn status_name(status: i32) -> &'static str {

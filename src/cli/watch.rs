@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use postrider_proto::v1::{GetStatusResponse, WatchStatusRequest};
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -11,7 +12,6 @@ use super::{
     output::Format,
     status_output::{change_text, exit_status, to_json},
 };
-use crate::proto::v1::{GetStatusResponse, WatchStatusRequest};
 
 /// The delay before the stream is reopened, and between polls when watching as an operator.
 const WATCH_DELAY: Duration = Duration::from_millis(500);

@@ -1,6 +1,8 @@
 //! `postrider webhooks`: lists and retries the webhooks that have failed.
 
 use clap::{Args, Subcommand};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest};
 use serde_json::{Value, json};
 
 use super::{
@@ -10,10 +12,6 @@ use super::{
     filter::not_blank,
     output::{self, Format},
     values::{or_null, time_text},
-};
-use crate::{
-    primitives::plural::counted,
-    proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest},
 };
 
 /// List the webhooks that have failed, or retry them.

@@ -13,7 +13,7 @@ pub(super) fn parse_ip(host: &str) -> Option<IpAddr> {
 }
 
 /// Whether the host of a URL is this machine.
-pub(crate) fn is_loopback(host: &str) -> bool {
+pub fn is_loopback(host: &str) -> bool {
     match parse_ip(host) {
         Some(address) => address.is_loopback(),
         None => host.eq_ignore_ascii_case("localhost"),
@@ -21,7 +21,7 @@ pub(crate) fn is_loopback(host: &str) -> bool {
 }
 
 /// Whether a host on the internet can have this address: it is not private, loopback, link-local or otherwise reserved.
-pub(crate) fn is_public(address: IpAddr) -> bool {
+pub fn is_public(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => is_public_v4(address),
         IpAddr::V6(address) => is_public_v6(address),

@@ -56,7 +56,7 @@ impl EnumValue for WebhookFormat {
 
 impl Alerts {
     /// Whether an email recipient or a webhook is configured for notices.
-    pub(crate) fn is_enabled(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         !self.to.is_empty() || self.webhook_url.is_some()
     }
 }
@@ -100,7 +100,7 @@ fn is_http_url(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::load_table;
+    use crate::load_table;
 
     fn load(variables: &[(&str, &str)]) -> Result<Settings, String> {
         let variables = variables.iter().map(|(key, value)| (format!("POSTRIDER_ALERTS__{key}"), *value));

@@ -27,7 +27,7 @@ impl Chain {
     }
 
     /// Its positions, in order.
-    pub(crate) fn positions(&self) -> &[Position] {
+    pub fn positions(&self) -> &[Position] {
         &self.0
     }
 

@@ -13,7 +13,7 @@ use super::{
 };
 
 /// The header in which a trusted proxy of the console sends its key.
-pub(crate) const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
+pub const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
 
 section! {
     /// A client that may call the API. The messages that it sends are stored under its name.
@@ -48,7 +48,7 @@ section! {
 
 impl Client {
     /// The hashes of all its API keys: those of `keys`, and that of `key`.
-    pub(crate) fn key_hashes(&self) -> Vec<KeyHash> {
+    pub fn key_hashes(&self) -> Vec<KeyHash> {
         self.keys.iter().copied().chain(self.unlisted_key_hash()).collect()
     }
 
@@ -120,7 +120,7 @@ const MAX_NAME_BYTES: usize = 64;
 const MIN_KEY_LENGTH: usize = 32;
 
 /// Whether a client can have this name, in the settings and in `x-client-id`.
-pub(crate) fn is_client_name(name: &str) -> bool {
+pub fn is_client_name(name: &str) -> bool {
     let has_valid_characters =
         name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'));
     (1..=MAX_NAME_BYTES).contains(&name.len()) && has_valid_characters

@@ -3,6 +3,7 @@
 
 use std::{env, fmt, sync::OnceLock};
 
+use postrider_primitives::sha256;
 use rustls::{RootCertStore, crypto::ring, sign::CertifiedKey};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use secrecy::{ExposeSecret as _, SecretString};
@@ -12,7 +13,6 @@ use super::{
     Pem,
     reader::{RawValue, SettingsProblems, Value},
 };
-use crate::primitives::sha256;
 
 /// Why certificates or a private key cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -44,7 +44,7 @@ impl CertificateError {
 }
 
 /// Reads the certificates, at least one.
-pub(crate) fn read_certificates(source: &Pem) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
+pub fn read_certificates(source: &Pem) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     let pem = source.bytes()?;
     match CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>() {
         Ok(certificates) if !certificates.is_empty() => Ok(certificates),
@@ -53,7 +53,7 @@ pub(crate) fn read_certificates(source: &Pem) -> Result<Vec<CertificateDer<'stat
 }
 
 /// Reads CA certificates into a root store.
-pub(crate) fn read_ca_certificates(source: &Pem) -> Result<RootCertStore, CertificateError> {
+pub fn read_ca_certificates(source: &Pem) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
     for certificate in read_certificates(source)? {
         roots.add(certificate).map_err(|_| CertificateError::NoCertificate)?;
@@ -62,20 +62,20 @@ pub(crate) fn read_ca_certificates(source: &Pem) -> Result<RootCertStore, Certif
 }
 
 /// Reads a private key: PKCS#8, PKCS#1 or SEC1, without a passphrase.
-pub(crate) fn read_private_key(source: &Pem) -> Result<PrivateKeyDer<'static>, CertificateError> {
+pub fn read_private_key(source: &Pem) -> Result<PrivateKeyDer<'static>, CertificateError> {
     let pem = source.bytes()?;
     PrivateKeyDer::from_pem_slice(&pem).map_err(|_| CertificateError::NoKey)
 }
 
 /// Reads a certificate chain and its private key.
-pub(crate) fn read_identity(certificate: &Pem, key: &Pem) -> Result<CertifiedKey, CertificateError> {
+pub fn read_identity(certificate: &Pem, key: &Pem) -> Result<CertifiedKey, CertificateError> {
     let (chain, key) = (read_certificates(certificate)?, read_private_key(key)?);
     CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::KeyMismatch)
 }
 
 /// The CAs that are trusted for server certificates: the built-in public CAs and the CAs installed on this machine.
 /// `SSL_CERT_FILE` and `SSL_CERT_DIR` replace the machine's CAs. The CAs are read once per process.
-pub(crate) fn trusted_roots() -> RootCertStore {
+pub fn trusted_roots() -> RootCertStore {
     static ROOTS: OnceLock<RootCertStore> = OnceLock::new();
     ROOTS.get_or_init(load_trusted_roots).clone()
 }

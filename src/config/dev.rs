@@ -44,7 +44,7 @@ const WEBHOOKS: [&str; 2] = ["events.webhook", "clients.*.webhook"];
 const WEBHOOK_FILES: [&str; 3] = ["secret_file", "previous_secret_file", "ca_file"];
 
 /// The settings that `dev` takes from the user.
-pub(crate) struct DevSettings {
+pub struct DevSettings {
     /// They have no database, providers or chains, and the default addresses.
     pub settings: Settings,
     /// What was ignored and why, one line for each reason.
@@ -52,7 +52,7 @@ pub(crate) struct DevSettings {
 }
 
 /// The API key that `dev` gives to a client, in addition to its own keys. A developer does not have those.
-pub(crate) fn dev_key(client: &str) -> String {
+pub fn dev_key(client: &str) -> String {
     format!("dev-{client}")
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn dev_key(client: &str) -> String {
 /// # Errors
 ///
 /// The error lists all problems of the settings that are not ignored.
-pub(crate) fn load_for_dev(
+pub fn load_for_dev(
     file: Option<&Path>,
     environment: impl IntoIterator<Item = (OsString, OsString)>,
     mut defaults: Settings,

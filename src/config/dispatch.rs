@@ -65,7 +65,7 @@ section! {
 }
 
 impl Retry {
-    pub(crate) fn first_backoff(&self) -> Duration {
+    pub fn first_backoff(&self) -> Duration {
         self.pause.unwrap_or(MINUTE)
     }
 }

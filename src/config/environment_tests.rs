@@ -9,9 +9,9 @@ use super::{
     reader::{
         MASK, RawValue, Section, SettingsProblems, Table, Value, ValueRule, Visitor,
         pem::text_setting,
-        read_inline,
         section::entries,
         source::{Environment, read_file},
+        tree::read_inline,
     },
     variable_names::with_every_table,
 };

@@ -14,7 +14,7 @@ const EXPECTED: &str =
     "expected error, warn, info, debug or trace, or directives such as \"info,postrider::chain=debug\"";
 
 /// Parses a log filter. The error names the wrong word and what is expected.
-pub(crate) fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
+pub fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
     let mut directives = Vec::new();
     let (mut has_level, mut unknown) = (false, None);
     for directive in text.split(',').map(str::trim).filter(|directive| !directive.is_empty()) {

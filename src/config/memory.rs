@@ -48,7 +48,7 @@ impl Settings {
     }
 
     /// Says which budgets follow from the memory, if it lowers any.
-    pub(crate) fn memory_note(&self) -> Option<String> {
+    pub fn memory_note(&self) -> Option<String> {
         let memory = self.memory_bytes().filter(|bytes| bytes / SHARE_DIVISOR < DEFAULT_INFLIGHT_BYTES)?;
         let Budgets { inflight_bytes, waiting_bytes, content_bytes, .. } = self.budgets();
         Some(format!(

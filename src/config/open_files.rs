@@ -12,15 +12,15 @@ const MIN_SHARE_DIVISOR: usize = 4;
 
 /// The most connections of callers that each port keeps open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ConnectionLimits {
-    pub(crate) api: usize,
-    pub(crate) submission: usize,
-    pub(crate) events: usize,
+pub struct ConnectionLimits {
+    pub api: usize,
+    pub submission: usize,
+    pub events: usize,
 }
 
 /// Raises the soft limit of open files to the hard one. Containers and shells set it to 1,024, for programs that use
 /// select(2).
-pub(crate) fn raise_file_limit() {
+pub fn raise_file_limit() {
     let hard = getrlimit(Resource::Nofile).maximum;
     // If the system refuses, the connections are fitted to the soft limit.
     setrlimit(Resource::Nofile, Rlimit { current: hard, maximum: hard }).unwrap_or_default();
@@ -32,7 +32,7 @@ fn file_limit() -> usize {
 
 impl Settings {
     /// The limits that are set, lowered in proportion if callers could otherwise take the files that sending needs.
-    pub(crate) fn connection_limits(&self) -> ConnectionLimits {
+    pub fn connection_limits(&self) -> ConnectionLimits {
         let wanted = self.files_for_callers();
         let limit = file_limit();
         let available = limit.saturating_sub(self.own_files()).max(limit / MIN_SHARE_DIVISOR).min(wanted);
@@ -45,7 +45,7 @@ impl Settings {
     }
 
     /// Warns if the limit of open files is too low for the settings.
-    pub(crate) fn file_warning(&self) -> Option<String> {
+    pub fn file_warning(&self) -> Option<String> {
         let (limit, needed) = (file_limit(), self.own_files() + self.files_for_callers());
         (limit < needed && self.process.roles.has(Role::Api)).then(|| {
             format!(

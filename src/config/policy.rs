@@ -189,13 +189,3 @@ fn is_recipient(text: &str) -> bool {
         None => is_domain_pattern(text),
     }
 }
-
-#[cfg(test)]
-impl Policy {
-    /// The default settings with the list of attachment types that the manual shows.
-    pub(crate) fn with_listed_types() -> Self {
-        let (_, list) = include_str!("../../docs/configuration.md").split_once("\nattachment_types = [").unwrap();
-        let types = list.split_once(']').unwrap().0.split('"').skip(1).step_by(2).map(str::to_owned).collect();
-        Self { attachment_types: Some(types), ..Self::default() }
-    }
-}

@@ -133,7 +133,7 @@ section! {
 
 impl Web {
     /// Whether any port has `/metrics`.
-    pub(crate) fn serves_metrics(&self) -> bool {
+    pub fn serves_metrics(&self) -> bool {
         self.listen.is_some() || self.is_public
     }
 }

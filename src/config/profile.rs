@@ -13,7 +13,7 @@ use super::{
 section! {
     /// How to connect to a service, and as which client.
     #[derive(Clone, Debug)]
-    pub(crate) struct Profile {
+    pub struct Profile {
         /// The API key.
         api_key: Option<SecretString> => secret,
         /// The service's URL; `https://` for TLS.
@@ -38,7 +38,7 @@ impl Profile {
     /// # Errors
     ///
     /// The error lists all problems, and contains no secret.
-    pub(crate) fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
+    pub fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
         let mut problems = SettingsProblems::default();
         let mut tree = source::read_file(file, &mut problems);
         let profile = match tree.remove(name).map(|node| node.value) {

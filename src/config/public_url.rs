@@ -14,12 +14,12 @@ use super::{
 
 impl Settings {
     /// Whether providers can post their events to processes with the role `api`.
-    pub(crate) fn receives_events(&self) -> bool {
+    pub fn receives_events(&self) -> bool {
         self.events.listen.is_some() || self.server.public_url.is_some()
     }
 
     /// Says where a provider must post its events, and what it still needs. `None` without a public URL.
-    pub(crate) fn events_url(&self, name: &str) -> Option<(String, Option<String>)> {
+    pub fn events_url(&self, name: &str) -> Option<(String, Option<String>)> {
         let (base, provider) = (self.server.public_url.as_ref()?, self.providers.get(name)?);
         let has_password = provider.posts_events_with_password();
         let base = if has_password { base.replacen("://", "://postrider:SECRET@", 1) } else { base.clone() };
@@ -31,7 +31,7 @@ impl Settings {
     }
 
     /// Warns if a hosting platform seems to expect the service on `PORT`, and it keeps its default address.
-    pub(crate) fn port_warning(&self) -> Option<String> {
+    pub fn port_warning(&self) -> Option<String> {
         let Server { public_url, listen, .. } = &self.server;
         let port: u16 = env::var("PORT").ok()?.trim().parse().ok()?;
         let is_default = public_url.is_none() && *listen == Server::default().listen;
@@ -44,7 +44,7 @@ impl Settings {
     }
 
     /// The URLs of the console and of each provider's events, and what the proxy must do, one line each.
-    pub(crate) fn public_url_notes(&self) -> Vec<String> {
+    pub fn public_url_notes(&self) -> Vec<String> {
         let console = self.alerts.console_url.iter().filter(|_| self.server.public_url.is_some());
         let mut notes: Vec<String> = console.map(|url| format!("the console is at {url}")).collect();
         for name in self.providers.keys() {

@@ -23,7 +23,7 @@ use super::{Pem, credentials};
 /// certificates like that. The validity period and the name are still checked. If there are revocation lists, nothing
 /// is relaxed.
 #[derive(Debug)]
-pub(crate) struct ServerVerifier {
+pub struct ServerVerifier {
     standard: Arc<WebPkiServerVerifier>,
     /// The certificates that the user has listed as trusted.
     pinned: Vec<CertificateDer<'static>>,
@@ -33,7 +33,7 @@ pub(crate) struct ServerVerifier {
 impl ServerVerifier {
     /// Trusts `roots` and the `pinned` certificates, except those that are `revoked`. Fails if nothing is trusted, or a
     /// revocation list is invalid.
-    pub(crate) fn new(
+    pub fn new(
         mut roots: RootCertStore,
         pinned: Vec<CertificateDer<'static>>,
         revoked: Vec<CertificateRevocationListDer<'static>>,
@@ -51,7 +51,7 @@ impl ServerVerifier {
     }
 
     /// Trusts `roots`, and the certificates in the file if one is given.
-    pub(crate) fn with_file(roots: RootCertStore, file: Option<&Pem>) -> Result<Self, credentials::CertificateError> {
+    pub fn with_file(roots: RootCertStore, file: Option<&Pem>) -> Result<Self, credentials::CertificateError> {
         let pinned = file.map(credentials::read_certificates).transpose()?.unwrap_or_default();
         let are_valid = pinned.iter().all(|certificate| webpki::anchor_from_trusted_cert(certificate).is_ok());
         match Self::new(roots, pinned, Vec::new()) {
@@ -61,12 +61,12 @@ impl ServerVerifier {
     }
 
     /// Accepts a trusted certificate for any host.
-    pub(crate) fn for_any_name(self) -> Self {
+    pub fn for_any_name(self) -> Self {
         Self { checks_name: false, ..self }
     }
 
     /// Starts a rustls client configuration that uses this verifier.
-    pub(crate) fn into_client(self) -> ConfigBuilder<ClientConfig, WantsClientCert> {
+    pub fn into_client(self) -> ConfigBuilder<ClientConfig, WantsClientCert> {
         ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .expect("ring has the cipher suites of TLS 1.2 and 1.3")
@@ -137,19 +137,19 @@ impl ServerCertVerifier for ServerVerifier {
 }
 
 /// Whether the server presented a certificate that is marked as a CA certificate, as most self-signed ones are.
-pub(crate) fn is_ca_certificate(error: &Error) -> bool {
+pub fn is_ca_certificate(error: &Error) -> bool {
     matches!(webpki_error(error), Some(webpki::Error::CaUsedAsEndEntity))
 }
 
 /// Whether a server's certificate is not for the host that was asked for.
-pub(crate) fn is_for_another_name(error: &Error) -> bool {
+pub fn is_for_another_name(error: &Error) -> bool {
     use CertificateError::{NotValidForName, NotValidForNameContext};
     matches!(error, Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
 }
 
 /// Explains a certificate error and how to fix it, if rustls would print only the error's name. `setting` is the
 /// setting in which the user lists trusted certificates.
-pub(crate) fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
+pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
     Some(match webpki_error(error)? {
         webpki::Error::UnsupportedCertVersion => {
             "a certificate is of X.509 version 1, which is not supported: issue it again as version 3, with a \

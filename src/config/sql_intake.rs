@@ -53,12 +53,12 @@ impl EnumValue for IntakeReader {
 
 impl IntakeSource {
     /// The source's URL if it has one, or else the URL of Postrider's database.
-    pub(crate) fn url_or<'a>(&'a self, database: &'a Database) -> Option<&'a SecretString> {
+    pub fn url_or<'a>(&'a self, database: &'a Database) -> Option<&'a SecretString> {
         self.url.as_ref().or(database.url.as_ref())
     }
 
     /// The file from which the URL of [`Self::url_or`] was read, if any.
-    pub(crate) fn url_file_or<'a>(&'a self, database: &'a Database) -> Option<&'a Path> {
+    pub fn url_file_or<'a>(&'a self, database: &'a Database) -> Option<&'a Path> {
         if self.url.is_some() { self.url_file.as_deref() } else { database.url_file.as_deref() }
     }
 }

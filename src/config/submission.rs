@@ -31,7 +31,7 @@ section! {
 
 impl Submission {
     /// The name in the greeting.
-    pub(crate) fn greeting_name(&self) -> String {
+    pub fn greeting_name(&self) -> String {
         self.hostname.clone().or_else(machine_name).unwrap_or_else(|| "localhost".to_owned())
     }
 }

@@ -5,7 +5,7 @@ use std::{fs, io, path::Path};
 
 /// The bytes are not text in a supported encoding.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum EncodingError {
+pub enum EncodingError {
     /// The text is neither UTF-8 nor UTF-16. The number is the line of the first invalid byte.
     #[error("line {0} has characters that are not UTF-8; save the file as UTF-8")]
     NotUtf8(usize),
@@ -24,7 +24,7 @@ pub(crate) fn read_text(file: &Path) -> io::Result<String> {
 
 /// Decodes UTF-8 with or without a byte-order mark, and UTF-16 of either byte order. Removes the mark, and replaces a
 /// single CR, the line break of old Macs, by LF.
-pub(crate) fn decode_text(bytes: Vec<u8>) -> Result<String, EncodingError> {
+pub fn decode_text(bytes: Vec<u8>) -> Result<String, EncodingError> {
     let text = match bytes.as_slice() {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(EncodingError::Utf32),
         [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes)?,
@@ -55,7 +55,7 @@ fn replace_lone_cr(text: String) -> String {
 
 /// Explains a syntax error at `error_offset` (in bytes) if a word processor caused it. The explanation names the curly
 /// quote, no-break space or similar character in that line, and says what to write instead.
-pub(crate) fn find_typographic(text: &str, error_offset: usize) -> Option<String> {
+pub fn find_typographic(text: &str, error_offset: usize) -> Option<String> {
     let before = &text.as_bytes()[..error_offset.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
     let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;

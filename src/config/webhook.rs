@@ -2,6 +2,7 @@
 
 use std::{fmt, time::Duration};
 
+use postrider_primitives::webhook_secret::WebhookSecret;
 use secrecy::{ExposeSecret as _, SecretString};
 use url::Url;
 
@@ -12,7 +13,6 @@ use super::{
     read_ca_certificates,
     reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, YEAR, millis, section},
 };
-use crate::primitives::webhook_secret::WebhookSecret;
 
 /// The kinds of status events, which report a message's final status. They are posted only if `kinds` lists them.
 const STATUS_KINDS: [&str; 4] = ["SENT", "FAILED", "EXPIRED", "CANCELED"];
@@ -74,12 +74,12 @@ impl Webhook {
     }
 
     /// Whether it posts Resend's `email.suppressed`, which is made from status events.
-    pub(crate) fn posts_suppressed(&self) -> bool {
+    pub fn posts_suppressed(&self) -> bool {
         self.format == EventFormat::Resend && self.kinds.iter().any(|kind| kind == "BOUNCED" || kind == "FAILED")
     }
 
     /// The kinds of events that are queued for it. An email with a suppressed recipient can end with any status.
-    pub(crate) fn queued_kinds(&self) -> Vec<String> {
+    pub fn queued_kinds(&self) -> Vec<String> {
         let added = STATUS_KINDS.into_iter().filter(|_| self.posts_suppressed()).map(str::to_owned);
         self.kinds.iter().cloned().chain(added).collect()
     }
@@ -99,7 +99,7 @@ impl Webhook {
 
     /// Whether the URL's host is an IP address that these settings forbid. A host name is not checked here, but later
     /// when it is resolved.
-    pub(crate) fn has_forbidden_address(&self) -> bool {
+    pub fn has_forbidden_address(&self) -> bool {
         let host = self.url.as_ref().and_then(|url| parse_ip(Url::parse(url).ok()?.host_str()?));
         !self.allow_private_addresses && host.is_some_and(|host| !is_public(host))
     }
@@ -107,7 +107,7 @@ impl Webhook {
 
 impl Settings {
     /// Returns a line for each webhook that leaves out kinds of events. That may be intended, so it is no warning.
-    pub(crate) fn webhook_notes(&self) -> Vec<String> {
+    pub fn webhook_notes(&self) -> Vec<String> {
         let clients = self.clients.iter().map(|(name, client)| (format!("clients.{name}"), &client.webhook));
         let webhooks = clients.chain([("events".to_owned(), &self.events.webhook)]);
         webhooks

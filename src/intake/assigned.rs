@@ -6,15 +6,14 @@
 
 use std::collections::HashSet;
 
-use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser, parse_requests};
-use crate::{
-    email::{
-        message::{ClientId, EmailAddress, MessageId, TraceContext},
-        policy::{DraftMailbox, EmailRequest, Policy, Violations, is_metadata_entry, request::is_correlation_id},
-    },
-    monitoring::telemetry::log,
-    store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError},
+use postrider_email::{
+    message::{ClientId, EmailAddress, MessageId, TraceContext},
+    policy::{DraftMailbox, EmailRequest, Policy, Violations, is_metadata_entry, request::is_correlation_id},
 };
+use postrider_monitoring::telemetry::log;
+use postrider_store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError};
+
+use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser, parse_requests};
 
 /// When an invalid request is stored, a tag or document type with more bytes than this is left out.
 const MAX_LABEL_BYTES: usize = 256;
@@ -24,23 +23,23 @@ const MAX_ARRIVAL_DELAY: time::Duration = time::Duration::minutes(10);
 
 /// Why a request became a failed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RefusalCode(&'static str);
+pub struct RefusalCode(&'static str);
 
 impl RefusalCode {
     /// The request cannot be read, or violates the policy.
-    pub(crate) const INVALID: Self = Self("INVALID_REQUEST");
+    pub const INVALID: Self = Self("INVALID_REQUEST");
     const KEY_REUSED: Self = Self("IDEMPOTENCY_KEY_REUSED");
     const SCOPE_MISSING: Self = Self("SCOPE_MISSING");
     /// The client's quota is used up. The failed message keeps its content, so it can be retried later.
-    pub(crate) const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
+    pub const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
     /// The client has reached its limit for one address. The failed message keeps its content, so it can be retried
     /// later.
-    pub(crate) const RATE_LIMITED: Self = Self("RATE_LIMITED");
+    pub const RATE_LIMITED: Self = Self("RATE_LIMITED");
     /// The database rejected a value of the message, so storing it again would not help.
     const NOT_STORED: Self = Self("INTERNAL_ERROR");
 
     /// Every code that a refused request can be stored with.
-    pub(crate) const ALL: [Self; 6] = [
+    pub const ALL: [Self; 6] = [
         Self::INVALID,
         Self::KEY_REUSED,
         Self::SCOPE_MISSING,
@@ -50,7 +49,7 @@ impl RefusalCode {
     ];
 
     /// The code as the history shows it. It equals the reason that `SendEmail` would return.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.0
     }
 
@@ -82,7 +81,7 @@ impl Intake {
     /// processes concurrently.
     ///
     /// The content of a request never causes an error. After an error, some of the answers may already be stored.
-    pub(crate) async fn accept_assigned<T: AsRef<[u8]> + Send + 'static>(
+    pub async fn accept_assigned<T: AsRef<[u8]> + Send + 'static>(
         &self,
         client: &ClientId,
         mut requests: Vec<(MessageId, T)>,
@@ -125,7 +124,7 @@ impl Intake {
     }
 
     /// Whether the client sends by SQL, and the id is so recent that its request may not have been read yet.
-    pub(crate) fn may_still_arrive(&self, client: &ClientId, id: MessageId) -> bool {
+    pub fn may_still_arrive(&self, client: &ClientId, id: MessageId) -> bool {
         self.sql_clients.contains(client) && (self.outbox.clock().now() - id.time()).abs() < MAX_ARRIVAL_DELAY
     }
 

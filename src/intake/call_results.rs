@@ -11,9 +11,8 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity};
 use time::{Duration, OffsetDateTime};
-
-use crate::monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity};
 
 /// How far back calls are counted. A problem is reported if the failures in this window meet all three limits below.
 const WINDOW: Duration = Duration::minutes(2);
@@ -62,12 +61,12 @@ struct Sample {
 
 impl CallResults {
     /// Counts a call that was accepted, or refused through a fault of its caller.
-    pub(crate) fn count_answered(&self) {
+    pub fn count_answered(&self) {
         self.0.answered.fetch_add(1, Relaxed);
     }
 
     /// Counts a call that failed through a fault of the server.
-    pub(crate) fn count_failed(&self) {
+    pub fn count_failed(&self) {
         self.0.failed.fetch_add(1, Relaxed);
     }
 
@@ -86,7 +85,7 @@ impl CallResults {
 
 impl OpenCall {
     /// Counts the call as [answered](CallResults::count_answered).
-    pub(crate) fn set_answered(mut self) {
+    pub fn set_answered(mut self) {
         self.is_answered = true;
     }
 }

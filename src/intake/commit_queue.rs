@@ -8,16 +8,16 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_dispatch::dispatcher::ExpressPath;
+use postrider_email::message::MessageId;
+use postrider_primitives::byte_budget::{ByteBudget, ReservedBytes};
+use postrider_store::{
+    AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content, max_wait_for_memory,
+};
 use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
 
 use super::{Error, recipient_counts::RecipientReservation};
-use crate::{
-    dispatch::dispatcher::ExpressPath,
-    email::message::MessageId,
-    primitives::byte_budget::{ByteBudget, ReservedBytes},
-    store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content, max_wait_for_memory},
-};
 
 /// The maximum number of concurrent flushes: while one commits, the next is sent to the database. More flushes help on
 /// a slow disk, but they take database connections away from the dispatcher's claims and make the groups smaller, which

@@ -7,6 +7,13 @@
 
 use std::{iter, sync::Arc};
 
+use postrider_email::{
+    delivery::ProviderName,
+    eml,
+    message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
+    policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
+};
+use postrider_store::{CopyResult, IdempotencyKey, NewCopy, NewMessage};
 use time::OffsetDateTime;
 
 use super::{
@@ -14,18 +21,9 @@ use super::{
     fingerprint::{copy_fingerprint, hash_copy_key},
     parse_requests,
 };
-use crate::{
-    email::{
-        delivery::ProviderName,
-        eml,
-        message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
-        policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
-    },
-    store::{CopyResult, IdempotencyKey, NewCopy, NewMessage},
-};
 
 /// How a copy differs from the first message.
-pub(crate) struct CopyOptions {
+pub struct CopyOptions {
     pub recipients: CopyRecipients,
     pub exclusion: Option<ProviderExclusion>,
     /// The priority of the lane in which the copy waits.
@@ -34,7 +32,7 @@ pub(crate) struct CopyOptions {
 }
 
 /// Who gets a copy.
-pub(crate) enum CopyRecipients {
+pub enum CopyRecipients {
     All,
     /// Only this address gets the copy, and the headers name nobody else.
     Only(EmailAddress),
@@ -44,7 +42,7 @@ pub(crate) enum CopyRecipients {
 
 /// The provider that a copy must not use.
 #[derive(Clone)]
-pub(crate) enum ProviderExclusion {
+pub enum ProviderExclusion {
     /// The copy is refused if no other provider of its chain can send it.
     Required(ProviderName),
     /// The provider is avoided only if another provider of the chain is known to be able to send the copy.
@@ -56,7 +54,7 @@ pub(crate) enum ProviderExclusion {
 
 /// Derives the idempotency key of a copy from the first message and `key`. Two requests with the same key are
 /// duplicates if they name the same recipient. An empty `key` gives a random key each time.
-pub(crate) fn copy_idempotency_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
+pub fn copy_idempotency_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
     let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
     let hash = hash_copy_key(first, &key);
     // The first byte is the version of the hash's format.
@@ -68,7 +66,7 @@ pub(crate) fn copy_idempotency_key(first: MessageId, key: &str, to: Option<&Emai
 
 impl Intake {
     /// Builds and validates a copy, and returns it without an idempotency key. It stores nothing.
-    pub(crate) async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
+    pub async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
         let parser = self.parser_for_known_client(caller)?;
         let size_bytes = usize::try_from(first.email.content_bytes()).unwrap_or(usize::MAX);
@@ -78,7 +76,7 @@ impl Intake {
 
     /// Stores validated copies of different messages in one commit, each under a key from [`copy_idempotency_key`].
     /// Returns one result per copy, in the same order.
-    pub(crate) async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
+    pub async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
         // These errors are placeholders: each one is overwritten below.
         let mut results = vec![Err(Error::Panicked); copies.len()];

@@ -16,15 +16,12 @@
 //! sensitive email is removed, and then replaces the full fingerprint. Neither depends on the settings that mark emails
 //! as sensitive, since those may change between a request and its retry.
 
-use time::OffsetDateTime;
-
-use crate::{
-    email::{
-        message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
-        policy::{Draft, EmailRequest, MimeDraft, PartRole},
-    },
-    primitives::sha256,
+use postrider_email::{
+    message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
+    policy::{Draft, EmailRequest, MimeDraft, PartRole},
 };
+use postrider_primitives::sha256;
+use time::OffsetDateTime;
 
 /// The version of the format, which is the first byte of a fingerprint.
 const VERSION: u8 = 1;
@@ -241,10 +238,10 @@ impl FieldHasher {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::policy::{DraftAttachment, DraftHeader, DraftMailbox};
     use time::{Duration, macros::datetime};
 
     use super::*;
-    use crate::email::policy::{DraftAttachment, DraftHeader, DraftMailbox};
 
     fn mailbox(address: &str, name: &str) -> DraftMailbox {
         DraftMailbox { address: address.into(), name: name.into() }

@@ -5,23 +5,21 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
+use postrider_dispatch::dispatcher::{ExpressPath, ExpressSlot};
+use postrider_email::{
+    delivery::{DeliveryState, ProviderName, SuppressedRecipients},
+    message::{MessageId, UnknownOutcome},
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::backoff::Backoff;
+use postrider_store::{
+    AcceptResult, ClaimedMessage, CommitError, FaultKind, LaneId, Lease, NewMessage, NewRow, StoreError,
+    StoredMessages, encode_content, read_suppressed,
+};
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::commit_queue::{IdOrigin, PendingCommit, Receipt, Shared};
-use crate::{
-    dispatch::dispatcher::{ExpressPath, ExpressSlot},
-    email::{
-        delivery::{DeliveryState, ProviderName, SuppressedRecipients},
-        message::{MessageId, UnknownOutcome},
-    },
-    monitoring::telemetry::{self, log},
-    primitives::backoff::Backoff,
-    store::{
-        AcceptResult, ClaimedMessage, CommitError, FaultKind, LaneId, Lease, NewMessage, NewRow, StoreError,
-        StoredMessages, encode_content, read_suppressed,
-    },
-};
 
 /// The maximum number of times that a message is stored again. That is needed if its id came from a wrong clock, if its
 /// lane was out of date, or if its idempotency key was taken during the commit and is free again afterwards.
@@ -310,7 +308,7 @@ impl Shared {
         let now = self.outbox.clock().now();
         for member in &mut to_retry {
             member.tries += 1;
-            member.entry.new.set_accepted_at(now, member.entry.origin);
+            set_accepted_at(&mut member.entry.new, now, member.entry.origin);
             // The message may have been due only because the clock was wrong.
             if member.entry.new.send_at > now {
                 member.claim = None;
@@ -375,22 +373,20 @@ impl GroupMember {
     }
 }
 
-impl NewMessage {
-    /// Sets the time of acceptance, and recomputes `send_at` and `give_up_at` (when the message reaches
-    /// `retry.longest_wait`). A generated id contains its time, so it is replaced too.
-    fn set_accepted_at(&mut self, now: time::OffsetDateTime, origin: IdOrigin) {
-        let longest_wait = self.give_up_at - self.send_at;
-        let message = Arc::make_mut(&mut self.message);
-        let id = if origin == IdOrigin::Assigned { message.id } else { MessageId::new_at(now) };
-        if message.correlation_id == message.id.to_string() {
-            // If the caller gave no correlation id, it equals the message id and must change with it.
-            message.correlation_id = id.to_string();
-        }
-        message.id = id;
-        message.accepted_at = now;
-        self.send_at = message.first_due_at();
-        self.give_up_at = self.send_at.saturating_add(longest_wait);
+/// Sets the time of acceptance, and recomputes `send_at` and `give_up_at` (when the message reaches
+/// `retry.longest_wait`). A generated id contains its time, so it is replaced too.
+fn set_accepted_at(new: &mut NewMessage, now: time::OffsetDateTime, origin: IdOrigin) {
+    let longest_wait = new.give_up_at - new.send_at;
+    let message = Arc::make_mut(&mut new.message);
+    let id = if origin == IdOrigin::Assigned { message.id } else { MessageId::new_at(now) };
+    if message.correlation_id == message.id.to_string() {
+        // If the caller gave no correlation id, it equals the message id and must change with it.
+        message.correlation_id = id.to_string();
     }
+    message.id = id;
+    message.accepted_at = now;
+    new.send_at = message.first_due_at();
+    new.give_up_at = new.send_at.saturating_add(longest_wait);
 }
 
 fn to_claimed_message(

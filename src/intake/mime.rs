@@ -2,23 +2,22 @@
 
 use std::{iter, time::Duration};
 
+use postrider_email::{
+    eml,
+    message::MessageId,
+    policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
+};
+use postrider_store::{AcceptResult, IdempotencyKey};
+
 use super::{
     Answer, Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser,
     fingerprint::{data_fingerprint, parts_fingerprint, redacted_parts_fingerprint},
     parse_requests,
 };
-use crate::{
-    email::{
-        eml,
-        message::MessageId,
-        policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
-    },
-    store::{AcceptResult, IdempotencyKey},
-};
 
 /// The prefix of an idempotency key that Postrider derives from the data of a MIME email. The statement
 /// `store/outbox/retention/sensitive_keys.sql` depends on this format too.
-pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
+pub const DERIVED_KEY_PREFIX: &str = "smtp:";
 
 /// How long a derived key is used to deduplicate. A mail server retries within the first hour (RFC 5321, section
 /// 4.5.4.1). If the same data arrives later, it is more likely a separate email from a device that never changes its
@@ -41,7 +40,7 @@ impl Intake {
     /// Accepts a MIME email. If it is invalid, the error names headers and parts, not fields of the API.
     ///
     /// A commit that has begun is finished even if the future is dropped.
-    pub(crate) async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
+    pub async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
         let client = caller.client.clone();
         let size_bytes = request.data.len();
         let parser = self.parser_for_known_client(caller)?;
@@ -124,10 +123,10 @@ fn derive_key(draft: &MimeDraft, data: &[u8]) -> IdempotencyKey {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::EmailAddress;
     use time::OffsetDateTime;
 
     use super::*;
-    use crate::email::message::EmailAddress;
 
     const EMAIL: &str = "From: a@shop.example\nSubject: Invoice\nMessage-ID: <1@a>\nDate: 5 Jan 2026 10:00:00 GMT\n\
         Content-Type: multipart/signed; boundary=one\n\n--one\nContent-Type: multipart/mixed; boundary=two\n\n\
@@ -145,7 +144,7 @@ mod tests {
             &request,
             MessageId::new_at(now),
             now,
-            &crate::email::policy::Policy::new(&Default::default()),
+            &postrider_email::policy::Policy::new(&Default::default()),
         )
         .expect("it can be read");
         idempotency_key(&draft, &request.data).map(|key| (key.key, key.fingerprint))

@@ -2,7 +2,7 @@
 
 /// The protocol by which an email came in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Protocol {
+pub enum Protocol {
     Grpc,
     Http,
     Smtp,
@@ -12,7 +12,7 @@ pub(crate) enum Protocol {
 
 impl Protocol {
     /// The protocol's label in logs and metrics.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Grpc => "grpc",
             Self::Http => "http",

@@ -6,6 +6,10 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
+use postrider_config as config;
+use postrider_email::message::ClientId;
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Outbox, QuotaReservation, StoreError};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Mutex, OwnedMutexGuard},
@@ -13,12 +17,6 @@ use tokio::{
 };
 
 use super::Error;
-use crate::{
-    config,
-    email::message::ClientId,
-    monitoring::telemetry::log,
-    store::{Outbox, QuotaReservation, StoreError},
-};
 
 /// A reservation that is unused for this long is returned, so that other processes can use it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -207,7 +205,7 @@ mod tests {
     /// An outbox whose database never answers, and quotas that each have a reservation of one message.
     async fn with_unused_quotas() -> (TcpListener, Outbox, Quotas) {
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-        let outbox = crate::store::Store::unconnected(&format!(
+        let outbox = postrider_store::Store::unconnected(&format!(
             "postgres://postrider@{}/postrider",
             silent.local_addr().unwrap()
         ))

@@ -12,6 +12,16 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_config::Reloadable;
+use postrider_email::{
+    message::{ClientId, may_hold_address},
+    policy::request::is_correlation_id,
+};
+use postrider_monitoring::{
+    problem::Problem,
+    telemetry::{self, log},
+};
+use postrider_store::{EmailSummary, NewRefusal, Outbox};
 use time::OffsetDateTime;
 use tokio::time::sleep;
 
@@ -19,18 +29,6 @@ use super::{
     protocol::Protocol,
     refused_clients::{RefusedCall, RefusedClients},
     rules::IntakeRules,
-};
-use crate::{
-    config::Reloadable,
-    email::{
-        message::{ClientId, may_hold_address},
-        policy::request::is_correlation_id,
-    },
-    monitoring::{
-        problem::Problem,
-        telemetry::{self, log},
-    },
-    store::{EmailSummary, NewRefusal, Outbox},
 };
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
@@ -97,7 +95,7 @@ impl RefusalLog {
     }
 
     /// Records a refusal, which counts as one. `emails` are stored if the client is known. Needs a Tokio runtime.
-    pub(crate) fn record(&self, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
+    pub fn record(&self, call: RefusedCall<'_>, emails: Vec<EmailSummary>) {
         let RefusedCall { from, protocol, reason, .. } = call;
         let detail = mask_addresses(call.detail);
         self.clients.lock().add_refused(&RefusedCall { detail: &detail, ..call }, fingerprint(reason, &emails));

@@ -9,14 +9,12 @@ use std::{
     time::Duration,
 };
 
+use postrider_email::message::ClientId;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::Protocol;
-use crate::{
-    email::message::ClientId,
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-};
 
 /// This many refusals in a row are a problem, until an email is accepted.
 const MIN_STREAK: u32 = 3;
@@ -54,17 +52,17 @@ pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, ClientResults>);
 
 /// One refusal: of a call, of one email of a batch, or of an SMTP command.
 #[derive(Clone, Copy)]
-pub(crate) struct RefusedCall<'a> {
+pub struct RefusedCall<'a> {
     /// `None` if the caller has no credential that a client has or lately had.
-    pub(crate) client: Option<&'a ClientId>,
+    pub client: Option<&'a ClientId>,
     /// Whether the caller's key or certificate is one that the client had, and that was removed.
-    pub(crate) is_revoked: bool,
+    pub is_revoked: bool,
     /// The caller's IP address; `None` by SQL, and behind the proxy of `server.public_url`.
-    pub(crate) from: Option<IpAddr>,
-    pub(crate) protocol: Protocol,
-    pub(crate) reason: &'static str,
+    pub from: Option<IpAddr>,
+    pub protocol: Protocol,
+    pub reason: &'static str,
     /// The message for the caller.
-    pub(crate) detail: &'a str,
+    pub detail: &'a str,
 }
 
 #[derive(Default)]

@@ -6,14 +6,12 @@ use std::{
     sync::Arc,
 };
 
-use crate::{
-    config::{self, DEFAULT_CHAIN},
-    dispatch::chain::Chain,
-    email::{
-        delivery::ProviderName,
-        message::{ClientId, Email, Priority},
-        policy::{DomainPatterns, Violations},
-    },
+use postrider_config::{self as config, DEFAULT_CHAIN};
+use postrider_dispatch::chain::Chain;
+use postrider_email::{
+    delivery::ProviderName,
+    message::{ClientId, Email, Priority},
+    policy::{DomainPatterns, Violations},
 };
 
 /// Chooses the chain of a message, and checks that a provider of that chain can send the email. Clones share their
@@ -113,12 +111,12 @@ impl Route {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use postrider_dispatch::chain::ManagedProviders;
+    use postrider_email::message::{Clock, EmailAddress, Mailbox};
+    use postrider_health::registry::ProviderRegistry;
+    use postrider_provider::registry;
+
     use super::*;
-    use crate::{
-        dispatch::chain::ManagedProviders,
-        email::message::{Clock, EmailAddress, Mailbox},
-        provider::{health::registry::ProviderRegistry, registry},
-    };
 
     fn mailbox(address: &str) -> Mailbox {
         Mailbox { name: None, address: EmailAddress::parse(address).unwrap() }

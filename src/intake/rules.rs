@@ -2,12 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config::{ClientScope, Settings};
+use postrider_dispatch::chain::Chains;
+use postrider_email::{message::ClientId, policy::Policies};
+
 use super::{quotas::Quotas, routes::Routes};
-use crate::{
-    config::{ClientScope, Settings},
-    dispatch::chain::Chains,
-    email::{message::ClientId, policy::Policies},
-};
 
 /// The time allowed for a problem to reach the process that sends alerts, and for that process to notice it.
 const NOTICE_DELAY: Duration = Duration::from_secs(10);

@@ -28,7 +28,7 @@ pub enum DatabaseState {
 impl DatabaseState {
     /// The unhealthy states, one for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` and `Locked`
     /// are left out, because they have the same value as `Unreachable`.
-    pub(crate) const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
+    pub const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
     pub fn as_str(self) -> &'static str {

@@ -4,17 +4,18 @@ mod subjects;
 
 use std::time::Duration;
 
+use postrider_email::delivery::Status;
+use postrider_primitives::plural;
 use time::OffsetDateTime;
 
-use crate::{email::delivery::Status, primitives::plural};
-pub(crate) use subjects::SubjectCounts;
+pub use subjects::SubjectCounts;
 
 /// The fields that a search covers, as told to the user when nothing is found.
-pub(crate) const SEARCHED_FIELDS: &str = "subjects, senders, recipients, attachments' file names, \
+pub const SEARCHED_FIELDS: &str = "subjects, senders, recipients, attachments' file names, \
     metadata, tags, document types, keys and IDs";
 
 /// What else to tell the user when a search for this text finds nothing.
-pub(crate) fn hidden_digits(search: &str) -> Option<&'static str> {
+pub fn hidden_digits(search: &str) -> Option<&'static str> {
     let note = "digits that are shown as **** in the subjects of sensitive emails are hidden from a search too";
     search.contains(char::is_numeric).then_some(note)
 }
@@ -25,7 +26,7 @@ pub(crate) fn host() -> String {
 }
 
 /// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".
-pub(crate) fn label(values: &str) -> String {
+pub fn label(values: &str) -> String {
     let labels: Vec<String> = values.split(',').map(value_in_words).collect();
     capitalized(&labels.join(", "))
 }
@@ -40,25 +41,25 @@ fn value_in_words(value: &str) -> String {
     }
 }
 
-pub(crate) fn capitalized(text: &str) -> String {
+pub fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
 /// Introduces the API's field `waiting_for`, which names a thing or is a clause about a provider: "waiting for a free
 /// dispatcher", "waiting because provider main is turned off".
-pub(crate) fn waiting(reason: &str) -> String {
+pub fn waiting(reason: &str) -> String {
     let is_thing = ["a ", "the ", "its ", "round ", "manual action"].iter().any(|start| reason.starts_with(start));
     format!("waiting {} {reason}", if is_thing { "for" } else { "because" })
 }
 
 /// Formats a number with thousands separators: "1,234,567".
-pub(crate) fn number(number: u64) -> String {
+pub fn number(number: u64) -> String {
     if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
 }
 
 /// Formats a number with fewer decimals the larger it is: `0.05`, `2.5`, `12,345`.
-pub(crate) fn decimal(value: f64) -> String {
+pub fn decimal(value: f64) -> String {
     if value < 10.0 {
         let scale = if value < 1.0 { 100.0 } else { 10.0 };
         return ((value * scale).round() / scale).to_string();
@@ -67,17 +68,17 @@ pub(crate) fn decimal(value: f64) -> String {
 }
 
 /// Formats milliseconds as `85 ms` or `1.2 s`.
-pub(crate) fn milliseconds(value: f64) -> String {
+pub fn milliseconds(value: f64) -> String {
     if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
 }
 
 /// Formats a count with thousands separators and a regular noun: "1 message", "2,000 messages".
-pub(crate) fn count(count: u64, noun: &str) -> String {
+pub fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
 }
 
 /// Formats a duration in its largest units, such as "59 s", "1 h 2 min" or "3 days".
-pub(crate) fn duration(duration: Duration) -> String {
+pub fn duration(duration: Duration) -> String {
     match duration.as_secs() {
         ..10 => milliseconds(duration.as_secs_f64() * 1e3),
         seconds @ ..60 => format!("{seconds} s"),
@@ -88,7 +89,7 @@ pub(crate) fn duration(duration: Duration) -> String {
 }
 
 /// Formats the time for which something is kept, in days if it is at least one.
-pub(crate) fn retention(kept: Duration) -> String {
+pub fn retention(kept: Duration) -> String {
     match kept.as_secs() / 86_400 {
         0 => duration(kept),
         days => count(days, "day"),
@@ -96,7 +97,7 @@ pub(crate) fn retention(kept: Duration) -> String {
 }
 
 /// Says how far back a list of messages goes, in lowercase and without a full stop.
-pub(crate) fn list_horizon(kept: Duration) -> String {
+pub fn list_horizon(kept: Duration) -> String {
     format!(
         "finished messages are kept for {} (retention.finished); for older ones, ask your provider",
         retention(kept)
@@ -104,7 +105,7 @@ pub(crate) fn list_horizon(kept: Duration) -> String {
 }
 
 /// Formats the time between two moments as a [`duration`] of at least one second.
-pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
+pub fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
     duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
 }
 
@@ -113,7 +114,7 @@ pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
 ///
 /// Mixed versions are not reported as a problem, because operators would then get a notice during every rolling
 /// upgrade.
-pub(crate) fn mixed_versions<'a>(versions: impl IntoIterator<Item = (&'a str, u64)>) -> Option<String> {
+pub fn mixed_versions<'a>(versions: impl IntoIterator<Item = (&'a str, u64)>) -> Option<String> {
     let versions: Vec<String> = versions
         .into_iter()
         .map(|(version, processes)| format!("{version} ({})", plural::counted(processes, "process", "processes")))

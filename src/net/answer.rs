@@ -25,7 +25,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 // An `AnswerMemory` is a response's reservation in the memory budget of the process. Dropping it frees the reservation.
 impl AnswerMemory {
     /// Wraps the body, so that the reservation is held until hyper has taken its last piece.
-    pub(crate) fn hold_until_sent<B>(self, body: B) -> PacedBody
+    pub fn hold_until_sent<B>(self, body: B) -> PacedBody
     where
         B: Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
     {
@@ -43,7 +43,7 @@ impl AnswerMemory {
 type Piece = Option<Result<Frame<Bytes>, BoxError>>;
 
 /// A response body that receives its data piece by piece from the task that holds the memory reservation.
-pub(crate) struct PacedBody {
+pub struct PacedBody {
     pieces: mpsc::Receiver<Piece>,
     /// How many bytes are left, if that is known.
     remaining: Option<u64>,
@@ -102,7 +102,7 @@ mod tests {
     use tokio::time::{Instant, timeout};
 
     use super::*;
-    use crate::net::MemoryBudget;
+    use crate::MemoryBudget;
 
     const BYTES: usize = 10 * PIECE_BYTES + 1;
 

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use rustls_pki_types::{CertificateDer, UnixTime};
 use time::OffsetDateTime;
 use webpki::{EndEntityCert, KeyUsage};
-
-use crate::monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
 /// How long before its expiry a certificate is reported.
 const WARN_BEFORE: time::Duration = time::Duration::weeks(2);

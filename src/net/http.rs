@@ -21,7 +21,7 @@ const MAX_CONNECTION_AGE: Duration = Duration::from_secs(10 * 60);
 
 /// Answers the requests of a port. `peer` is the request's connection: a handler marks it as authenticated to protect
 /// it from being closed at the connection limit.
-pub(crate) trait HttpHandler: Send + Sync + 'static {
+pub trait HttpHandler: Send + Sync + 'static {
     fn answer(
         &self,
         request: Request<Incoming>,
@@ -34,21 +34,16 @@ pub(crate) trait HttpHandler: Send + Sync + 'static {
 
 /// The limits that differ between ports.
 #[derive(Clone, Copy)]
-pub(crate) struct HttpLimits {
-    pub(crate) connections: usize,
+pub struct HttpLimits {
+    pub connections: usize,
     /// The read buffer of a connection, which must hold the headers of a request.
-    pub(crate) buffer_bytes: usize,
+    pub buffer_bytes: usize,
     /// How long the last request may take once its connection is too old, or the port is closed.
-    pub(crate) last_request_timeout: Duration,
+    pub last_request_timeout: Duration,
 }
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
-pub(crate) async fn serve_http(
-    socket: TcpListener,
-    handler: impl HttpHandler,
-    limits: HttpLimits,
-    stop: CancellationToken,
-) {
+pub async fn serve_http(socket: TcpListener, handler: impl HttpHandler, limits: HttpLimits, stop: CancellationToken) {
     let connections = OpenConnections::new(limits.connections);
     let port = Arc::new(HttpPort { handler, limits, stop });
     port.stop.run_until_cancelled(connections.accept_all(socket, &port)).await;

@@ -20,12 +20,12 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 const BACKLOG: u32 = 4096;
 
 /// Opens a port.
-pub(crate) fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     bind(address)?.listen(BACKLOG)
 }
 
 /// Binds a socket with `SO_REUSEADDR`, which lets it share the address with sockets that do not listen.
-pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
+pub fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
@@ -33,7 +33,7 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
 }
 
 /// The protocol that a port speaks. It handles the connections that the accept loop admits or refuses.
-pub(crate) trait Protocol {
+pub trait Protocol {
     /// Serves a connection. If the connection is evicted to make room for another, the token
     /// `connection.unauthenticated.evicted` is canceled. The future must then end soon, because the accept loop waits
     /// for it.
@@ -49,12 +49,12 @@ pub(crate) trait Protocol {
 }
 
 /// A connection that was just accepted.
-pub(crate) struct AcceptedConnection {
-    pub(crate) stream: TcpStream,
-    pub(crate) address: SocketAddr,
+pub struct AcceptedConnection {
+    pub stream: TcpStream,
+    pub address: SocketAddr,
     /// Its entry in the eviction list, which holds the connections that may be closed to make room.
     /// `mark_authenticated` takes it off that list.
-    pub(crate) unauthenticated: Arc<UnauthenticatedConnection>,
+    pub unauthenticated: Arc<UnauthenticatedConnection>,
 }
 
 /// The open connections of one port, or of several ports that share a limit. Clones refer to the same connections.
@@ -62,7 +62,7 @@ pub(crate) struct AcceptedConnection {
 /// At the limit, the oldest unauthenticated connection is evicted to make room. If there is none, the incoming
 /// connection is refused.
 #[derive(Clone)]
-pub(crate) struct OpenConnections {
+pub struct OpenConnections {
     max: usize,
     permits: Arc<Semaphore>,
     unauthenticated: UnauthenticatedConnections,
@@ -70,18 +70,18 @@ pub(crate) struct OpenConnections {
 }
 
 impl OpenConnections {
-    pub(crate) fn new(max: usize) -> Self {
+    pub fn new(max: usize) -> Self {
         let permits = Arc::new(Semaphore::new(max));
         Self { max, permits, unauthenticated: UnauthenticatedConnections::default(), tasks: TaskTracker::new() }
     }
 
     /// Returns the number of open connections.
-    pub(crate) fn count(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.max - self.permits.available_permits()
     }
 
     /// Accepts connections forever. Dropping the future closes the port, and leaves its connections open.
-    pub(crate) async fn accept_all(&self, socket: TcpListener, protocol: &impl Protocol) {
+    pub async fn accept_all(&self, socket: TcpListener, protocol: &impl Protocol) {
         loop {
             match socket.accept().await {
                 Ok((stream, address)) => self.admit(stream, address, protocol).await,
@@ -94,7 +94,7 @@ impl OpenConnections {
     }
 
     /// Returns when the last connection has ended.
-    pub(crate) async fn closed(&self) {
+    pub async fn closed(&self) {
         self.tasks.close();
         self.tasks.wait().await;
     }

@@ -8,14 +8,11 @@ use std::{
     time::Duration,
 };
 
+use postrider_config::Budgets;
+use postrider_primitives::byte_budget::{ByteBudget, ReservedBytes};
 use tokio::{
     sync::{Mutex, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore},
     time::timeout,
-};
-
-use crate::{
-    config::Budgets,
-    primitives::byte_budget::{ByteBudget, ReservedBytes},
 };
 
 /// Requests up to this size count as small. They may also use a part of the budget that is set aside for them, so that
@@ -59,7 +56,7 @@ struct Limits {
 
 /// One request's share of the budget. It is released on drop.
 #[derive(Debug)]
-pub(crate) struct ReservedMemory {
+pub struct ReservedMemory {
     budget: MemoryBudget,
     reserved: ReservedBytes,
     /// What the request needs. Less is reserved if that is over `max_counted`.
@@ -68,7 +65,7 @@ pub(crate) struct ReservedMemory {
 
 /// What a request of unknown size holds until its size is known. See [`ReservedMemory::admit_part`].
 #[derive(Default)]
-pub(crate) struct Growth {
+pub struct Growth {
     /// Its part of the buffers of waiting requests.
     buffer: Option<ReservedBytes>,
     turn: Option<OwnedMutexGuard<()>>,
@@ -76,7 +73,7 @@ pub(crate) struct Growth {
 
 /// The budget has too little free memory for a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MemoryFull;
+pub struct MemoryFull;
 
 impl MemoryBudget {
     pub fn new(Budgets { max_inflight_bytes: max, inflight_bytes: limit, .. }: Budgets) -> Self {
@@ -93,17 +90,17 @@ impl MemoryBudget {
 
     #[cfg(test)]
     pub(super) fn of_size(max_inflight_bytes: usize, inflight_bytes: usize) -> Self {
-        Self::new(Budgets { max_inflight_bytes, inflight_bytes, ..crate::config::Settings::default().budgets() })
+        Self::new(Budgets { max_inflight_bytes, inflight_bytes, ..postrider_config::Settings::default().budgets() })
     }
 
     /// Creates an empty reservation, which the caller can grow.
-    pub(crate) fn reserve(&self) -> ReservedMemory {
+    pub fn reserve(&self) -> ReservedMemory {
         let reserved = self.0.total.empty_reservation();
         ReservedMemory { budget: self.clone(), reserved, bytes: AtomicUsize::new(0) }
     }
 
     /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
-    pub(crate) fn reserve_answer(&self, bytes: usize) -> Result<Option<AnswerMemory>, MemoryFull> {
+    pub fn reserve_answer(&self, bytes: usize) -> Result<Option<AnswerMemory>, MemoryFull> {
         if bytes <= SMALL_REQUEST_BYTES {
             return Ok(None);
         }
@@ -115,7 +112,7 @@ impl MemoryBudget {
     /// Reserves memory for reading stored emails, before they are read. These reservations take at most half of the
     /// budget together, and wait for their turn in order. A larger reservation is capped at that half, so it runs
     /// alone. Fails if other requests and responses leave no room.
-    pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
+    pub async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
         let bytes = bytes.min(self.limit() / 2);
         // The semaphore is never closed.
         let permit = self.0.content.clone().acquire_many_owned(permits_for_bytes(bytes)).await.ok();
@@ -125,7 +122,7 @@ impl MemoryBudget {
     }
 
     /// The most that one request may need: `server.max_inflight_bytes` without the part for small requests.
-    pub(crate) fn max_per_request(&self) -> usize {
+    pub fn max_per_request(&self) -> usize {
         self.0.max_per_request
     }
 
@@ -135,33 +132,33 @@ impl MemoryBudget {
 }
 
 impl ReservedMemory {
-    pub(crate) fn budget(&self) -> &MemoryBudget {
+    pub fn budget(&self) -> &MemoryBudget {
         &self.budget
     }
 
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.bytes.load(Relaxed)
     }
 
     /// Adds `bytes` to the reservation.
-    pub(crate) fn grow_by(&self, bytes: usize) -> Result<(), MemoryFull> {
+    pub fn grow_by(&self, bytes: usize) -> Result<(), MemoryFull> {
         self.grow_to(self.bytes() + bytes)
     }
 
     /// Grows the reservation to a total of `bytes`. It never shrinks.
-    pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
+    pub fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
         self.grow_with_headroom(bytes, 0)
     }
 
     /// Reserves the size that a request has announced, if there is room and it need not wait behind others.
-    pub(crate) fn try_admit(&self, bytes: usize) -> bool {
+    pub fn try_admit(&self, bytes: usize) -> bool {
         let may_pass = bytes <= self.bytes().max(SMALL_REQUEST_BYTES) || !self.budget.0.total.has_waiting_tasks();
         may_pass && self.admit_if_free(bytes)
     }
 
     /// Reserves the size that a request has announced, and waits for room up to `max_wait`. Call it before the body is
     /// read: requests that held a part of their memory could wait for each other.
-    pub(crate) async fn admit(&self, bytes: usize, max_wait: Duration) -> Result<(), MemoryFull> {
+    pub async fn admit(&self, bytes: usize, max_wait: Duration) -> Result<(), MemoryFull> {
         if self.try_admit(bytes) {
             return Ok(());
         }
@@ -176,7 +173,7 @@ impl ReservedMemory {
     ///
     /// Such requests hold a part of their memory, and must not wait for each other. So they grow freely only while that
     /// leaves room for the largest request. Beyond that, one at a time grows to its end.
-    pub(crate) async fn admit_part(
+    pub async fn admit_part(
         &self,
         growth: &mut Growth,
         bytes: usize,
@@ -231,7 +228,7 @@ impl ReservedMemory {
 
 /// The flow-control windows of HTTP/2 for a budget: that of a stream, and that of a connection. The connection's is
 /// larger than all that waiting requests may hold of it, or they would stall the requests that they wait for.
-pub(crate) fn http2_windows(inflight_bytes: usize) -> (u32, u32) {
+pub fn http2_windows(inflight_bytes: usize) -> (u32, u32) {
     let stream = u32::try_from(stream_window_bytes(inflight_bytes)).expect("it is at most 1 MiB");
     (stream, stream * (WAITING_STREAMS as u32 + 16))
 }
@@ -247,7 +244,7 @@ fn permits_for_bytes(bytes: usize) -> u32 {
 
 /// The memory reserved for a response, released when the last clone is dropped. It is passed as a response extension.
 #[derive(Clone, Debug)]
-pub(crate) struct AnswerMemory {
+pub struct AnswerMemory {
     _reservation: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
 }
 

@@ -5,6 +5,15 @@
 
 use std::{io, sync::Arc};
 
+use postrider_config::{CertificateError, ServerTls, read_ca_certificates, read_identity};
+use postrider_monitoring::{
+    problem::{Problem, ProblemSource},
+    telemetry::log,
+};
+use postrider_primitives::{
+    file_watch::{CHECK_INTERVAL, ChangeDetector},
+    sha256,
+};
 use rustls::{
     ServerConfig,
     crypto::ring,
@@ -23,19 +32,8 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use webpki::EndEntityCert;
 
 use super::certificate_expiry::Expiry;
-use crate::{
-    config::{CertificateError, ServerTls, read_ca_certificates, read_identity},
-    monitoring::{
-        problem::{Problem, ProblemSource},
-        telemetry::log,
-    },
-    primitives::{
-        file_watch::{CHECK_INTERVAL, ChangeDetector},
-        sha256,
-    },
-};
 
-pub(crate) struct Tls {
+pub struct Tls {
     settings: ServerTls,
     protocols: Protocols,
     /// The hash of the files when they were first read.
@@ -50,14 +48,14 @@ struct Loaded {
 }
 
 /// The protocols that are offered by ALPN, the preferred one first.
-type Protocols = &'static [&'static str];
+pub type Protocols = &'static [&'static str];
 
 /// A hash of the certificate, key and CA files; `None` if any of them cannot be read.
 type FilesHash = Option<[u8; 32]>;
 
 impl Tls {
     /// Returns `None` if the settings name no certificate.
-    pub(crate) fn new(settings: &ServerTls, protocols: Protocols) -> Result<Option<Self>, CertificateError> {
+    pub fn new(settings: &ServerTls, protocols: Protocols) -> Result<Option<Self>, CertificateError> {
         // Hashed before they are read, so that a change in between is detected later.
         let initial_hash = hash_files(settings);
         let Some(current) = configure(settings, protocols)? else { return Ok(None) };
@@ -65,7 +63,7 @@ impl Tls {
     }
 
     /// Does the TLS handshake. Also returns the names in the client's certificate, or `None` if it has presented none.
-    pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
+    pub async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
     ) -> io::Result<(TlsStream<S>, Option<Vec<String>>)> {
@@ -77,7 +75,7 @@ impl Tls {
     }
 
     /// Reloads the files for new connections whenever they change. Never returns.
-    pub(crate) async fn reload_on_change(&self) {
+    pub async fn reload_on_change(&self) {
         let mut detector = ChangeDetector::new(Some(self.initial_hash));
         loop {
             sleep(CHECK_INTERVAL).await;

@@ -31,7 +31,7 @@ const METADATA_BYTES_PER_CALL: usize = 2 * 1024;
 /// applies to those that are in the middle of sending request headers: the server must buffer the headers before it can
 /// check an API key.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UnauthenticatedConnections(Arc<Mutex<EvictionList>>);
+pub struct UnauthenticatedConnections(Arc<Mutex<EvictionList>>);
 
 #[derive(Debug, Default)]
 struct EvictionList {
@@ -45,18 +45,18 @@ struct EvictionList {
 
 /// A connection in the list of [`UnauthenticatedConnections`], until a call is authenticated or it ends.
 #[derive(Debug)]
-pub(crate) struct UnauthenticatedConnection {
+pub struct UnauthenticatedConnection {
     number: u64,
     connections: UnauthenticatedConnections,
     authenticated: Once,
     /// Permits for concurrent calls that need no authentication.
     calls: Arc<Semaphore>,
     /// Canceled when the connection has to make room for another.
-    pub(crate) evicted: CancellationToken,
+    pub evicted: CancellationToken,
 }
 
 impl UnauthenticatedConnections {
-    pub(crate) fn register(&self) -> Arc<UnauthenticatedConnection> {
+    pub fn register(&self) -> Arc<UnauthenticatedConnection> {
         let evicted = CancellationToken::new();
         let mut list = self.0.lock();
         list.count += 1;
@@ -74,7 +74,7 @@ impl UnauthenticatedConnections {
 
     /// Acquires a permit for a connection. If none is free, evicts the oldest unauthenticated connection and waits for
     /// its permit. Returns `None` if there is none to evict.
-    pub(crate) async fn make_room(&self, permits: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
+    pub async fn make_room(&self, permits: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
         if let Ok(permit) = permits.clone().try_acquire_owned() {
             return Some(permit);
         }
@@ -85,7 +85,7 @@ impl UnauthenticatedConnections {
     }
 
     /// Closes the oldest connection. Returns whether there was one.
-    pub(crate) fn evict_oldest(&self) -> bool {
+    pub fn evict_oldest(&self) -> bool {
         let mut list = self.0.lock();
         let Some(&oldest) = list.evictions.keys().next() else { return false };
         list.evict(oldest);
@@ -109,7 +109,7 @@ impl EvictionList {
 impl UnauthenticatedConnection {
     /// Marks the headers of a call as unfinished until the returned guard is dropped. If too many connections have
     /// unfinished headers, the oldest of them is evicted.
-    pub(crate) fn begin_headers(self: &Arc<Self>) -> UnfinishedHeaders {
+    pub fn begin_headers(self: &Arc<Self>) -> UnfinishedHeaders {
         let mut list = self.connections.0.lock();
         if list.evictions.contains_key(&self.number) {
             list.unfinished.insert(self.number);
@@ -123,7 +123,7 @@ impl UnauthenticatedConnection {
     }
 
     /// Removes the connection from the eviction list, and raises its limit of calls that need no authentication.
-    pub(crate) fn mark_authenticated(&self) {
+    pub fn mark_authenticated(&self) {
         // This method runs for every authenticated call. `call_once` makes only the first of them take the lock.
         self.authenticated.call_once(|| {
             self.connections.0.lock().remove(self.number);
@@ -132,13 +132,13 @@ impl UnauthenticatedConnection {
     }
 
     /// Whether one of its calls was authenticated.
-    pub(crate) fn is_authenticated(&self) -> bool {
+    pub fn is_authenticated(&self) -> bool {
         self.authenticated.is_completed()
     }
 
     /// Acquires a permit for a call that needs no authentication, to be held until the call ends. If too many calls are
     /// open, returns the limit as the error.
-    pub(crate) fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
+    pub fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
         let counts_as = metadata_bytes.div_ceil(METADATA_BYTES_PER_CALL).max(1);
         let permit = self.calls.clone().try_acquire_many_owned(u32::try_from(counts_as).unwrap_or(u32::MAX));
         permit.map_err(|_| if self.is_authenticated() { MAX_CALLS_AFTER_AUTH } else { MAX_CALLS_BEFORE_AUTH })
@@ -154,7 +154,7 @@ impl Drop for UnauthenticatedConnection {
 
 /// Marks headers as unfinished until dropped.
 #[derive(Debug)]
-pub(crate) struct UnfinishedHeaders(Arc<UnauthenticatedConnection>);
+pub struct UnfinishedHeaders(Arc<UnauthenticatedConnection>);
 
 impl Drop for UnfinishedHeaders {
     fn drop(&mut self) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The delays of a retry loop.
-pub(crate) struct Backoff {
+pub struct Backoff {
     first: Duration,
     max: Duration,
     next: Duration,
@@ -11,25 +11,25 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     /// `max` limits every delay but the first.
-    pub(crate) fn new(first: Duration, max: Duration) -> Self {
+    pub fn new(first: Duration, max: Duration) -> Self {
         Self { first, max, next: first }
     }
 
     /// Returns the delay before the next retry. Each call returns twice the previous delay, up to `max`.
-    pub(crate) fn next_delay(&mut self) -> Duration {
+    pub fn next_delay(&mut self) -> Duration {
         let delay = self.next;
         self.next = doubled(delay, 1).min(self.max);
         delay
     }
 
     /// Starts again with the first delay.
-    pub(crate) fn reset(&mut self) {
+    pub fn reset(&mut self) {
         self.next = self.first;
     }
 }
 
 /// Doubles a delay `times` times, for callers that count their failures. It saturates instead of overflowing.
-pub(crate) fn doubled(delay: Duration, times: u32) -> Duration {
+pub fn doubled(delay: Duration, times: u32) -> Duration {
     delay.saturating_mul(2_u32.saturating_pow(times))
 }
 

@@ -6,7 +6,7 @@ use tokio::task::{JoinError, spawn_blocking};
 /// switch of threads. Each caller has its own threshold, since the cost per byte differs.
 ///
 /// Fails if `work` panics on the blocking thread, or if the runtime shuts down before it starts.
-pub(crate) async fn run_if<T: Send + 'static>(
+pub async fn run_if<T: Send + 'static>(
     is_large: bool,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, JoinError> {

@@ -16,7 +16,7 @@ use tokio::{
 
 /// A limit in bytes, and the sum of the reservations against it.
 #[derive(Debug)]
-pub(crate) struct ByteBudget {
+pub struct ByteBudget {
     limit: usize,
     total: Arc<Total>,
     /// Tasks that wait for room do so in line, so that small reservations do not keep a large one waiting.
@@ -32,45 +32,45 @@ struct Total {
 
 /// Bytes that are reserved from a budget. They are released on drop.
 #[derive(Debug)]
-pub(crate) struct ReservedBytes {
+pub struct ReservedBytes {
     total: Arc<Total>,
     limit: usize,
     bytes: AtomicUsize,
 }
 
 impl ByteBudget {
-    pub(crate) fn new(limit: usize) -> Self {
+    pub fn new(limit: usize) -> Self {
         Self { limit, total: Arc::default(), line: Mutex::default() }
     }
 
-    pub(crate) fn limit(&self) -> usize {
+    pub fn limit(&self) -> usize {
         self.limit
     }
 
-    #[cfg(test)]
-    pub(crate) fn reserved(&self) -> usize {
+    /// The sum of all reservations.
+    pub fn reserved(&self) -> usize {
         self.total.bytes.load(Relaxed)
     }
 
     /// Starts a reservation of no bytes, which can grow.
-    pub(crate) fn empty_reservation(&self) -> ReservedBytes {
+    pub fn empty_reservation(&self) -> ReservedBytes {
         self.guard(0)
     }
 
     /// Reserves `bytes` if they fit, or if nothing else is reserved. This lets an item that is larger than the whole
     /// budget proceed, but only alone.
-    pub(crate) fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
+    pub fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| total == 0 || *sum <= self.limit);
         self.total.bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
         Some(self.guard(bytes))
     }
 
-    pub(crate) fn has_waiting_tasks(&self) -> bool {
+    pub fn has_waiting_tasks(&self) -> bool {
         self.line.try_lock().is_err()
     }
 
     /// Waits in line, and then calls `reserve` after each release until it succeeds. Gives up after `max_wait`.
-    pub(crate) async fn wait_for<T>(&self, max_wait: Duration, reserve: impl Fn() -> Option<T>) -> Option<T> {
+    pub async fn wait_for<T>(&self, max_wait: Duration, reserve: impl Fn() -> Option<T>) -> Option<T> {
         let in_line = async {
             let _turn = self.line.lock().await;
             self.wait_ahead_of_line(reserve).await
@@ -80,7 +80,7 @@ impl ByteBudget {
 
     /// Calls `reserve` after each release until it succeeds. This is for a task that holds bytes which those in line
     /// may be waiting for.
-    pub(crate) async fn wait_ahead_of_line<T>(&self, reserve: impl Fn() -> Option<T>) -> T {
+    pub async fn wait_ahead_of_line<T>(&self, reserve: impl Fn() -> Option<T>) -> T {
         loop {
             let released = self.total.released.notified();
             if let Some(reserved) = reserve() {
@@ -96,19 +96,19 @@ impl ByteBudget {
 }
 
 impl ReservedBytes {
-    pub(crate) fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         self.bytes.load(Relaxed)
     }
 
     /// Adds `bytes` if they fit into the budget, and returns whether they did.
     #[must_use]
-    pub(crate) fn try_grow(&self, bytes: usize) -> bool {
+    pub fn try_grow(&self, bytes: usize) -> bool {
         self.try_grow_within(bytes, self.limit)
     }
 
     /// Like [`Self::try_grow`], with a lower `limit` for the sum of all reservations.
     #[must_use]
-    pub(crate) fn try_grow_within(&self, bytes: usize, limit: usize) -> bool {
+    pub fn try_grow_within(&self, bytes: usize, limit: usize) -> bool {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| *sum <= limit);
         let fits = self.total.bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
         if fits {

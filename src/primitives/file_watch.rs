@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 /// How often watched files are polled for changes.
-pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+pub const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Compares the hashes of a set of files from one poll to the next.
-pub(crate) struct ChangeDetector<Hash> {
+pub struct ChangeDetector<Hash> {
     last_seen: Option<Hash>,
     /// The hash at the last reload, even if that reload failed, so that invalid files are reported only once.
     handled: Option<Hash>,
@@ -17,23 +17,23 @@ pub(crate) struct ChangeDetector<Hash> {
 
 impl<Hash: Copy + Eq> ChangeDetector<Hash> {
     /// `loaded` is the hash of the files in use. If it is unknown, the first stable hash counts as a change.
-    pub(crate) fn new(loaded: Option<Hash>) -> Self {
+    pub fn new(loaded: Option<Hash>) -> Self {
         Self { last_seen: loaded, handled: loaded }
     }
 
     /// Records the result of a poll, and returns whether the files should be reloaded.
-    pub(crate) fn observe(&mut self, hash: Hash) -> bool {
+    pub fn observe(&mut self, hash: Hash) -> bool {
         let is_stable = self.last_seen.replace(hash) == Some(hash);
         is_stable && self.handled != Some(hash)
     }
 
     /// Records that a reload of the files with this hash was attempted.
-    pub(crate) fn mark_handled(&mut self, hash: Hash) {
+    pub fn mark_handled(&mut self, hash: Hash) {
         self.handled = Some(hash);
     }
 
     /// Makes the next stable hash count as a change, even if it was handled before.
-    pub(crate) fn forget_handled(&mut self) {
+    pub fn forget_handled(&mut self) {
         self.handled = None;
     }
 }

@@ -4,7 +4,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 /// Normalizes letter case and Unicode form (NFKC). The detour through upper case turns "ß" into "ss" and "ς" into
 /// "σ". The Turkish "İ" loses its dot, and a typographic apostrophe becomes a plain one.
-pub(crate) fn fold(text: &str) -> String {
+pub fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }

@@ -15,7 +15,7 @@ const INFLECTIONS: [&str; 6] = ["", "s", "es", "d", "ed", "ing"];
 
 /// Where a phrase may begin and end in a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fit {
+pub enum Fit {
     /// At the edges of words.
     Words,
     /// The same, but the last word may be inflected.
@@ -26,26 +26,26 @@ pub(crate) enum Fit {
 
 /// A place where a text has a phrase.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Occurrence<'a> {
+pub struct Occurrence<'a> {
     /// The byte offset of the phrase, or of its part after the last `*`.
-    pub(crate) start: usize,
+    pub start: usize,
     /// The word that stands for `_`.
-    pub(crate) optional_word: Option<&'a str>,
+    pub optional_word: Option<&'a str>,
     /// The text after the phrase.
-    pub(crate) rest: &'a str,
+    pub rest: &'a str,
 }
 
 impl Fit {
-    pub(crate) fn contains(self, text: &str, phrase: &str) -> bool {
+    pub fn contains(self, text: &str, phrase: &str) -> bool {
         self.occurrences(text, phrase).next().is_some()
     }
 
-    pub(crate) fn contains_any(self, text: &str, phrases: &[&str]) -> bool {
+    pub fn contains_any(self, text: &str, phrases: &[&str]) -> bool {
         phrases.iter().any(|phrase| self.contains(text, phrase))
     }
 
     /// The occurrences of a phrase, in no particular order.
-    pub(crate) fn occurrences<'a>(self, text: &'a str, phrase: &'a str) -> impl Iterator<Item = Occurrence<'a>> {
+    pub fn occurrences<'a>(self, text: &'a str, phrase: &'a str) -> impl Iterator<Item = Occurrence<'a>> {
         let mut parts = phrase.split('*');
         let last_part = parts.next_back().unwrap_or_default();
         // The first occurrence of a part leaves the most text for the later ones, so no other is tried.

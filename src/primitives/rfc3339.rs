@@ -6,23 +6,23 @@
 use time::{Duration, OffsetDateTime, error::Format, format_description::well_known::Rfc3339};
 
 /// Formats a time with full precision, keeping its UTC offset.
-pub(crate) fn exact(time: OffsetDateTime) -> Result<String, Format> {
+pub fn exact(time: OffsetDateTime) -> Result<String, Format> {
     time.format(&Rfc3339)
 }
 
 /// Formats a time truncated to the millisecond, keeping its UTC offset.
-pub(crate) fn milliseconds(time: OffsetDateTime) -> Result<String, Format> {
+pub fn milliseconds(time: OffsetDateTime) -> Result<String, Format> {
     exact(time.truncate_to_millisecond())
 }
 
 /// Formats a time truncated to the second, keeping its UTC offset.
-pub(crate) fn seconds(time: OffsetDateTime) -> Result<String, Format> {
+pub fn seconds(time: OffsetDateTime) -> Result<String, Format> {
     exact(time.truncate_to_second())
 }
 
 /// Formats a time in UTC for use in a text that people read. It rounds up to the second, so that a caller who waits
 /// until then is not early.
-pub(crate) fn rounded_up(time: OffsetDateTime) -> String {
+pub fn rounded_up(time: OffsetDateTime) -> String {
     let rounded = (time + Duration::nanoseconds(999_999_999)).to_utc().truncate_to_second();
     rounded.format(&Rfc3339).unwrap_or_else(|_| rounded.to_string())
 }

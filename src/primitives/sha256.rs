@@ -5,10 +5,10 @@
 use ring::digest::{Context, SHA256};
 
 /// The length of a hash in bytes.
-pub(crate) const HASH_BYTES: usize = 32;
+pub const HASH_BYTES: usize = 32;
 
 /// Hashes data that comes in parts. The result is the hash of their concatenation.
-pub(crate) struct Hasher(Context);
+pub struct Hasher(Context);
 
 impl Default for Hasher {
     fn default() -> Self {
@@ -17,21 +17,21 @@ impl Default for Hasher {
 }
 
 impl Hasher {
-    pub(crate) fn update(&mut self, data: impl AsRef<[u8]>) {
+    pub fn update(&mut self, data: impl AsRef<[u8]>) {
         self.0.update(data.as_ref());
     }
 
-    pub(crate) fn finish(self) -> [u8; HASH_BYTES] {
+    pub fn finish(self) -> [u8; HASH_BYTES] {
         self.0.finish().as_ref().try_into().expect("SHA-256 has 32 bytes")
     }
 }
 
-pub(crate) fn hash(data: impl AsRef<[u8]>) -> [u8; HASH_BYTES] {
+pub fn hash(data: impl AsRef<[u8]>) -> [u8; HASH_BYTES] {
     hash_parts([data])
 }
 
 /// Hashes the concatenation of `parts`.
-pub(crate) fn hash_parts(parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> [u8; HASH_BYTES] {
+pub fn hash_parts(parts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> [u8; HASH_BYTES] {
     let mut hasher = Hasher::default();
     for part in parts {
         hasher.update(part);

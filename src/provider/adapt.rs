@@ -4,9 +4,9 @@
 use std::collections::HashMap;
 
 use bytes::{BufMut as _, Bytes};
+use postrider_email::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
 
 use super::{AttachmentNames, Capabilities, capabilities, template_tags};
-use crate::email::message::{Attachment, Email, EmailHeader, HeaderKind, Repair, Repairs};
 
 const NO_SUBJECT: &str = "(no subject)";
 
@@ -182,11 +182,10 @@ fn zip_archive(name: &str, content: &[u8]) -> Option<Bytes> {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::{EmailAddress, Mailbox};
+
     use super::*;
-    use crate::{
-        email::message::{EmailAddress, Mailbox},
-        provider::RepeatedHeaders,
-    };
+    use crate::RepeatedHeaders;
 
     fn mailbox(name: &str, address: &str) -> Mailbox {
         Mailbox { name: Some(name.to_owned()), address: EmailAddress::parse(address).expect("an address") }

@@ -2,10 +2,11 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use super::template_tags;
-use crate::email::message::{
+use postrider_email::message::{
     ConversionError, Email, EmailAddress, EmailHeader, Mailbox, RecipientIndex, Requirement, mime,
 };
+
+use super::template_tags;
 
 mod size;
 
@@ -60,7 +61,7 @@ pub struct Capabilities {
 
 /// The encoding in which a message is measured against the provider's size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Encoding {
+pub(crate) enum Encoding {
     /// Fields in JSON, with attachments in base64.
     Json,
     /// The rendered MIME message.
@@ -69,7 +70,7 @@ pub enum Encoding {
 
 /// Which headers may occur more than once in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RepeatedHeaders {
+pub(crate) enum RepeatedHeaders {
     Any,
     None,
     /// Every header may occur more than once, except those with these lowercase names.
@@ -78,7 +79,7 @@ pub enum RepeatedHeaders {
 
 /// Which attachments a provider accepts, by file extension (lowercase, without the dot).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttachmentNames {
+pub(crate) enum AttachmentNames {
     Any,
     Only(&'static [&'static str]),
     /// Every extension except these.
@@ -156,7 +157,7 @@ impl Capabilities {
 
     /// Returns the first capability that the provider lacks to send the email to the offered recipients. The email must
     /// already be in the form that the provider gets.
-    pub(crate) fn missing(&self, email: &Email, offered: &[RecipientIndex]) -> Option<MissingCapability> {
+    pub fn missing(&self, email: &Email, offered: &[RecipientIndex]) -> Option<MissingCapability> {
         use MissingCapability as Missing;
 
         if let Some(limit) = self.max_bytes

@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
-use crate::{
-    email::delivery::{Check, CheckStep, HealthCause, ProviderSignal, SenderDomains, StepResult, Verdict},
-    net::credentials::CredentialError,
-};
+use postrider_email::delivery::{Check, CheckStep, HealthCause, ProviderSignal, SenderDomains, StepResult, Verdict};
+use postrider_net::credentials::CredentialError;
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
 ///
 /// Three longer time limits are derived from this one. From shortest to longest, they are `TEST_TIMEOUT` for a check
 /// together with a test email, `ANSWER_TIMEOUT` for such a test that another process runs, and `CHANNEL_TIMEOUT` for
 /// sending a test notice. The longest must stay below the timeouts of a gRPC call and of a console page.
-pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
+pub const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Any part of a secret with at least this many bytes is redacted too, since a reply may truncate the secret or escape
 /// some of its characters.

@@ -8,20 +8,18 @@
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, Verdict, one_line},
+    eml,
+    message::{
+        ClientId, ConversionError, Email, EmailAddress, Message, Origin, RecipientIndex, Repair, Repairs,
+        mime::MimeCache,
+    },
+};
+use postrider_primitives::blocking;
 use time::OffsetDateTime;
 
 use super::{AttachmentNames, Capabilities, MissingCapability, RepeatedHeaders, SendRequest, adapt::adapt_to_limits};
-use crate::{
-    email::{
-        delivery::{Outcome, OutcomeClass, Verdict, one_line},
-        eml,
-        message::{
-            ClientId, ConversionError, Email, EmailAddress, Message, Origin, RecipientIndex, Repair, Repairs,
-            mime::MimeCache,
-        },
-    },
-    primitives::blocking,
-};
 
 /// An original with more bytes than this is repaired or converted on a blocking thread, so that it does not delay other
 /// messages.
@@ -51,7 +49,7 @@ struct Form {
 
 impl ConversionCache {
     /// Makes and caches the form of the message for a provider with these capabilities.
-    pub(crate) async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
+    pub async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
         if may_need_conversion(&message.email, capabilities) {
             // An error is cached, and `missing` reports it later.
             drop(self.get_or_make(message, capabilities).await);
@@ -60,7 +58,7 @@ impl ConversionCache {
 
     /// Like [`Capabilities::missing`], for the form that the provider gets. Returns `None` if that form has not been
     /// [prepared](Self::prepare) yet.
-    pub(crate) fn missing(
+    pub fn missing(
         &self,
         message: &Message,
         capabilities: &Capabilities,

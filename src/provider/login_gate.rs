@@ -2,7 +2,7 @@
 //! logins.
 //!
 //! A refused login closes the gate. Emails then fail without a connection, and only a check logs in. If that login is
-//! accepted, the gate opens. [`crate::operations::checks`] decides for all processes when such a check is due.
+//! accepted, the gate opens. `operations/checks` decides for all processes when such a check is due.
 
 use std::time::Duration;
 
@@ -59,17 +59,17 @@ impl LoginGate {
     }
 
     /// Whether there are refusals that other processes do not know of yet.
-    pub(crate) fn has_unshared(&self) -> bool {
+    pub fn has_unshared(&self) -> bool {
         self.state.lock().unshared_refusals > 0
     }
 
     /// Returns the number of refusals that other processes do not know of yet, and resets it.
-    pub(crate) fn take_unshared(&self) -> u16 {
+    pub fn take_unshared(&self) -> u16 {
         std::mem::take(&mut self.state.lock().unshared_refusals)
     }
 
     /// Adds back refusals from `take_unshared` that could not be shared.
-    pub(crate) fn restore_unshared(&self, count: u16) {
+    pub fn restore_unshared(&self, count: u16) {
         let mut state = self.state.lock();
         state.unshared_refusals = state.unshared_refusals.saturating_add(count);
     }

@@ -3,22 +3,22 @@
 use std::panic::AssertUnwindSafe;
 
 use futures_util::FutureExt as _;
+use postrider_email::delivery::{Check, Outcome};
 
 use super::{Provider, SendRequest};
-use crate::email::delivery::{Check, Outcome};
 
 /// The adapter panicked. If it was sending, the provider may have the email.
 #[derive(Debug, thiserror::Error)]
 #[error("the adapter panicked")]
-pub(crate) struct AdapterPanicked;
+pub struct AdapterPanicked;
 
 /// Calls [`Provider::send`], and catches a panic.
-pub(crate) async fn guarded_send(adapter: &dyn Provider, request: SendRequest) -> Result<Outcome, AdapterPanicked> {
+pub async fn guarded_send(adapter: &dyn Provider, request: SendRequest) -> Result<Outcome, AdapterPanicked> {
     catch_panic(async { adapter.send(request).await }).await
 }
 
 /// Calls [`Provider::check`], and catches a panic.
-pub(crate) async fn guarded_check(adapter: &dyn Provider) -> Result<Check, AdapterPanicked> {
+pub async fn guarded_check(adapter: &dyn Provider) -> Result<Check, AdapterPanicked> {
     catch_panic(async { adapter.check().await }).await
 }
 
@@ -31,9 +31,10 @@ async fn catch_panic<T>(call: impl Future<Output = T>) -> Result<T, AdapterPanic
 #[cfg(test)]
 mod tests {
     use futures_util::future::BoxFuture;
+    use postrider_email::delivery::ProviderName;
 
     use super::*;
-    use crate::{email::delivery::ProviderName, provider::Capabilities};
+    use crate::Capabilities;
 
     struct PanickingAdapter;
 

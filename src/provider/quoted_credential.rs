@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-
-use super::{Capabilities, LoginGate, Provider, Removal, SendRequest};
-use crate::email::{
+use postrider_email::{
     delivery::{Check, Outcome, ProviderName, ProviderSignal, Verdict, one_line},
     message::EmailAddress,
 };
+
+use super::{Capabilities, LoginGate, Provider, Removal, SendRequest};
 
 pub(super) struct QuotedCredential {
     pub(super) adapter: Arc<dyn Provider>,

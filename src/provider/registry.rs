@@ -1,9 +1,13 @@
 //! Creates adapters from the settings. Each kind of provider is one line here for sending, and one for its events.
 //!
-//! Each kind also has its own folder, with a `mod` line in `provider/mod.rs`, and its settings in
+//! Each kind also has its own folder, with a `mod` line in `provider/lib.rs`, and its settings in
 //! `config/providers/kinds.rs` and `config/providers/api.rs`.
 
 use std::sync::Arc;
+
+use postrider_config::{self as config, ApiProvider, ApiService, GraphAccount, ProviderEvents, ProviderKind};
+use postrider_email::{delivery::ProviderName, message::EmailAddress};
+use postrider_net::outbound::SettingsError;
 
 use super::{
     HttpApiProvider, Provider,
@@ -19,11 +23,6 @@ use super::{
     sendgrid::{Sendgrid, events::SendgridEvents},
     ses::{Ses, events::SesEvents},
     smtp::{SmtpProvider, events::SmtpEvents, verp::Verp},
-};
-use crate::{
-    config::{self, ApiProvider, ApiService, GraphAccount, ProviderEvents, ProviderKind},
-    email::{delivery::ProviderName, message::EmailAddress},
-    net::outbound::SettingsError,
 };
 
 /// Why an adapter could not be created from its settings.
@@ -45,17 +44,14 @@ pub fn build(name: &str, settings: &config::Provider) -> Result<Arc<dyn Provider
 }
 
 /// Valid settings of a provider that are probably a mistake, as far as only its adapter can tell.
-pub(crate) fn warnings(name: &str, settings: &config::Provider) -> Vec<String> {
+pub fn warnings(name: &str, settings: &config::Provider) -> Vec<String> {
     let ProviderKind::Http(http) = &settings.kind else { return Vec::new() };
     let warnings = gateway::warnings(http).unwrap_or_default();
     warnings.into_iter().map(|warning| format!("providers.{name}.mapping: {warning}")).collect()
 }
 
 /// Creates the adapter for a provider's delivery events; `None` if the settings accept none.
-pub(crate) fn build_event_source(
-    name: &str,
-    settings: &config::Provider,
-) -> Result<Option<Box<dyn EventSource>>, BuildError> {
+pub fn build_event_source(name: &str, settings: &config::Provider) -> Result<Option<Box<dyn EventSource>>, BuildError> {
     let source = settings.events.as_ref().map(|events| event_source(&settings.kind, events));
     source.transpose().map_err(|reason| BuildError { name: ProviderName::new(name), reason })
 }
@@ -113,8 +109,9 @@ fn event_source(kind: &ProviderKind, settings: &ProviderEvents) -> Result<Box<dy
 
 #[cfg(test)]
 mod tests {
+    use postrider_config::{HttpProvider, SmtpProvider};
+
     use super::*;
-    use crate::config::{HttpProvider, SmtpProvider};
 
     fn http(url: &str) -> config::Provider {
         config::Provider::new(ProviderKind::Http(HttpProvider::new(url)))

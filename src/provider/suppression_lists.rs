@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use postrider_email::{delivery::ProviderName, message::EmailAddress};
 
 use super::{Provider, Removal};
-use crate::email::{delivery::ProviderName, message::EmailAddress};
 
 /// The suppression lists of all configured providers.
 #[derive(Clone, Default)]

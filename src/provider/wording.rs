@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::email::delivery::ProviderSignal;
+use postrider_email::delivery::ProviderSignal;
 
 /// What stands for a quotation. It has the form of an address, which no phrase matches.
 const PLACEHOLDER: &str = "quoted@text.invalid";

@@ -13,18 +13,15 @@ use governor::{
     DefaultDirectRateLimiter, RateLimiter,
     clock::{Clock, DefaultClock},
 };
-
-use crate::{
-    config::{self, ClientScope, KeyHash, Reloadable},
-    primitives::sha256,
-};
+use postrider_config::{self as config, ClientScope, KeyHash, Reloadable};
+use postrider_primitives::sha256;
 
 /// The client name that is used if a call does not name a client.
 pub const DEFAULT_CLIENT: &str = "default";
 
 /// A client that is configured in the settings.
 #[derive(Debug)]
-pub struct KnownClient {
+pub(crate) struct KnownClient {
     /// The name of its section in the settings, which is also its client ID.
     pub name: String,
     /// The scopes that decide which calls it may make.
@@ -54,7 +51,7 @@ struct ClientRateLimiter {
 
 /// A client has exceeded its rate limit.
 #[derive(Clone, Copy, Debug)]
-pub struct RateLimited {
+pub(crate) struct RateLimited {
     /// The configured limit that the client has exceeded.
     pub calls_per_second: u32,
     /// How long the client must wait before its next call is allowed.
@@ -63,7 +60,7 @@ pub struct RateLimited {
 
 impl KnownClient {
     /// Whether the client has the scope `wanted`, or a wider scope that includes it.
-    pub fn has(&self, wanted: ClientScope) -> bool {
+    pub(crate) fn has(&self, wanted: ClientScope) -> bool {
         self.scopes.iter().any(|scope| scope.includes(wanted))
     }
 
@@ -92,7 +89,7 @@ impl KnownClient {
 pub struct ClientDirectory {
     clients: Vec<KnownClient>,
     /// The client of each credential that is in the settings or lately was, by its fingerprint. Reloads share it.
-    pub(crate) owners: Reloadable<BTreeMap<i64, String>>,
+    pub owners: Reloadable<BTreeMap<i64, String>>,
 }
 
 impl ClientDirectory {
@@ -150,7 +147,7 @@ impl ClientDirectory {
     }
 
     /// The client of each credential in the settings, by its fingerprint.
-    pub(crate) fn fingerprints(&self) -> BTreeMap<i64, String> {
+    pub fn fingerprints(&self) -> BTreeMap<i64, String> {
         let mut owners = BTreeMap::new();
         for client in &self.clients {
             let keys = client.keys.iter().map(|hash| fingerprint("key", &hash.to_string()));

@@ -6,15 +6,14 @@
 
 use std::time::Duration;
 
-use crate::{
-    config::ClientScope,
-    email::{message::MessageId, policy::Violations},
-    intake,
-    net::MemoryFull,
-    operations::operator,
-    primitives::plural::counted,
-    server::clients::RateLimited,
-};
+use postrider_config::ClientScope;
+use postrider_email::{message::MessageId, policy::Violations};
+use postrider_intake as intake;
+use postrider_net::MemoryFull;
+use postrider_operations::operator;
+use postrider_primitives::plural::counted;
+
+use crate::clients::RateLimited;
 
 /// The reasons of a [`Refusal`]. The values are stable, for use by programs.
 pub(crate) mod reason {

@@ -14,7 +14,7 @@ use tokio::{sync::watch, time::Instant};
 
 /// When this process has last changed messages or events.
 #[derive(Default)]
-pub(crate) struct Activity {
+pub struct Activity {
     changed_at: watch::Sender<Option<Instant>>,
     is_alone: AtomicBool,
     /// A number from the last heartbeat that changes when any process has sent an email or stored an event.
@@ -36,22 +36,22 @@ impl Activity {
     }
 
     /// The receiver is marked when a heartbeat finds that any process has sent an email or stored an event.
-    pub(crate) fn traffic(&self) -> watch::Receiver<i64> {
+    pub fn traffic(&self) -> watch::Receiver<i64> {
         self.traffic.subscribe()
     }
 
     /// Whether the last heartbeat has found no other process.
-    pub(crate) fn is_alone(&self) -> bool {
+    pub fn is_alone(&self) -> bool {
         self.is_alone.load(Ordering::Relaxed)
     }
 
     /// Whether no process has changed anything for this long, or since this one started.
-    pub(crate) fn is_idle_for(&self, time: Duration) -> bool {
+    pub fn is_idle_for(&self, time: Duration) -> bool {
         self.is_alone() && self.changed_at.borrow().is_none_or(|at| at.elapsed() >= time)
     }
 
     /// The receiver is marked at each later change.
-    pub(crate) fn changes(&self) -> watch::Receiver<Option<Instant>> {
+    pub fn changes(&self) -> watch::Receiver<Option<Instant>> {
         self.changed_at.subscribe()
     }
 }

@@ -6,9 +6,8 @@
 
 use std::{collections::HashMap, sync::LazyLock};
 
+use postrider_email::message::address_key;
 use unicode_normalization::UnicodeNormalization as _;
-
-use crate::email::message::address_key;
 
 /// The maximum number of spellings that are looked up in an index.
 const MAX_SPELLINGS: usize = 256;

@@ -89,10 +89,10 @@ pub(super) fn ids_sent_since(since: OffsetDateTime, now: OffsetDateTime) -> (Uui
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::MessageId;
     use time::macros::datetime;
 
     use super::*;
-    use crate::email::message::MessageId;
 
     #[test]
     fn the_ids_of_a_day_lie_between_its_bounds() {

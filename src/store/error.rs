@@ -2,19 +2,20 @@
 
 use std::{borrow::Cow, error::Error, fmt, time::Duration};
 
+use postrider_email::message::Priority;
 use sqlx::{
     error::{DatabaseError, ErrorKind},
     postgres::{PgDatabaseError, PgSeverity, types::PgInterval},
 };
 
-use crate::{email::message::Priority, store::content_store::RequestError};
+use crate::content_store::RequestError;
 
 /// A fault of the database, with a kind for code to match on and a human-readable reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct DatabaseFault {
     /// The category of the fault, for code to match on.
-    pub kind: FaultKind,
+    pub(crate) kind: FaultKind,
     reason: String,
 }
 
@@ -67,7 +68,7 @@ impl StoreError {
     }
 
     /// Whether the database rejected a value, so that a retry will not help.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::Unencodable)
     }
 }
@@ -264,28 +265,28 @@ pub enum StoreError {
 }
 
 /// The SQLSTATE of a character that the database's encoding lacks.
-pub(in crate::store) const UNTRANSLATABLE_CHARACTER: &str = "22P05";
+pub(crate) const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 
 /// The SQLSTATE of a connection that the client could not establish.
-pub(in crate::store) const CANNOT_CONNECT: &str = "08001";
+pub(crate) const CANNOT_CONNECT: &str = "08001";
 
 /// The SQLSTATE of a server that takes no writes.
-pub(in crate::store) const READ_ONLY: &str = "25006";
+pub(crate) const READ_ONLY: &str = "25006";
 
 /// The SQLSTATE of a server, a database or a role that has reached its limit of connections.
-pub(in crate::store) const OUT_OF_CONNECTIONS: &str = "53300";
+pub(crate) const OUT_OF_CONNECTIONS: &str = "53300";
 
 /// Why connecting failed, with the name of the server. It has an SQLSTATE and is classified like an error of the
 /// server.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
-pub(in crate::store) struct ConnectError {
+pub(crate) struct ConnectError {
     code: Cow<'static, str>,
     message: String,
 }
 
 impl ConnectError {
-    pub(in crate::store) fn with_code(code: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
+    pub(crate) fn with_code(code: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into() }
     }
 

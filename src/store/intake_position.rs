@@ -8,7 +8,7 @@ use super::{Database, StoreError};
 
 /// A position in the write-ahead log of a source. Every request committed before it has been stored as a message.
 #[derive(Clone, Debug)]
-pub(crate) struct IntakePosition {
+pub struct IntakePosition {
     /// Identifies the server and the replication slot.
     pub slot: String,
     /// The log sequence number (LSN).
@@ -27,7 +27,7 @@ pub struct IntakePositions {
 
 impl IntakePositions {
     /// The position of a source, if its log was ever read. Runs one SQL statement.
-    pub(crate) async fn intake_position(&self, source: &str) -> Result<Option<IntakePosition>, StoreError> {
+    pub async fn intake_position(&self, source: &str) -> Result<Option<IntakePosition>, StoreError> {
         let statement = || {
             sqlx::query_as!(
                 IntakePosition,
@@ -41,7 +41,7 @@ impl IntakePositions {
 
     /// Stores a position unless a later one is stored. A stored failure is kept. Returns `false` if the source's stored
     /// position belongs to another replication slot. Runs one SQL statement.
-    pub(crate) async fn advance_intake(&self, source: &str, position: &IntakePosition) -> Result<bool, StoreError> {
+    pub async fn advance_intake(&self, source: &str, position: &IntakePosition) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!(
                 "insert into intake_position as stored (source, slot, lsn, committed_at, failure)
@@ -64,7 +64,7 @@ impl IntakePositions {
 
     /// Removes the stored position of a source, so that reading resumes at the replication slot's own position. Runs
     /// one SQL statement.
-    pub(crate) async fn remove_intake_position(&self, source: &str) -> Result<(), StoreError> {
+    pub async fn remove_intake_position(&self, source: &str) -> Result<(), StoreError> {
         sqlx::query!("delete from intake_position where source = $1", source)
             .execute(&self.database.general_pool)
             .await?;

@@ -15,12 +15,7 @@ pub struct SessionStore {
 
 impl SessionStore {
     /// Stores a session, and removes those that have expired. `key_id` identifies the API key that was used to sign in.
-    pub(crate) async fn begin_session(
-        &self,
-        cookie_hash: &[u8],
-        key_id: &[u8],
-        lifetime: Duration,
-    ) -> Result<(), StoreError> {
+    pub async fn begin_session(&self, cookie_hash: &[u8], key_id: &[u8], lifetime: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "with expired as (
@@ -40,7 +35,7 @@ impl SessionStore {
     }
 
     /// The time since a session began or was renewed; `None` if it has ended or expired.
-    pub(crate) async fn session_idle_time(&self, cookie_hash: &[u8]) -> Result<Option<Duration>, StoreError> {
+    pub async fn session_idle_time(&self, cookie_hash: &[u8]) -> Result<Option<Duration>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"select extract(epoch from now() - used_at)::double precision as "seconds!"
@@ -56,14 +51,14 @@ impl SessionStore {
     }
 
     /// Restarts the idle time of a session.
-    pub(crate) async fn renew_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
+    pub async fn renew_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = sqlx::query!("update console_session set used_at = now() where cookie_hash = $1", cookie_hash);
         statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
     /// Whether a form is among the last [`REMEMBERED_FORMS`] that a session has submitted.
-    pub(crate) async fn has_submitted(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
+    pub async fn has_submitted(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"select $2 = any (submitted_forms) as "found!" from console_session where cookie_hash = $1"#,
@@ -79,7 +74,7 @@ impl SessionStore {
     ///
     /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would find the form
     /// that the first try recorded, and wrongly return `false`.
-    pub(crate) async fn record_submitted_form(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
+    pub async fn record_submitted_form(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session
             set submitted_forms = (array_prepend($2::bytea, submitted_forms))[:$3]
@@ -94,14 +89,14 @@ impl SessionStore {
 
     /// Removes the sessions that were opened with a key not in `key_ids`. Sessions from an older version record no key,
     /// and are kept.
-    pub(crate) async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
+    pub async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
         let statement =
             sqlx::query!("delete from console_session where key_id is not null and key_id <> all ($1)", key_ids);
         statement.execute(&self.database.general_pool).await?;
         Ok(())
     }
 
-    pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
+    pub async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash)
                 .execute(&self.database.general_pool)

@@ -5,7 +5,16 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use postrider::{config::KeyHash, devtools::sandbox::http::Fault, proto::v1::Status};
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
+    caller::email_to,
+    postgres::Database,
+    process::Process,
+    program::{NOBODY, Program, address, postrider},
+    setup::Setup,
+};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, copy_bidirectional},
@@ -14,13 +23,6 @@ use tokio::{
 };
 
 use super::{EMAIL, service};
-use crate::support::{
-    caller::email_to,
-    postgres::Database,
-    process::Process,
-    program::{NOBODY, Program, address, postrider},
-    setup::Setup,
-};
 
 async fn send(program: &Program, options: &[&str]) -> String {
     let output = program.run([&EMAIL[..], options].concat()).await;

@@ -6,10 +6,9 @@ use std::{
     process::{Command as StdCommand, Stdio},
 };
 
+use postrider_test_support::{caller::PATIENCE, dev::Dev, program::terminate};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::{net::TcpListener, process::Command, time::timeout};
-
-use crate::support::{caller::PATIENCE, dev::Dev, program::terminate};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_postrider");
 

@@ -1,11 +1,11 @@
 //! Emails and files as people and programs save them, sent with `postrider send` and compared with what arrives.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::devtools::sandbox::http::HttpServer;
+use postrider_devtools::sandbox::http::HttpServer;
+use postrider_test_support::program::Program;
 use serde_json::{Value, json};
 
 use super::{EMAIL, service};
-use crate::support::program::Program;
 
 /// Runs the command, and returns the email that arrives.
 async fn arriving(gateway: &HttpServer, program: &Program, arguments: &[&str]) -> Value {

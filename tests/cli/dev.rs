@@ -2,17 +2,16 @@
 
 use std::{fs, io::ErrorKind, net::TcpListener};
 
-use postrider::primitives::webhook_secret::WebhookSecret;
-use reqwest::{StatusCode, header, redirect::Policy};
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_primitives::webhook_secret::WebhookSecret;
+use postrider_test_support::{
     caller::{email_to, until},
     dev::Dev,
     http_peer::{Behaviour, HttpPeer, response},
     json_caller::client_builder,
     program::{postrider, run, terminate},
 };
+use reqwest::{StatusCode, header, redirect::Policy};
+use serde_json::{Value, json};
 
 async fn receiver() -> HttpPeer {
     HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await

@@ -42,13 +42,13 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
 #[tokio::test]
 async fn content_of_sent_messages_is_removed_if_configured() {
     let gateway =
-        postrider::devtools::sandbox::http::HttpServer::start(Default::default()).await.expect("the gateway starts");
+        postrider_devtools::sandbox::http::HttpServer::start(Default::default()).await.expect("the gateway starts");
     let settings = format!(
         "[retention]\ncontent_after_success = \"drop\"\ninterval = \"100ms\"\n\
          [providers.gateway]\nkind = \"http\"\nurl = {:?}\n[chains]\ndefault = [\"gateway\"]\n",
         gateway.url()
     );
-    let program = crate::support::program::Program::serve(&settings).await;
+    let program = postrider_test_support::program::Program::serve(&settings).await;
     let output = program.run([&EMAIL[..], &["--subject", "Invoice 7", "--wait"]].concat()).await;
     let id = output.expect_success().split(' ').next().expect("an id").to_owned();
     while program.database().count("message where content <> ''").await > 0 {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use postrider::config::KeyHash;
+use postrider_config::KeyHash;
+use postrider_test_support::program::{NOBODY, Program};
 use serde_json::{Value, json};
 
 use super::{EMAIL, service};
-use crate::support::program::{NOBODY, Program};
 
 #[tokio::test]
 async fn a_lane_is_paused_and_resumed() {

@@ -21,9 +21,8 @@ mod status;
 mod terminal;
 mod version;
 
-use postrider::devtools::sandbox::http::{HttpOptions, HttpServer};
-
-use crate::support::program::Program;
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_test_support::program::Program;
 
 /// A gateway, and a service with it as the only provider, which retries quickly and never opens its circuit.
 async fn service() -> (HttpServer, Program) {

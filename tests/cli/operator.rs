@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::devtools::sandbox::http::Fault;
+use postrider_devtools::sandbox::http::Fault;
+use postrider_test_support::program::Program;
 use serde_json::Value;
 
 use super::{EMAIL, service};
-use crate::support::program::Program;
 
 async fn send(program: &Program, options: &[&str]) -> String {
     let output = program.run([&EMAIL[..], options].concat()).await;

@@ -1,12 +1,12 @@
 //! `postrider problems`.
 
-use serde_json::{Value, json};
-
-use super::service;
-use crate::support::{
+use postrider_test_support::{
     http_peer::{Behaviour, HttpPeer, response},
     program::{NOBODY, Program, postrider, run},
 };
+use serde_json::{Value, json};
+
+use super::service;
 
 #[tokio::test]
 async fn problems_are_printed_and_give_exit_code_1() {

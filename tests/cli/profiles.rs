@@ -9,6 +9,10 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
+use postrider_test_support::{
+    program::{CommandOutput, postrider, run},
+    service::{self, service},
+};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use tempfile::TempDir;
 use tokio::{net::TcpListener, task::JoinHandle};
@@ -18,11 +22,6 @@ use tonic::{
     transport::{Certificate, Channel, Identity, Server, ServerTlsConfig, server::TcpIncoming},
 };
 use tower::{Service, ServiceExt as _};
-
-use crate::support::{
-    program::{CommandOutput, postrider, run},
-    service::{self, service},
-};
 
 /// A certificate authority.
 struct TestCa(CertifiedIssuer<'static, KeyPair>);

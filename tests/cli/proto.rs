@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{
+use postrider_test_support::{
     documents::{files, read},
     program::{CommandOutput, postrider, run},
 };

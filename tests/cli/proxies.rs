@@ -7,10 +7,10 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use postrider_test_support::program::{NOBODY, postrider, run};
 use tokio::{net::TcpListener, task::JoinSet};
 
 use super::EMAIL;
-use crate::support::program::{NOBODY, postrider, run};
 
 /// Answers every request with a page, in one version of HTTP.
 async fn serve_page(listener: TcpListener, version: http::Version, status: u16) {
@@ -93,7 +93,7 @@ async fn the_budgets_follow_the_memory_of_a_small_machine() {
     let info = format!("{}{:016x}", "00".repeat(32), (200_u64 << 20).swap_bytes());
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("postrider.toml"), NOBODY).unwrap();
-    let mut command = tokio::process::Command::new(crate::support::installed::installed("/usr/bin/strace"));
+    let mut command = tokio::process::Command::new(postrider_test_support::installed::installed("/usr/bin/strace"));
     command.args(["-f", "-e", "trace=sysinfo", "-e", &format!("inject=sysinfo:poke_exit=@arg1={info}")]);
     command.args([env!("CARGO_BIN_EXE_postrider"), "check-config"]).current_dir(folder.path()).env_clear();
     let output = command.env("POSTRIDER_DATABASE__URL", "postgres://127.0.0.1:1/postrider").output().await.unwrap();

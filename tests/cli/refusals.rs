@@ -1,9 +1,9 @@
 //! Errors of failed calls: what happened, and what to do.
 
-use postrider::config::KeyHash;
+use postrider_config::KeyHash;
+use postrider_test_support::program::{NOBODY, Program};
 
 use super::{EMAIL, service};
-use crate::support::program::{NOBODY, Program};
 
 #[tokio::test]
 async fn an_unauthenticated_user_is_told_how_to_authenticate() {

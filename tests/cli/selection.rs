@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::devtools::sandbox::http::Fault;
+use postrider_devtools::sandbox::http::Fault;
+use postrider_test_support::program::{CommandOutput, Program, postrider, run, run_with_input};
 use serde_json::Value;
 
 use super::{EMAIL, service, terminal::with_a_terminal};
-use crate::support::program::{CommandOutput, Program, postrider, run, run_with_input};
 
 const UNKNOWN: &str = "01a231ab-bfb8-7e39-84bf-7aabb408eade";
 

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::http::{Fault, HttpServer},
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::http::{Fault, HttpServer};
+use postrider_test_support::{
+    port::ReservedPort,
+    program::{NOBODY, Program, postrider, run, run_with_input},
 };
 use serde_json::{Value, json};
 use tokio::{
@@ -15,10 +17,6 @@ use tokio::{
 use uuid::Uuid;
 
 use super::{EMAIL, service};
-use crate::support::{
-    port::ReservedPort,
-    program::{NOBODY, Program, postrider, run, run_with_input},
-};
 
 const PDF: &[u8] = b"%PDF-1.7\n\0\xff\r\n.\r\n%%EOF";
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR";

@@ -1,19 +1,16 @@
 //! `postrider check-config`, `serve` and `migrate`: errors about invalid settings and unusable databases.
 
 use clap::CommandFactory as _;
-use postrider::{
-    cli::Cli,
-    config::KeyHash,
-    devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-};
-use secrecy::ExposeSecret;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
-
-use crate::support::{
+use postrider_cli::Cli;
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer};
+use postrider_test_support::{
     certificates::TestCa,
     http_peer::{Behaviour, HttpPeer, response},
     program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate},
 };
+use secrecy::ExposeSecret;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 /// Every setting here is wrong except the secrets.
 const BROKEN: &str = "[retry]\nmax_rouns = 3\npause = \"soon\"\n\

@@ -1,10 +1,10 @@
 //! `postrider status`.
 
-use postrider::devtools::sandbox::http::Fault;
+use postrider_devtools::sandbox::http::Fault;
+use postrider_test_support::program::run;
 use serde_json::{Value, json};
 
 use super::{EMAIL, service};
-use crate::support::program::run;
 
 #[tokio::test]
 async fn a_message_is_shown_as_text_and_as_json() {

@@ -2,18 +2,18 @@
 
 use std::process::Stdio;
 
-use postrider::proto::v1::Status;
-use serde_json::Value;
-use tokio::process::Command;
-use unicode_width::UnicodeWidthStr as _;
-
-use super::{EMAIL, service};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     program::{CommandOutput, NOBODY, Program, Workspace, postrider, run},
     setup::Setup,
 };
+use serde_json::Value;
+use tokio::process::Command;
+use unicode_width::UnicodeWidthStr as _;
+
+use super::{EMAIL, service};
 
 /// Characters that clear the screen of a terminal, and characters that change the direction of writing.
 const OBEYED: &str = "a\u{9b}2J\u{7f}b\u{202e}c\u{200f}\u{2066}d";
@@ -157,7 +157,7 @@ async fn the_help_says_where_to_start_before_it_lists_the_commands() {
     let (start, _) = help.expect_success().split_once("Service commands:").expect("the commands");
     assert!(start.contains("Where to start:\n  To try it, run `postrider dev`"), "{start}");
     for command in start.split('`').skip(1).step_by(2) {
-        postrider::cli::Cli::read(command.split(' ')).expect(command);
+        postrider_cli::Cli::read(command.split(' ')).expect(command);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::Command};
 
-use crate::support::program::{postrider, run};
+use postrider_test_support::program::{postrider, run};
 
 /// Whether git knows this commit. It need not be the last one: somebody may have committed since the build.
 fn is_commit(hash: &str) -> bool {

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use postrider::config::{ClientScope, KeyHash};
+use postrider_config::{ClientScope, KeyHash};
+use postrider_test_support::certificates::TestCa;
 
 use super::{WHOLE, Workspace, load};
-use crate::support::certificates::TestCa;
 
 fn keys(key: &str) -> String {
     format!("keys = [\"{}\"]\n", KeyHash::from_key(key.as_bytes()))

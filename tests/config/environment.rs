@@ -1,11 +1,12 @@
 //! Routes, names, lists, certificates and keys in environment variables.
 
-use super::*;
-use crate::support::{
+use postrider_test_support::{
     certificates::TestCa,
     program::{self, run},
     smtp_peer::SmtpPeer,
 };
+
+use super::*;
 
 const HASH: &str = "sha256:ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
 

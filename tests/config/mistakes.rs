@@ -1,6 +1,6 @@
 //! Errors for mistakes in the settings.
 
-use postrider::config;
+use postrider_config as config;
 
 use super::{WHOLE, Workspace, load};
 

@@ -10,10 +10,8 @@ mod submission;
 
 use std::{fs, path::Path, time::Duration};
 
-use postrider::{
-    config::{self, Chain, Position, ProviderKind, Settings, SettingsErrors, SmtpTls, WhenBusy},
-    email::delivery::{Growth, RetryPolicy},
-};
+use postrider_config::{self as config, Chain, Position, ProviderKind, Settings, SettingsErrors, SmtpTls, WhenBusy};
+use postrider_email::delivery::{Growth, RetryPolicy};
 use secrecy::ExposeSecret;
 use tempfile::TempDir;
 

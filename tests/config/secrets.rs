@@ -1,7 +1,8 @@
 //! Secrets that are not what their author meant.
 
+use postrider_test_support::program::{CommandOutput, postrider, run};
+
 use super::*;
-use crate::support::program::{CommandOutput, postrider, run};
 
 const GATEWAY: &str = "[providers.gateway]\nkind = \"http\"\nurl = \"http://127.0.0.1:1/\"\n";
 

@@ -1,9 +1,9 @@
 //! Settings of the SMTP server, and the errors for mistakes in them.
 
-use postrider::config::KeyHash;
+use postrider_config::KeyHash;
+use postrider_test_support::certificates::TestCa;
 
 use super::{WHOLE, Workspace};
-use crate::support::certificates::TestCa;
 
 #[test]
 fn smtp_is_off_by_default_and_its_settings_are_printed() {

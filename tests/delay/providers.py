@@ -1,6 +1,6 @@
 """Mock providers. They show one fault at a time, and record the emails that they really deliver.
 
-The responses are those of the adapters' tests in tests/provider/http_api.
+The responses are those of the adapters' tests in tests/support/providers.
 """
 
 import base64

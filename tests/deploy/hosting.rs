@@ -5,17 +5,8 @@
 use std::{collections::BTreeMap, env, fs, process::Stdio, str::FromStr as _};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::config::Pooling;
-use ring::hmac;
-use secrecy::ExposeSecret as _;
-use serde_json::{Value, json};
-use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
-use tempfile::TempDir;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use tokio::process::{Child, Command};
-
-use super::mocks::{Subjects, TOKEN, assert_lines, start_postmark, start_resend};
-use crate::support::{
+use postrider_config::Pooling;
+use postrider_test_support::{
     browser::Browser,
     caller::until,
     certificates::TestCa,
@@ -29,6 +20,15 @@ use crate::support::{
     postgres::Database,
     program::{CommandOutput, NOBODY, Program, postrider, run, terminate},
 };
+use ring::hmac;
+use secrecy::ExposeSecret as _;
+use serde_json::{Value, json};
+use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
+use tempfile::TempDir;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use tokio::process::{Child, Command};
+
+use super::mocks::{Subjects, TOKEN, assert_lines, start_postmark, start_resend};
 
 const SIGNING_KEY: &[u8] = b"the signing key of Resend's events";
 

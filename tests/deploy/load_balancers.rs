@@ -2,15 +2,8 @@
 
 use std::{fs, net::TcpListener, path::Path, time::Duration};
 
-use postrider::proto::v1::email_service_client::EmailServiceClient;
-use tokio::{
-    net::TcpStream,
-    process::Command,
-    time::{sleep, timeout},
-};
-use tonic::transport::{Certificate, Channel, ClientTlsConfig};
-
-use crate::support::{
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::{
     caller::{PATIENCE, email_to},
     certificates::TestCa,
     documents::blocks,
@@ -18,6 +11,12 @@ use crate::support::{
     invoice::pdf_attachment,
     program::{NOBODY, Program},
 };
+use tokio::{
+    net::TcpStream,
+    process::Command,
+    time::{sleep, timeout},
+};
+use tonic::transport::{Certificate, Channel, ClientTlsConfig};
 
 #[tokio::test]
 #[ignore = "needs nginx"]

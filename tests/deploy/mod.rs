@@ -17,19 +17,16 @@ use std::{
 };
 
 use clap::{Command, CommandFactory};
-use postrider::{
-    cli::Cli,
-    config::{KeyHash, Settings},
-};
-use secrecy::ExposeSecret;
-use tokio::signal::unix::{SignalKind, signal};
-
-use crate::support::{
+use postrider_cli::Cli;
+use postrider_config::{KeyHash, Settings};
+use postrider_test_support::{
     documents::{blocks, blocks_under, commands, files, is_understood, read},
     installed::installed,
     postgres::Database,
     secrets::Secrets,
 };
+use secrecy::ExposeSecret;
+use tokio::signal::unix::{SignalKind, signal};
 
 const COMPOSE: &str = "deploy/compose.yaml";
 const PRODUCTION_COMPOSE: &str = "deploy/compose.production.yaml";

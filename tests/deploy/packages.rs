@@ -2,13 +2,12 @@
 
 use std::{path::Path, process::Stdio};
 
-use tokio::process::Command;
-
-use crate::support::{
+use postrider_test_support::{
     documents::{files, read},
     installed::{installed, repository},
     program::run,
 };
+use tokio::process::Command;
 
 /// Replaces the output of `deploy/packages/notices`, which compiles a tool and checks its own result.
 const NOTICES: &str = "The notices of the crates.\n";

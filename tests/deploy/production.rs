@@ -10,15 +10,11 @@ use std::{
     process::Stdio,
 };
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     postgres::Postgres,
     smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls},
 };
-use tempfile::TempDir;
-use tokio::process::Command;
-
-use super::mocks::{Subjects, TOKEN, assert_lines, start_postmark};
-use crate::support::{
+use postrider_test_support::{
     caller::until,
     certificates::TestCa,
     documents::{blocks, blocks_under, read},
@@ -26,6 +22,10 @@ use crate::support::{
     own_server::own_server,
     program::{CommandOutput, postrider, run},
 };
+use tempfile::TempDir;
+use tokio::process::Command;
+
+use super::mocks::{Subjects, TOKEN, assert_lines, start_postmark};
 
 const PAGE: &str = "docs/production.md";
 const PASSWORD: &str = r#"a pass\word with $igns and "quotes""#;

@@ -2,11 +2,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use postrider::devtools::bench::{self, BenchReport, Options, SCENARIOS, Scale, Scenario};
+use postrider_devtools::bench::{self, BenchReport, Options, SCENARIOS, Scale, Scenario};
+use postrider_test_support::{outbox::Draft, postgres::Database};
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
-
-use crate::support::{outbox::Draft, postgres::Database};
 
 /// What a scenario reports: the names of its figures in JSON, and its goal.
 struct Expected {

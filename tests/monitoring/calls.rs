@@ -1,9 +1,10 @@
 //! The spans of calls: their status, their message, and when they end.
 
 use opentelemetry_proto::tonic::trace::v1::Span;
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     GetStatusRequest, SendEmailRequest, WatchStatusRequest, email_service_client::EmailServiceClient,
 };
+use postrider_test_support::caller::{email_to, until};
 use time::OffsetDateTime;
 
 use super::{
@@ -11,7 +12,6 @@ use super::{
     service::hex,
     traffic::Traffic,
 };
-use crate::support::caller::{email_to, until};
 
 /// A service that exports spans, and the ID of a message that is due in an hour.
 async fn with_scheduled_message(log_level: &str) -> (Traffic, Received, String) {

@@ -6,13 +6,14 @@ use std::{
     path::PathBuf,
 };
 
-use super::traffic::{SECRETS, Traffic, secret};
-use crate::support::{
+use postrider_test_support::{
     caller::until,
     documents::{pages, read},
     setup::Setup,
     web::Metrics,
 };
+
+use super::traffic::{SECRETS, Traffic, secret};
 
 /// The rows of tables that name a metric in their first column, and its labels in the second.
 fn rows(text: &str) -> BTreeMap<String, BTreeSet<String>> {

@@ -21,6 +21,7 @@ use opentelemetry_proto::tonic::{
     metrics::v1::{Metric, ResourceMetrics, metric, number_data_point},
     trace::v1::{ResourceSpans, Span},
 };
+use postrider_test_support::certificates::Pair;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{
@@ -28,8 +29,6 @@ use tonic::{
     codec::CompressionEncoding,
     transport::{Certificate, Identity, Server, ServerTlsConfig},
 };
-
-use crate::support::certificates::Pair;
 
 /// What has arrived.
 #[derive(Clone, Default)]

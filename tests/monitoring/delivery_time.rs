@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::events::{EventEndpoint, random_secret},
-    email::message::MessageId,
-    proto::v1::SendEmailRequest,
-};
+use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
+use postrider_email::message::MessageId;
+use postrider_proto::v1::SendEmailRequest;
+use postrider_test_support::{caller::email_to, postgres::Database, process::Process, setup::Setup, web::WebPort};
 use serde_json::{Value, json};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-
-use crate::support::{caller::email_to, postgres::Database, process::Process, setup::Setup, web::WebPort};
 
 const DAY: Duration = Duration::from_hours(24);
 

@@ -3,7 +3,13 @@
 use std::collections::BTreeSet;
 
 use opentelemetry_proto::tonic::trace::v1::{Span, span::SpanKind, status::StatusCode};
-use postrider::proto::v1::{Status, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{Status, email_service_client::EmailServiceClient};
+use postrider_test_support::{
+    caller::{email_to, emails, until},
+    port::ReservedPort,
+    setup::Setup,
+    smtp_client::SmtpClient,
+};
 use tokio::net::TcpListener;
 
 use super::{
@@ -11,12 +17,6 @@ use super::{
     rotel::Rotel,
     service::{CALLER, METHOD, TRACE, hex},
     traffic::Traffic,
-};
-use crate::support::{
-    caller::{email_to, emails, until},
-    port::ReservedPort,
-    setup::Setup,
-    smtp_client::SmtpClient,
 };
 
 fn exported_to(endpoint: &str) -> impl FnOnce(Setup) -> Setup {
@@ -49,7 +49,7 @@ async fn a_real_collector_gets_the_trace_of_an_email_that_failed_over_and_metric
     let (address, received) = collector::start().await;
     let rotel = Rotel::start(address).await;
     let traffic = Traffic::start(exported_to(&rotel.endpoint)).await;
-    let fault = postrider::devtools::sandbox::http::Fault::Status { code: 503, retry_after: None };
+    let fault = postrider_devtools::sandbox::http::Fault::Status { code: 503, retry_after: None };
     traffic.primary.set_fault(fault).unwrap();
     let mut call = tonic::Request::new(email_to("ada@example.net"));
     call.metadata_mut().insert("traceparent", format!("00-{TRACE}-{CALLER}-01").parse().unwrap());
@@ -122,8 +122,8 @@ async fn a_retry_after_a_restart_belongs_to_the_same_trace() {
     let (address, received) = collector::start().await;
     let endpoint = format!("http://{address}");
     let traffic = Traffic::start(|setup| exported_to(&endpoint)(setup.set("retry.pause", "1s"))).await;
-    traffic.primary.set_fault(postrider::devtools::sandbox::http::Fault::Refuse).unwrap();
-    traffic.backup.set_fault(postrider::devtools::sandbox::smtp::Fault::Refuse).unwrap();
+    traffic.primary.set_fault(postrider_devtools::sandbox::http::Fault::Refuse).unwrap();
+    traffic.backup.set_fault(postrider_devtools::sandbox::smtp::Fault::Refuse).unwrap();
     let mut call = tonic::Request::new(email_to("ada@example.net"));
     call.metadata_mut().insert("traceparent", format!("00-{TRACE}-{CALLER}-01").parse().unwrap());
     let mut client = EmailServiceClient::connect(traffic.service.url().to_owned()).await.unwrap();
@@ -133,9 +133,9 @@ async fn a_retry_after_a_restart_belongs_to_the_same_trace() {
     let Traffic { database, primary, backup, service, .. } = traffic;
     service.kill().await;
 
-    primary.set_fault(postrider::devtools::sandbox::http::Fault::None).unwrap();
+    primary.set_fault(postrider_devtools::sandbox::http::Fault::None).unwrap();
     let setup = Setup::new().http("primary", &primary.url()).smtp("backup", backup.address());
-    let later = crate::support::process::Process::start(&database, &exported_to(&endpoint)(setup)).await;
+    let later = postrider_test_support::process::Process::start(&database, &exported_to(&endpoint)(setup)).await;
     later.wait_for(&id, Status::SuccessSent).await;
     let well = |span: &Span| attribute(&span.attributes, "outcome").as_deref() == Some("ACCEPTED");
     until("the last attempt is exported", || async { of_trace(&received, "attempt").iter().any(well) }).await;

@@ -25,18 +25,15 @@ use std::time::{Duration, Instant};
 use collector::attribute;
 use http::HeaderMap;
 use opentelemetry_proto::tonic::trace::v1::{span::SpanKind, status::StatusCode};
-use postrider::{
-    config::{self, Web},
-    email::delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, Status},
-    monitoring::telemetry::{self, OutboxGauges},
-};
+use postrider_config::{self as config, Web};
+use postrider_email::delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, Status};
+use postrider_monitoring::telemetry::{self, OutboxGauges};
+use postrider_test_support::port::ReservedPort;
 use service::{
     CALLER, CommandOutput, METHOD, TRACE, accept, attempt, called_with_context, headers, hex, is_service, message, run,
     settings,
 };
 use time::macros::datetime;
-
-use crate::support::port::ReservedPort;
 
 #[tokio::test]
 async fn attempts_belong_to_the_callers_trace() {

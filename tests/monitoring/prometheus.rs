@@ -6,18 +6,18 @@ use std::{
     process::{Command, Stdio},
 };
 
-use postrider::monitoring::problem::ProblemCode;
-use serde_json::{Value, json};
-use tempfile::TempDir;
-use tokio::{process::Child, time::Instant};
-
-use super::traffic::Traffic;
-use crate::support::{
+use postrider_monitoring::problem::ProblemCode;
+use postrider_test_support::{
     caller::{PATIENCE, until},
     documents::read,
     installed::{installed, repository},
     port::ReservedPort,
 };
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::{process::Child, time::Instant};
+
+use super::traffic::Traffic;
 
 /// A Prometheus that scrapes one service twice a second, with the alerts of `deploy`.
 struct Prometheus {

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use http::HeaderMap;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
-use postrider::{
-    config::{self, Web},
-    monitoring::telemetry,
+use postrider_config::{self as config, Web};
+use postrider_monitoring::telemetry;
+use postrider_test_support::{
+    caller::until,
+    certificates::TestCa,
+    http_peer::{Behaviour, HttpPeer, response},
 };
 use prost::Message;
 
@@ -14,11 +17,6 @@ use super::{
     collector,
     rotel::Rotel,
     service::{CommandOutput, METHOD, accept, is_service, run},
-};
-use crate::support::{
-    caller::until,
-    certificates::TestCa,
-    http_peer::{Behaviour, HttpPeer, response},
 };
 
 const HTTP: (&str, &str) = ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{config::KeyHash, proto::v1::SendEmailRequest, server::sql_intake};
-use serde_json::{Value, json};
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_proto::v1::SendEmailRequest;
+use postrider_server::sql_intake;
+use postrider_test_support::{
     caller::{email_to, until},
     json_caller::{JsonAnswer, JsonCaller, email},
     postgres::Database,
@@ -15,6 +14,8 @@ use crate::support::{
     smtp_client::SmtpClient,
     web::WebPort,
 };
+use serde_json::{Value, json};
+use uuid::Uuid;
 
 const SEND: &str = "EmailService/SendEmail";
 const FROM: &str = "shop@example.com";

@@ -2,10 +2,9 @@
 
 use std::{net::SocketAddr, process::Stdio};
 
+use postrider_test_support::{caller::until, installed::installed, port::ReservedPort};
 use tempfile::TempDir;
 use tokio::{net::TcpStream, process::Child};
-
-use crate::support::{caller::until, installed::installed, port::ReservedPort};
 
 /// The collector of the package `rotel`. It stops when it is dropped.
 pub struct Rotel {

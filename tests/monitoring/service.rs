@@ -3,14 +3,12 @@
 use std::{env, sync::Arc, time::Duration};
 
 use http::{HeaderMap, HeaderValue};
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-        message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex, TraceContext},
-    },
-    monitoring::telemetry,
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex, TraceContext},
 };
+use postrider_monitoring::telemetry;
 use time::OffsetDateTime;
 use tokio::process::Command;
 

@@ -1,16 +1,12 @@
 //! Traffic that causes every event that metrics, logs and traces report.
 
-use postrider::{
-    devtools::sandbox::{
-        events::{EventEndpoint, random_secret},
-        http::{self, HttpOptions, HttpServer},
-        smtp::{self, SmtpOptions, SmtpServer},
-    },
-    proto::v1::{Mailbox, ProviderMode, SendEmailRequest, Status},
+use postrider_devtools::sandbox::{
+    events::{EventEndpoint, random_secret},
+    http::{self, HttpOptions, HttpServer},
+    smtp::{self, SmtpOptions, SmtpServer},
 };
-use serde_json::json;
-
-use crate::support::{
+use postrider_proto::v1::{Mailbox, ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, held},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
@@ -18,6 +14,7 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::json;
 
 /// Words in the messages that must not occur anywhere else.
 pub const SECRETS: [&str; 5] = ["ada-secret", "shop-secret", "subject-secret", "body-secret", "name-secret"];
@@ -46,7 +43,7 @@ impl Traffic {
         let key = random_secret();
         let setup = setup.set("events.listen", "127.0.0.1:0").set("providers.primary.events.secret", key.as_str());
         let setup = setup.set("intake.shop.reader", "table").submission();
-        postrider::server::sql_intake::install(&setup.settings(&database), "shop").await.expect("the SQL function");
+        postrider_server::sql_intake::install(&setup.settings(&database), "shop").await.expect("the SQL function");
         let service = Process::start(&database, &more(setup.set("retention.interval", "200ms"))).await;
         let web = WebPort::of(&service).await;
         service.set_provider_mode("spare", ProviderMode::Off).await.expect("it can be switched off");

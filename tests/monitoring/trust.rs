@@ -3,11 +3,8 @@
 
 use std::sync::Arc;
 
-use postrider::proto::v1::Status;
-use tokio_rustls::TlsAcceptor;
-
-use super::collector;
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, history, until},
     certificates::{Pair, TestCa},
     http_peer::{Behaviour, HttpPeer, response},
@@ -16,6 +13,9 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
+use tokio_rustls::TlsAcceptor;
+
+use super::collector;
 
 #[tokio::test]
 async fn cas_that_this_machine_trusts_are_trusted_for_every_connection() {

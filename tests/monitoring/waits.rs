@@ -10,20 +10,9 @@ use opentelemetry_proto::tonic::{
     common::v1::any_value::Value,
     trace::v1::{Span, status::StatusCode},
 };
-use postrider::{
-    devtools::sandbox::http::{Fault, HttpOptions, HttpServer},
-    proto::v1::{Priority, ProviderMode, SendEmailRequest, SetLaneModeRequest, Status},
-};
-use prost_types::Timestamp;
-use secrecy::ExposeSecret as _;
-use serde_json::json;
-use tokio::time::{Instant, sleep};
-
-use super::{
-    collector::{self, Received},
-    service::METHOD,
-};
-use crate::support::{
+use postrider_devtools::sandbox::http::{Fault, HttpOptions, HttpServer};
+use postrider_proto::v1::{Priority, ProviderMode, SendEmailRequest, SetLaneModeRequest, Status};
+use postrider_test_support::{
     caller::{PATIENCE, email_to, emails, held, until},
     database_relay::DatabaseRelay,
     faulty_store::FaultyStore,
@@ -33,6 +22,15 @@ use crate::support::{
     process::Process,
     setup::Setup,
     web::WebPort,
+};
+use prost_types::Timestamp;
+use secrecy::ExposeSecret as _;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::{
+    collector::{self, Received},
+    service::METHOD,
 };
 
 /// How long an email is held back: longer than the gap that a trace may have.

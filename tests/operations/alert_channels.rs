@@ -7,7 +7,18 @@ use axum::{
     http::{HeaderMap, StatusCode, Uri},
 };
 use parking_lot::Mutex;
-use postrider::devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_test_support::{
+    caller::until,
+    installed::installed,
+    json_caller::client_builder,
+    port::ReservedPort,
+    postgres::Database,
+    process::Process,
+    program::{NOBODY, Program},
+    setup::Setup,
+    web::WebPort,
+};
 use serde_json::{Value, json};
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -15,20 +26,7 @@ use tokio::{
 };
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::{
-    operations::alert_job::begin_problem,
-    support::{
-        caller::until,
-        installed::installed,
-        json_caller::client_builder,
-        port::ReservedPort,
-        postgres::Database,
-        process::Process,
-        program::{NOBODY, Program},
-        setup::Setup,
-        web::WebPort,
-    },
-};
+use crate::alert_job::begin_problem;
 
 const SECRET: &str = "Zx81kQ77mmPw";
 const FAILING: &str = "ALERT_CHANNEL_FAILING";

@@ -5,21 +5,18 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    config::{Reloadable, Settings},
-    dispatch::chain::Chains,
-    intake::{Intake, IntakeRules},
-    net::MemoryBudget,
-    operations::{alerts::AlertJob, notice::NoticeSender, operator::Operator, status::StatusLookup},
-    provider::health::registry::ProviderRegistry,
-    store::Notifier,
-};
-use secrecy::ExposeSecret as _;
-
-use crate::support::{
+use postrider_config::{Reloadable, Settings};
+use postrider_dispatch::chain::Chains;
+use postrider_health::registry::ProviderRegistry;
+use postrider_intake::{Intake, IntakeRules};
+use postrider_net::MemoryBudget;
+use postrider_operations::{alerts::AlertJob, notice::NoticeSender, operator::Operator, status::StatusLookup};
+use postrider_store::Notifier;
+use postrider_test_support::{
     app::TestApp, caller::until, chat::Chat, database_relay::DatabaseRelay, postgres::Database, process::Process,
     setup::Setup, statements::StatementCounter, web::WebPort,
 };
+use secrecy::ExposeSecret as _;
 
 const REFUSED: &str = "EMAILS_REFUSED";
 

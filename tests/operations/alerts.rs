@@ -2,14 +2,9 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    proto::v1::{SendEmailRequest, Status},
-};
-use secrecy::ExposeSecret as _;
-use tokio::time::sleep;
-
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, emails, until},
     chat::Chat,
     database_relay::DatabaseRelay,
@@ -18,6 +13,8 @@ use crate::support::{
     process::Process,
     setup::Setup,
 };
+use secrecy::ExposeSecret as _;
+use tokio::time::sleep;
 
 const OPERATOR: &str = "ops@example.org";
 const PASSWORD: &str = "right-passw0rd";

@@ -2,13 +2,9 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{ProblemSeverity, Status},
-};
-use time::{OffsetDateTime, Time};
-
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{ProblemSeverity, Status};
+use postrider_test_support::{
     caller::{at, email_to, emails, until},
     postgres::Database,
     problems::{listed, not_listed, problems},
@@ -17,6 +13,7 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use time::{OffsetDateTime, Time};
 
 /// Two relays, and settings with which they are checked every second.
 async fn relays() -> (SmtpServer, SmtpServer, Setup) {

@@ -2,20 +2,16 @@
 
 use std::{cell::Cell, fs, sync::Arc};
 
-use postrider::{
-    devtools::sandbox::{
-        Inbox,
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    },
-    monitoring::problem::{Problem, ProblemCode, Severity},
-    proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient},
-    server::sql_intake,
-    store::Member,
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
+    smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
-use time::{Duration, OffsetDateTime};
-
-use crate::support::{
+use postrider_monitoring::problem::{Problem, ProblemCode, Severity};
+use postrider_proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient};
+use postrider_server::sql_intake;
+use postrider_store::Member;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, until},
     certificates::Pair,
@@ -24,6 +20,7 @@ use crate::support::{
     problems::{listed, not_listed, problems},
     setup::Setup,
 };
+use time::{Duration, OffsetDateTime};
 
 /// A process that only answers calls.
 fn api() -> Setup {

@@ -7,13 +7,13 @@ mod operator;
 mod providers;
 mod shop;
 
-use postrider::proto::v1::Status;
+use postrider_proto::v1::Status;
+use postrider_test_support::{caller::until, problems::listed, setup::Setup};
 
 use self::{
     providers::{Kind, Refusal},
     shop::{Shop, customer, invoice},
 };
-use crate::support::{caller::until, problems::listed, setup::Setup};
 
 const CUSTOMERS: &str = "customers.example";
 const ARCHIVE: &str = "archive@shop.example";

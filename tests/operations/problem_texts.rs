@@ -1,14 +1,8 @@
 //! The problem of a provider says its cause, its effect and one action.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    proto::v1::{ListProblemsRequest, Problem, Status, operator_service_client::OperatorServiceClient},
-};
-use rcgen::{CertificateParams, DnType, IsCa, KeyPair, PKCS_ED25519};
-use serde_json::json;
-
-use super::checks::test;
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer};
+use postrider_proto::v1::{ListProblemsRequest, Problem, Status, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     certificates::Pair,
@@ -17,6 +11,10 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
 };
+use rcgen::{CertificateParams, DnType, IsCa, KeyPair, PKCS_ED25519};
+use serde_json::json;
+
+use super::checks::test;
 
 const UNVERIFIED: &str = "status:mail:550 5.7.1 Sender address is not verified";
 

@@ -1,9 +1,9 @@
 //! An operator finds the emails that were refused, whichever way they came in.
 
-use postrider::{config::KeyHash, proto::v1::SendEmailRequest, server::sql_intake};
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_proto::v1::SendEmailRequest;
+use postrider_server::sql_intake;
+use postrider_test_support::{
     caller::{email_to, until},
     json_caller::{JsonAnswer, JsonCaller, email},
     postgres::Database,
@@ -15,6 +15,7 @@ use crate::support::{
     visitor::Visitor,
     web::WebPort,
 };
+use serde_json::{Value, json};
 
 const FROM: &str = "shop@example.com";
 const BODY: &str = "words-of-the-body";

@@ -1,18 +1,14 @@
 //! Searches as a support person types them, in the API, the console and `postrider list`.
 
 use Extra::{CorrelationId, File, Key, Nothing, OrderId};
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        Attachment, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageSummary, SendEmailRequest,
-        Status, operator_service_client::OperatorServiceClient,
-    },
-    store::ContentPurge,
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    Attachment, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageSummary, SendEmailRequest,
+    Status, operator_service_client::OperatorServiceClient,
 };
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_store::ContentPurge;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     program::{postrider, run},
@@ -20,6 +16,7 @@ use crate::support::{
     smtp_client::SmtpClient,
     visitor::Visitor,
 };
+use serde_json::{Value, json};
 
 /// A recipient's name and address, a subject, and a further text.
 type Sample = (&'static str, &'static str, &'static str, Extra);

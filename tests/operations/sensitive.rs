@@ -2,21 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        Attachment, EraseMessagesRequest, GetMessageRequest, GetMessageResponse, Header, SendEmailRequest, Status,
-        operator_service_client::OperatorServiceClient,
-    },
-    server::sql_intake,
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    Attachment, EraseMessagesRequest, GetMessageRequest, GetMessageResponse, Header, SendEmailRequest, Status,
+    operator_service_client::OperatorServiceClient,
 };
-use serde_json::json;
-use time::OffsetDateTime;
-use tonic::Code;
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     json_caller::JsonCaller,
@@ -26,6 +19,10 @@ use crate::support::{
     smtp_client::SmtpClient,
     visitor::Visitor,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+use tonic::Code;
+use uuid::Uuid;
 
 const SECRET: &str = "t0ken";
 const ADA: &str = "ada@example.net";

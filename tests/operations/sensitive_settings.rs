@@ -5,14 +5,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    server::sql_intake,
-};
-use serde_json::{Value, json};
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::until,
     json_caller::{JsonAnswer, client_builder},
@@ -20,6 +15,8 @@ use crate::support::{
     setup::Setup,
     smtp_client::SmtpClient,
 };
+use serde_json::{Value, json};
+use uuid::Uuid;
 
 const KEY: &str = "postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4";
 const SECRET: &str = "t0ken";

@@ -1,15 +1,14 @@
 //! The console and `postrider overview` show it when processes of different versions run.
 
-use postrider::config::KeyHash;
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_test_support::{
     app::TestApp,
     problems::problems,
     program::{postrider, run},
     setup::Setup,
     visitor::Visitor,
 };
+use serde_json::{Value, json};
 
 const THIS_VERSION: &str = env!("CARGO_PKG_VERSION");
 

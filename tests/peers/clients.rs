@@ -1,7 +1,8 @@
 //! From Python's grpcio to aiosmtpd.
 
+use postrider_test_support::{aiosmtpd::Aiosmtpd, program::Program};
+
 use super::{assert_equals_specimen, relay, send_specimens};
-use crate::support::{aiosmtpd::Aiosmtpd, program::Program};
 
 /// The recipients of a specimen.
 const RECIPIENTS: [&str; 5] =

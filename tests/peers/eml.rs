@@ -1,8 +1,9 @@
 //! An .eml file written by Python's email package, sent with `postrider send` to aiosmtpd, and read by Python's email
 //! package.
 
+use postrider_test_support::{aiosmtpd::Aiosmtpd, program::Program};
+
 use super::{assert_equals_specimen, python, relay};
-use crate::support::{aiosmtpd::Aiosmtpd, program::Program};
 
 #[tokio::test]
 #[ignore = "needs python"]

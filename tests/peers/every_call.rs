@@ -1,21 +1,19 @@
 //! Every call of both services, over TLS and with a key: by gRPC clients of two languages, by Connect's client, and
 //! as the OpenAPI description has them.
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::{
-        AddressPattern,
-        http::{Fault, HttpServer},
-    },
-    proto::DESCRIPTORS,
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::{
+    AddressPattern,
+    http::{Fault, HttpServer},
+};
+use postrider_proto::DESCRIPTORS;
+use postrider_test_support::{
+    installed::{installed, openapi_script, repository},
+    program::{Program, Workspace, run},
 };
 use tokio::process::Command;
 
 use super::{foreign, gateway, python, stubs};
-use crate::support::{
-    installed::{installed, openapi_script, repository},
-    program::{Program, Workspace, run},
-};
 
 const KEY: &str = "the shop's own key";
 

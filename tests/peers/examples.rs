@@ -18,7 +18,12 @@ use std::{
     time::Duration,
 };
 
-use postrider::proto::v1::{Mailbox, SendEmailRequest};
+use postrider_proto::v1::{Mailbox, SendEmailRequest};
+use postrider_test_support::{
+    caller::{Caller, PATIENCE, email_to},
+    documents::{blocks, files},
+    program::{CommandOutput, NOBODY, Program, postrider, run},
+};
 use tempfile::{NamedTempFile, TempDir};
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
@@ -31,11 +36,6 @@ use self::{
     service::{KEY, Service},
 };
 use super::{foreign, gateway, next_line};
-use crate::support::{
-    caller::{Caller, PATIENCE, email_to},
-    documents::{blocks, files},
-    program::{CommandOutput, NOBODY, Program, postrider, run},
-};
 
 /// A copy of an example, with the contract in its folder `proto`.
 struct Example {

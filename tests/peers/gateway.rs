@@ -1,10 +1,10 @@
 //! From Python's grpcio to an HTTP gateway, which gets the caller's trace and correlation id.
 
-use postrider::devtools::sandbox::inbox::Mail;
+use postrider_devtools::sandbox::inbox::Mail;
+use postrider_test_support::program::Program;
 use serde_json::Value;
 
 use super::{gateway, send_specimens};
-use crate::support::program::Program;
 
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 

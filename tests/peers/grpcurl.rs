@@ -1,12 +1,12 @@
 //! grpcurl, which reads the contract by reflection.
 
-use serde_json::{Value, json};
-
-use super::{foreign, gateway};
-use crate::support::{
+use postrider_test_support::{
     installed::installed,
     program::{CommandOutput, NOBODY, Program, run},
 };
+use serde_json::{Value, json};
+
+use super::{foreign, gateway};
 
 struct Grpcurl {
     address: String,

@@ -3,17 +3,18 @@
 use std::{fs, path::Path};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{config::KeyHash, devtools::sandbox::http::HttpServer};
-use serde_json::json;
-use tokio::process::Command;
-
-use super::{foreign, gateway};
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::http::HttpServer;
+use postrider_test_support::{
     documents::read,
     installed::{PYTHON, openapi_script, repository},
     json_caller::{JsonAnswer, JsonCaller},
     program::{CommandOutput, Program, run},
 };
+use serde_json::json;
+use tokio::process::Command;
+
+use super::{foreign, gateway};
 
 const KEY: &str = "the-key-of-the-shop";
 

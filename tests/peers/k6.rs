@@ -1,10 +1,11 @@
 //! k6, a load testing tool, which reads the contract by reflection too.
 
-use super::{foreign, gateway};
-use crate::support::{
+use postrider_test_support::{
     installed::{installed, repository},
     program::{Program, run},
 };
+
+use super::{foreign, gateway};
 
 #[tokio::test]
 #[ignore = "needs k6"]

@@ -16,18 +16,17 @@ mod submission;
 
 use std::{ffi::OsStr, path::PathBuf, process::Stdio, time::Duration};
 
-use postrider::devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_test_support::{
+    aiosmtpd::{Aiosmtpd, CREDENTIALS},
+    installed::{PYTHON, installed, repository},
+    program::{Program, run, run_with_input},
+};
 
 use tokio::{
     io::{BufReader, Lines},
     process::{ChildStdout, Command},
     time::timeout,
-};
-
-use crate::support::{
-    aiosmtpd::{Aiosmtpd, CREDENTIALS},
-    installed::{PYTHON, installed, repository},
-    program::{Program, run, run_with_input},
 };
 
 /// Settings with aiosmtpd as the only provider.

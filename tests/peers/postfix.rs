@@ -1,7 +1,8 @@
 //! Debian's postfix, from its smtpd through its queue into mailboxes.
 
+use postrider_test_support::{postfix::Postfix, program::Program};
+
 use super::{assert_equals_specimen, send_specimens};
-use crate::support::{postfix::Postfix, program::Program};
 
 #[tokio::test]
 #[ignore = "needs postfix, python and root"]

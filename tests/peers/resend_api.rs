@@ -1,12 +1,8 @@
 //! Resend's official SDKs and Django's Anymail, unchanged, with only the URL and the key set.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::config::KeyHash;
-use serde_json::{Value, json};
-use tokio::process::Command;
-
-use super::{foreign, gateway, python};
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_test_support::{
     caller::PATIENCE,
     dev::Dev,
     http_peer::{Behaviour, HttpPeer, Received, response},
@@ -14,6 +10,10 @@ use crate::support::{
     json_caller::{JsonAnswer, client_builder},
     program::{Program, run, run_with_input, terminate},
 };
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::{foreign, gateway, python};
 
 const KEY: &str = "the-key-of-the-shop";
 

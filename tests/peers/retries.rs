@@ -2,7 +2,11 @@
 
 use std::{net::TcpListener, process::Stdio};
 
-use postrider::config::KeyHash;
+use postrider_config::KeyHash;
+use postrider_test_support::{
+    installed::installed,
+    program::{NOBODY, Program, Workspace, run, terminate},
+};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
@@ -10,10 +14,6 @@ use tokio::{
 };
 
 use super::{foreign, gateway, next_line, python, stubs};
-use crate::support::{
-    installed::installed,
-    program::{NOBODY, Program, Workspace, run, terminate},
-};
 
 /// A service whose clients have their names as keys, and an HAProxy before it.
 struct Proxied {

@@ -10,19 +10,17 @@ mod signatures;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::{
-        Inbox,
-        inbox::Mail,
-        smtp::{SmtpOptions, SmtpServer},
-    },
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::{
+    Inbox,
+    inbox::Mail,
+    smtp::{SmtpOptions, SmtpServer},
 };
+use postrider_test_support::program::Program;
 use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::foreign;
-use crate::support::program::Program;
 
 /// The API key of the client `shop`.
 const KEY: &str = "postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4";

@@ -2,17 +2,9 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{Message, MessageParser, MimeHeaders as _};
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{Attachment, Status},
-};
-use serde_json::{Value, json};
-
-use super::{
-    bad_input::attachments::archive_of,
-    sql_intake::accept::{accept, called_now},
-};
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{Attachment, Status};
+use postrider_test_support::{
     caller::email_to,
     json_caller::{JsonAnswer, client_builder},
     postgres::Database,
@@ -20,6 +12,12 @@ use crate::support::{
     program::{postrider, run},
     setup::Setup,
     smtp_client::{SmtpClient, queued_id},
+};
+use serde_json::{Value, json};
+
+use super::{
+    bad_input::attachments::archive_of,
+    sql_intake::accept::{accept, called_now},
 };
 
 const PDF: &[u8] = b"%PDF-1.7\n";

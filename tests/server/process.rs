@@ -2,7 +2,14 @@
 
 use std::process::Stdio;
 
-use postrider::proto::v1::Status;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
+    caller::{Caller, PATIENCE, email_to, emails, history},
+    postgres::Database,
+    program::{address, postrider},
+    setup::Setup,
+    smtp_peer::{Script, SmtpPeer},
+};
 use secrecy::ExposeSecret;
 use serde_json::Value;
 use tokio::{
@@ -10,14 +17,6 @@ use tokio::{
     net::TcpStream,
     process::{Child, ChildStderr, Command},
     time::timeout,
-};
-
-use crate::support::{
-    caller::{Caller, PATIENCE, email_to, emails, history},
-    postgres::Database,
-    program::{address, postrider},
-    setup::Setup,
-    smtp_peer::{Script, SmtpPeer},
 };
 
 /// A service whose log is read only while a test waits for a line.

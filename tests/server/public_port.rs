@@ -1,11 +1,9 @@
 //! One port for the API, the console, providers' events and the probes.
 
 use futures_util::future::join_all;
-use postrider::{config::KeyHash, proto::v1::email_service_client::EmailServiceClient};
-use serde_json::json;
-use tokio::{io::AsyncWriteExt as _, net::TcpStream};
-
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::{
     caller::{email_to, until},
     json_caller::{JsonAnswer, client_builder, email},
     postgres::Database,
@@ -15,6 +13,8 @@ use crate::support::{
     smtp_client::SmtpClient,
     visitor::Visitor,
 };
+use serde_json::json;
+use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 const PASSWORD: &str = "the-password-for-events";
 
@@ -305,7 +305,7 @@ async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
         join_all(sizes().map(send)).await.into_iter().for_each(|answer| drop(answer.ok()));
     }
     let send = |bytes: usize| {
-        let mut request = crate::support::caller::email_to("ada@example.org");
+        let mut request = postrider_test_support::caller::email_to("ada@example.org");
         request.idempotency_key.clear();
         request.email.as_mut().unwrap().text = "a".repeat(bytes);
         process.send(request)

@@ -1,10 +1,7 @@
 //! A database that answers queries, but cannot store emails: the process is not ready, and reports the reason.
 
-use postrider::devtools::sandbox::postgres::Postgres;
-use serde_json::{Value, json};
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
-
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_test_support::{
     caller::{email_to, until},
     own_server::own_server,
     postgres::Database,
@@ -13,6 +10,8 @@ use crate::support::{
     small_disk::SmallDisk,
     web::WebPort,
 };
+use serde_json::{Value, json};
+use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 const EMAIL: &str = "postrider.v1.EmailService";
 const OPERATOR: &str = "postrider.v1.OperatorService";

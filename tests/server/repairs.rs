@@ -1,18 +1,16 @@
 //! Values from users' data get the same repairs on every way in, and the history names them.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::Status,
-};
-use serde_json::json;
-
-use super::sql_intake::accept::{accept, called_now};
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     json_caller::{JsonAnswer, client_builder},
     setup::Setup,
     smtp_client::SmtpClient,
 };
+use serde_json::json;
+
+use super::sql_intake::accept::{accept, called_now};
 
 async fn start() -> (TestApp, SmtpServer) {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();

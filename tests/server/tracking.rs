@@ -1,12 +1,9 @@
 //! An application's headers that turn tracking off, on their way to a relay.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    email::policy::tracking::headers_for_relay,
-    proto::v1::{Header, ResendMessageRequest, Status, operator_service_client::OperatorServiceClient},
-};
-
-use crate::support::{app::TestApp, caller::email_to, setup::Setup, smtp_client::SmtpClient};
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_email::policy::tracking::headers_for_relay;
+use postrider_proto::v1::{Header, ResendMessageRequest, Status, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{app::TestApp, caller::email_to, setup::Setup, smtp_client::SmtpClient};
 
 const SENDGRID_OFF: &str =
     r#"{"filters":{"clicktrack":{"settings":{"enable":0,"enable_text":false}},"opentrack":{"settings":{"enable":0}}}}"#;

@@ -2,17 +2,12 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{
-        http::{Fault, HttpOptions, HttpServer},
-        postgres::Mode,
-    },
-    proto::v1::ProviderMode,
+use postrider_devtools::sandbox::{
+    http::{Fault, HttpOptions, HttpServer},
+    postgres::Mode,
 };
-use serde_json::Value;
-use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
-
-use crate::support::{
+use postrider_proto::v1::ProviderMode;
+use postrider_test_support::{
     caller::{PATIENCE, email_to, emails, until},
     own_server::own_server,
     postgres::Database,
@@ -21,6 +16,8 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::Value;
+use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
 fn setup(gateway: &HttpServer) -> Setup {
     Setup::new().http("gateway", &gateway.url()).set("web.listen", "127.0.0.1:0")

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::delivery::{Check, CheckStep, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult},
-    provider::health::{Evidence, FinishedCheck},
+use postrider_email::delivery::{
+    Check, CheckStep, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult,
 };
+use postrider_health::{Evidence, FinishedCheck};
+use postrider_test_support::postgres::Database;
 use time::{OffsetDateTime, macros::datetime};
-
-use crate::support::postgres::Database;
 
 const START: OffsetDateTime = datetime!(2030-01-01 12:00 UTC);
 

@@ -2,12 +2,10 @@
 
 use std::{ops::Deref, sync::Arc};
 
-use postrider::{
-    app::App,
-    email::delivery::ProviderName,
-    proto::v1::{Provider, ProviderMode},
-    provider::health::registry::ProviderRegistry,
-};
+use postrider_app::App;
+use postrider_email::delivery::ProviderName;
+use postrider_health::registry::ProviderRegistry;
+use postrider_proto::v1::{Provider, ProviderMode};
 use time::OffsetDateTime;
 
 use super::{

@@ -9,7 +9,7 @@ use object_store::{
     client::{HttpClient, HttpConnector},
     path::Path,
 };
-use postrider::store::{Outbox, content_store::ContentStore};
+use postrider_store::{Outbox, content_store::ContentStore};
 
 use super::{
     caller::until,

@@ -2,18 +2,15 @@
 
 use std::{cell::Cell, time::Duration};
 
-use postrider::{
-    devtools::sandbox::Inbox,
-    proto::v1::{
-        CancelEmailRequest, CancelEmailResponse, Email, Event, GetMessageRequest, GetStatusRequest, GetStatusResponse,
-        ListProvidersRequest, Mailbox, MessageIds, MessageSelection, OutcomeClass, Provider, ProviderMode,
-        RetryMessagesRequest, SendEmailBatchRequest, SendEmailRequest, SetLaneModeRequest, SetProviderModeRequest,
-        Status, UnknownOutcomePolicy, WatchStatusRequest, email_service_client::EmailServiceClient,
-        message_selection::Selection, operator_service_client::OperatorServiceClient,
-        send_email_batch_result::Result as Item,
-    },
-    server::api::CLIENT_ID,
+use postrider_devtools::sandbox::Inbox;
+use postrider_proto::v1::{
+    CancelEmailRequest, CancelEmailResponse, Email, Event, GetMessageRequest, GetStatusRequest, GetStatusResponse,
+    ListProvidersRequest, Mailbox, MessageIds, MessageSelection, OutcomeClass, Provider, ProviderMode,
+    RetryMessagesRequest, SendEmailBatchRequest, SendEmailRequest, SetLaneModeRequest, SetProviderModeRequest, Status,
+    UnknownOutcomePolicy, WatchStatusRequest, email_service_client::EmailServiceClient, message_selection::Selection,
+    operator_service_client::OperatorServiceClient, send_email_batch_result::Result as Item,
 };
+use postrider_server::api::CLIENT_ID;
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{

@@ -6,7 +6,7 @@ use axum::{
     middleware::{Next, from_fn},
     response::IntoResponse,
 };
-use postrider::email::delivery::{Check, StepResult};
+use postrider_email::delivery::{Check, StepResult};
 use serde_json::json;
 
 /// Lets checks pass without reaching the gateway.

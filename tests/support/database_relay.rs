@@ -5,7 +5,7 @@ use std::{
     str::FromStr,
 };
 
-use postrider::store::Store;
+use postrider_store::Store;
 use secrecy::{ExposeSecret, SecretString};
 use sqlx::postgres::PgConnectOptions;
 

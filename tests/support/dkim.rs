@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf, process::Stdio};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::config::Dkim;
+use postrider_config::Dkim;
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::process::Command;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use clap::{CommandFactory as _, error::ErrorKind};
-use postrider::cli::Cli;
+use postrider_cli::Cli;
 
 /// The text of a file of the repository.
 pub fn read(file: impl AsRef<Path>) -> String {

@@ -10,7 +10,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use parking_lot::{Mutex, MutexGuard};
-use postrider::store::{Outbox, Store, content_store::ContentStore};
+use postrider_store::{Outbox, Store, content_store::ContentStore};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::{net::TcpListener, task::JoinHandle};
 

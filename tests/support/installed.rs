@@ -17,7 +17,8 @@ pub const GO: &str = "target/peers/go/bin/go";
 
 /// A file of the repository.
 pub fn repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in tests/support");
+    root.join(path)
 }
 
 /// An installed program or library, by its absolute path or its path in the repository. Panics if it is missing.

@@ -2,7 +2,8 @@
 
 use std::process::Stdio;
 
-use postrider::{devtools::sandbox::postgres::Postgres, server::sql_intake};
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_server::sql_intake;
 use sqlx::{AssertSqlSafe, PgPool, postgres::PgPoolOptions};
 use tokio::process::Command;
 use uuid::Uuid;

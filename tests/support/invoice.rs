@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders as _};
-use postrider::proto::v1::{Attachment, Mailbox, SendEmailRequest};
+use postrider_proto::v1::{Attachment, Mailbox, SendEmailRequest};
 use serde_json::{Value, json};
 
 use super::caller::email_to;

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders as _};
-use postrider::email::message::{ClientId, Email, EmailAddress, Message, Origin, Original, Requirement};
+use postrider_email::message::{ClientId, Email, EmailAddress, Message, Origin, Original, Requirement};
 use time::OffsetDateTime;
 
 use super::specimen::mailbox;

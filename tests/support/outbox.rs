@@ -2,27 +2,26 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use postrider::{
-    config::{self, Dispatch, ProviderKind, SmtpProvider},
-    dispatch::{
-        chain::{Chain, ManagedProviders},
-        dispatcher::{ExpressPath, ExpressReceiver},
+use postrider_config::{self as config, Dispatch, ProviderKind, SmtpProvider};
+use postrider_dispatch::{
+    chain::{Chain, ManagedProviders},
+    dispatcher::{ExpressPath, ExpressReceiver},
+};
+use postrider_email::{
+    delivery::{
+        Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy, Round,
+        Verdict, next,
     },
-    email::{
-        delivery::{
-            Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy,
-            Round, Verdict, next,
-        },
-        message::{
-            ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
-            UnknownOutcome,
-        },
+    message::{
+        ClientId, Email, EmailAddress, Mailbox, Message, MessageId, Priority, RecipientIndex, TraceContext,
+        UnknownOutcome,
     },
-    provider::{health::registry::ProviderRegistry, registry},
-    store::{
-        AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, Notifier, Outbox,
-        Settlement,
-    },
+};
+use postrider_health::registry::ProviderRegistry;
+use postrider_provider::registry;
+use postrider_store::{
+    AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, Notifier, Outbox,
+    Settlement,
 };
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;

@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf, process::Child, sync::LazyLock};
 
-use postrider::devtools::sandbox::postgres::{Mode, Postgres, PostgresOptions};
+use postrider_devtools::sandbox::postgres::{Mode, Postgres, PostgresOptions};
 use sqlx::{Connection, PgConnection};
 
 use super::postgres::{cluster_folder, remove_at_exit, run_shared};

@@ -12,10 +12,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use postrider::{
-    config::{self, Pooling},
-    store::Store,
-};
+use postrider_config::{self as config, Pooling};
+use postrider_store::Store;
 use secrecy::{ExposeSecret, SecretString};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, postgres::PgConnectOptions};
 use tempfile::TempDir;

@@ -18,11 +18,9 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    config,
-    devtools::sandbox::postgres::{Postgres, PostgresOptions},
-    store::{Outbox, Store},
-};
+use postrider_config as config;
+use postrider_devtools::sandbox::postgres::{Postgres, PostgresOptions};
+use postrider_store::{Outbox, Store};
 use secrecy::SecretString;
 use sqlx::{
     AssertSqlSafe, ConnectOptions, Connection, PgPool,

@@ -1,6 +1,6 @@
 //! Waits for entries in the list of problems.
 
-use postrider::proto::v1::{ListProblemsRequest, Problem, operator_service_client::OperatorServiceClient};
+use postrider_proto::v1::{ListProblemsRequest, Problem, operator_service_client::OperatorServiceClient};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::caller::{Caller, PATIENCE};

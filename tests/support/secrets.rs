@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use postrider::config::{self, Settings};
+use postrider_config::{self as config, Settings};
 use rcgen::{KeyPair, PKCS_ED25519};
 use tempfile::TempDir;
 
@@ -18,6 +18,12 @@ const FOLDERS: [&str; 6] =
 
 /// A folder with every secret that a deployment has.
 pub struct Secrets(TempDir);
+
+impl Default for Secrets {
+    fn default() -> Self {
+        Self::new()
+    }
+}
 
 impl Secrets {
     pub fn new() -> Self {

@@ -2,19 +2,17 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use postrider::{
-    config::{Reloadable, Settings},
-    dispatch::chain::Chains,
-    intake::{Intake, IntakeRules},
-    net::MemoryBudget,
-    operations::{operator::Operator, status::StatusLookup},
-    provider::health::registry::ProviderRegistry,
-    server::{
-        api::{Api, ApiContext, GrpcHealth, ServeError},
-        clients::ClientDirectory,
-    },
-    store::{Notifier, Store},
+use postrider_config::{Reloadable, Settings};
+use postrider_dispatch::chain::Chains;
+use postrider_health::registry::ProviderRegistry;
+use postrider_intake::{Intake, IntakeRules};
+use postrider_net::MemoryBudget;
+use postrider_operations::{operator::Operator, status::StatusLookup};
+use postrider_server::{
+    api::{Api, ApiContext, GrpcHealth, ServeError},
+    clients::ClientDirectory,
 };
+use postrider_store::{Notifier, Store};
 use sqlx::{Postgres, Transaction};
 use tokio::{net::TcpListener, sync::oneshot, task::JoinHandle, time::sleep};
 use tonic::transport::{Channel, Endpoint};

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fs, net::SocketAddr, path::Path};
 
-use postrider::config::{self, Settings};
+use postrider_config::{self as config, Settings};
 use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 
@@ -16,6 +16,12 @@ pub struct Setup {
     rest: String,
     /// Further environment variables of a program.
     pub environment: Vec<(String, String)>,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self::new()
+    }
 }
 
 impl Setup {

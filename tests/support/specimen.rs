@@ -3,13 +3,11 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use postrider::{
-    email::message::{
-        Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, Priority, RecipientIndex,
-        TraceContext, UnknownOutcome,
-    },
-    provider::SendRequest,
+use postrider_email::message::{
+    Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, Priority, RecipientIndex,
+    TraceContext, UnknownOutcome,
 };
+use postrider_provider::SendRequest;
 use time::macros::datetime;
 use tokio::time::Instant;
 

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use postrider::devtools::sandbox::postgres::{Postgres, PostgresOptions};
+use postrider_devtools::sandbox::postgres::{Postgres, PostgresOptions};
 use rustix::process::{Pid, Signal, kill_process};
 use sqlx::{Connection, PgConnection};
 use tokio::time::sleep;

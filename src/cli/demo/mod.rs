@@ -9,6 +9,14 @@ use std::{convert::Infallible, time::Duration};
 
 use bytes::Bytes;
 use clap::Args;
+use postrider_config::{Telemetry, Web};
+use postrider_devtools::sandbox::{AddressPattern, DeliveryFault, http::Fault, smtp};
+use postrider_email::delivery::ProviderName;
+use postrider_health::{Demotion, DemotionReason};
+use postrider_monitoring::telemetry;
+use postrider_proto::v1::{
+    self, GetStatusRequest, email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
+};
 use tokio::{task::JoinSet, time::Instant};
 use tonic::transport::Channel;
 
@@ -17,17 +25,6 @@ use super::{
     CommandError, ExitStatus,
     dev::{LocalSystem, PRIMARY, SPARE},
     output,
-};
-use crate::{
-    config::{Telemetry, Web},
-    devtools::sandbox::{AddressPattern, DeliveryFault, http::Fault, smtp},
-    email::delivery::ProviderName,
-    monitoring::telemetry,
-    proto::v1::{
-        self, GetStatusRequest, email_service_client::EmailServiceClient,
-        operator_service_client::OperatorServiceClient,
-    },
-    provider::health::{Demotion, DemotionReason},
 };
 
 /// The domains of most recipients. The demo needs several unrelated ones: if emails were late at only a few domains,

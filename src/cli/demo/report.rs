@@ -2,15 +2,13 @@
 
 use std::{collections::HashMap, fmt, time::Duration};
 
+use postrider_devtools::sandbox::Inbox;
+use postrider_primitives::plural::counted;
+use postrider_proto::v1;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use crate::{
-    cli::dev::{BACKUP, PRIMARY, SPARE},
-    devtools::sandbox::Inbox,
-    primitives::plural::counted,
-    proto::v1,
-};
+use crate::dev::{BACKUP, PRIMARY, SPARE};
 
 /// The time since the start, and what happened then.
 pub(super) type Note = (Duration, String);

@@ -13,20 +13,18 @@ use std::{
 };
 
 use clap::Args;
+use postrider_app::{App, StartError};
+use postrider_config::{self as config, Client, ClientScope, DevSettings, KeyHash, Settings};
+use postrider_devtools::sandbox::{
+    events::random_secret,
+    inbox_server::InboxServer,
+    inbox_service::{InboxService, SampleEmail},
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_server::clients::DEFAULT_CLIENT;
 use secrecy::SecretString;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};
-use crate::{
-    app::{App, StartError},
-    config::{self, Client, ClientScope, DevSettings, KeyHash, Settings},
-    devtools::sandbox::{
-        events::random_secret,
-        inbox_server::InboxServer,
-        inbox_service::{InboxService, SampleEmail},
-    },
-    monitoring::telemetry::{self, log},
-    server::clients::DEFAULT_CLIENT,
-};
 pub(super) use system::{BACKUP, LocalSystem, PRIMARY, SPARE};
 use welcome::Welcome;
 

@@ -2,25 +2,23 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use postrider_app::{self as app, App};
+use postrider_config::{
+    Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, Provider, ProviderEvents, ProviderKind, Settings, SmtpProvider,
+    SmtpTls,
+};
+use postrider_devtools::sandbox::{
+    Inbox, SandboxError,
+    events::{EventEndpoint, random_secret},
+    http::{HttpOptions, HttpServer},
+    inbox::InboxLimits,
+    postgres::{Mode, Postgres, PostgresOptions},
+    smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
+};
+use postrider_server::{sql_intake, web::on_this_machine};
 use url::Url;
 
 use super::{CommandError, Dev, example_client};
-use crate::{
-    app::{self, App},
-    config::{
-        Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, Provider, ProviderEvents, ProviderKind, Settings,
-        SmtpProvider, SmtpTls,
-    },
-    devtools::sandbox::{
-        Inbox, SandboxError,
-        events::{EventEndpoint, random_secret},
-        http::{HttpOptions, HttpServer},
-        inbox::InboxLimits,
-        postgres::{Mode, Postgres, PostgresOptions},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    },
-    server::{sql_intake, web::on_this_machine},
-};
 
 /// The first provider of the chain, over HTTP.
 pub(crate) const PRIMARY: &str = "primary";

@@ -3,14 +3,12 @@
 
 use std::{env, net::SocketAddr};
 
+use postrider_config::{Settings, Webhook, dev_key, is_loopback};
+use postrider_server::web::on_this_machine;
 use secrecy::{ExposeSecret as _, SecretString};
 use url::{Position, Url};
 
 use super::{LocalSystem, OPERATOR, system::DATABASE};
-use crate::{
-    config::{Settings, Webhook, dev_key, is_loopback},
-    server::web::on_this_machine,
-};
 
 pub(super) struct Welcome<'a> {
     pub system: &'a LocalSystem,

@@ -3,18 +3,16 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use postrider_config::is_client_name;
+use postrider_email::delivery::SuppressionReason;
+use postrider_operations::suppression_csv::import_id;
+use postrider_proto::v1;
 use prost_types::Timestamp;
 
 use crate::{
-    cli::{
-        CommandError,
-        filter::{not_blank, parse_time},
-        input_files::read_file,
-    },
-    config::is_client_name,
-    email::delivery::SuppressionReason,
-    operations::suppression_csv::import_id,
-    proto::v1,
+    CommandError,
+    filter::{not_blank, parse_time},
+    input_files::read_file,
 };
 
 /// Filters. An entry has to match all that are given.

@@ -3,6 +3,10 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use clap::{Args, ValueEnum};
+use postrider_email::{delivery::SuppressionEntry, message::ClientId};
+use postrider_operations::suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1;
 use serde_json::json;
 use time::OffsetDateTime;
 
@@ -11,17 +15,11 @@ use super::{
     filter::{ReasonArg, client_name},
 };
 use crate::{
-    cli::{
-        CommandError,
-        confirmation::{self, Confirmation},
-        connection::ConnectionOptions,
-        input_files::read_file,
-        output::{self, Format, table},
-    },
-    email::{delivery::SuppressionEntry, message::ClientId},
-    operations::suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id},
-    primitives::plural::counted,
-    proto::v1,
+    CommandError,
+    confirmation::{self, Confirmation},
+    connection::ConnectionOptions,
+    input_files::read_file,
+    output::{self, Format, table},
 };
 
 #[derive(Debug, Args)]

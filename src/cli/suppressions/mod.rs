@@ -6,6 +6,7 @@ mod provider_lists;
 mod remove;
 
 use clap::{Args, Subcommand};
+use postrider_proto::v1;
 use serde_json::{Value, json};
 
 use self::filter::{EntryFilter, ReasonArg, client_name, reason_number};
@@ -16,7 +17,6 @@ use super::{
     output::{self, Format, cell, table},
     values::{enum_name, or_null, time_text},
 };
-use crate::proto::v1;
 
 /// Show and change the list of addresses that get no email.
 #[derive(Debug, Args)]

@@ -1,12 +1,11 @@
 //! Takes the addresses of removed entries off the providers' own lists, which would go on refusing them.
 
+use postrider_proto::v1;
+
 use crate::{
-    cli::{
-        CommandError,
-        connection::{ConnectionOptions, OperatorClient},
-        output,
-    },
-    proto::v1,
+    CommandError,
+    connection::{ConnectionOptions, OperatorClient},
+    output,
 };
 
 /// Removes an address, and prints a note if a provider may still have it.

@@ -6,23 +6,21 @@ use std::{
 };
 
 use clap::Args;
+use postrider_operations::suppression_csv::{NamedEntry, import_id, named_entries};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{self, RemoveSuppressionsRequest};
 use serde_json::json;
 
 use super::{filter::EntryFilter, import::counts_table, provider_lists, reason_name};
 use crate::{
-    cli::{
-        CommandError,
-        bulk::run_batches,
-        confirmation::{self, Confirmation},
-        connection::{ConnectionOptions, OperatorClient},
-        filter::not_blank,
-        input_files::read_file,
-        output::{self, Format},
-        values::{enum_name, or_null},
-    },
-    operations::suppression_csv::{NamedEntry, import_id, named_entries},
-    primitives::plural::counted,
-    proto::v1::{self, RemoveSuppressionsRequest},
+    CommandError,
+    bulk::run_batches,
+    confirmation::{self, Confirmation},
+    connection::{ConnectionOptions, OperatorClient},
+    filter::not_blank,
+    input_files::read_file,
+    output::{self, Format},
+    values::{enum_name, or_null},
 };
 
 /// The maximum number of addresses per call.

@@ -12,11 +12,11 @@ use secrecy::SecretString;
 use url::{Host, ParseError, form_urlencoded};
 
 use parameters::{Parameters, TARGET_SESSION_ATTRS, Variables, decode};
-pub(crate) use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verification};
+pub use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verification};
 
 /// A parsed database URL.
 #[derive(Debug)]
-pub(crate) struct DatabaseUrl {
+pub struct DatabaseUrl {
     /// One URL for each server, in order, written so that sqlx parses it correctly. These URLs have no TLS parameters.
     pub servers: Vec<SecretString>,
     /// Which of the servers to use.
@@ -29,7 +29,7 @@ pub(crate) struct DatabaseUrl {
 
 /// Which server to use (libpq: `target_session_attrs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub enum Target {
     /// The first server that answers.
     Any,
     /// A server that accepts writes. This is the default if several servers are named.
@@ -42,7 +42,7 @@ impl DatabaseUrl {
     /// Parses a URL. Hosts and ports are in its authority or in the parameters `host` and `port`, separated by commas.
     /// libpq's environment variables (`PGHOST` and so on) and the files in `~/.postgresql` supply the defaults. The
     /// error quotes no part of the URL, which may hold the password.
-    pub(crate) fn parse(url: &str) -> Result<Self, String> {
+    pub fn parse(url: &str) -> Result<Self, String> {
         Self::parse_with(url, &|name| env::var(name).ok(), env::home_dir().as_deref())
     }
 

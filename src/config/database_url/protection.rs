@@ -7,14 +7,14 @@ use rustls::{crypto::ring, sign::CertifiedKey};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject};
 
 use super::parameters::{Parameter, Parameters};
-use crate::config::{
+use crate::{
     read_pem,
     reader::{is_pem, pem::restore_lines},
 };
 
 /// How the connections to a database are protected. A Unix socket never has TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct DatabaseTls {
+pub struct DatabaseTls {
     /// Whether TLS is used, and how the server is verified.
     pub mode: SslMode,
     /// The client certificate.
@@ -23,7 +23,7 @@ pub(crate) struct DatabaseTls {
 
 /// Whether TLS is used (libpq: `sslmode`).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SslMode {
+pub enum SslMode {
     /// TLS is never used.
     Disable,
     /// TLS is used only if the server refuses a login without it.
@@ -38,8 +38,8 @@ pub(crate) enum SslMode {
 
 /// The rules for verifying a server and its certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Verification {
-    /// The only CAs that are trusted; `None` for [those of the system](crate::config::trusted_roots).
+pub struct Verification {
+    /// The only CAs that are trusted; `None` for [those of the system](crate::trusted_roots).
     pub roots: Option<PemSource>,
     /// The certificate revocation lists (CRLs).
     pub revoked: Option<PemSource>,
@@ -53,7 +53,7 @@ pub(crate) struct Verification {
 
 /// A client certificate and its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ClientIdentity {
+pub struct ClientIdentity {
     /// The certificate, followed by the certificates of intermediate CAs.
     pub certificate: PemSource,
     /// The certificate's private key.
@@ -62,7 +62,7 @@ pub(crate) struct ClientIdentity {
 
 /// A parameter whose value is the path of a file in PEM, or the PEM itself.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct PemSource {
+pub struct PemSource {
     /// The name of the parameter, variable or default file that gave the value, for error messages.
     name: String,
     value: String,
@@ -84,7 +84,7 @@ impl DatabaseTls {
     }
 
     /// Checks that the files that every connection needs can be read.
-    pub(in crate::config) fn check_files(&self) -> Result<(), String> {
+    pub(crate) fn check_files(&self) -> Result<(), String> {
         if let SslMode::Verify(verification) = &self.mode {
             verification.roots.as_ref().map(PemSource::certificates).transpose()?;
             verification.revoked.as_ref().map(PemSource::revocation_lists).transpose()?;
@@ -106,7 +106,7 @@ impl SslMode {
 
 impl ClientIdentity {
     /// Reads the certificate and the key, and checks that they belong together.
-    pub(crate) fn read(&self) -> Result<CertifiedKey, String> {
+    pub fn read(&self) -> Result<CertifiedKey, String> {
         let chain = self.certificate.certificates()?;
         let key = self.key.read::<PrivateKeyDer<'static>>("a private key without a passphrase")?.swap_remove(0);
         CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| {
@@ -118,22 +118,22 @@ impl ClientIdentity {
 
 impl PemSource {
     /// The file; `None` if the value is the PEM itself.
-    pub(crate) fn file(&self) -> Option<&Path> {
+    pub fn file(&self) -> Option<&Path> {
         (!self.value.trim_start().starts_with("-----BEGIN")).then(|| Path::new(&self.value))
     }
 
     /// The path, or the PEM itself.
-    pub(crate) fn value(&self) -> &str {
+    pub fn value(&self) -> &str {
         &self.value
     }
 
     /// Reads its certificates, at least one.
-    pub(crate) fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+    pub fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, String> {
         self.read("certificates")
     }
 
     /// Reads its certificate revocation lists, at least one.
-    pub(crate) fn revocation_lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
+    pub fn revocation_lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
         self.read("a certificate revocation list")
     }
 

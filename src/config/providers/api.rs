@@ -9,7 +9,7 @@ use super::{
     aws::{check_aws_keys, is_region},
     oauth,
 };
-use crate::config::{
+use crate::{
     Pem,
     addresses::check_url,
     credentials::{check_pem, check_secret, read_ca_certificates},

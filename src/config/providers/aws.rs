@@ -2,7 +2,7 @@
 
 use secrecy::SecretString;
 
-use crate::config::{
+use crate::{
     credentials::check_secret,
     reader::{EnumValue, SettingsProblems},
 };
@@ -25,7 +25,7 @@ impl EnumValue for AwsRole {
 
 /// A partition, as AWS calls a group of regions that share their DNS domains.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AwsPartition {
+pub struct AwsPartition {
     /// The domain of the partition's standard endpoints.
     pub domain: &'static str,
     /// The domain of the partition's dual-stack endpoints, which have both IPv4 and IPv6.
@@ -34,7 +34,7 @@ pub(crate) struct AwsPartition {
 
 impl AwsPartition {
     /// The partition of a region, as in `partitions.json` of the AWS SDKs.
-    pub(crate) fn for_region(region: &str) -> Self {
+    pub fn for_region(region: &str) -> Self {
         let (domain, dual_stack_domain) = match region.split('-').collect::<Vec<_>>()[..] {
             ["cn", ..] => ("amazonaws.com.cn", "api.amazonwebservices.com.cn"),
             ["eusc", ..] => ("amazonaws.eu", "api.amazonwebservices.eu"),
@@ -48,12 +48,12 @@ impl AwsPartition {
     }
 }
 
-pub(in crate::config) fn is_region(name: &str) -> bool {
+pub(crate) fn is_region(name: &str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 
 /// Checks that a settings table has either an AWS access key or an AWS role, but not both.
-pub(in crate::config) fn check_aws_keys(
+pub(crate) fn check_aws_keys(
     path: &str,
     access_key_id: Option<&String>,
     session_token: Option<&SecretString>,

@@ -1,15 +1,13 @@
 //! Settings of the delivery events that a provider posts: how its requests are authenticated.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use postrider_primitives::webhook_secret::WebhookSecret;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::{AwsPartition, Kind, ProviderKind, is_region, kinds::Authentication, mapping};
 use crate::{
-    config::{
-        addresses::check_url,
-        reader::{Section, SettingsProblems, Visitor, is_domain},
-    },
-    primitives::webhook_secret::WebhookSecret,
+    addresses::check_url,
+    reader::{Section, SettingsProblems, Visitor, is_domain},
 };
 
 /// The minimum length of a password or signing key. It must be long, since anyone on the internet can try to guess it.
@@ -23,16 +21,16 @@ const MAX_BOUNCE_MAILBOX_BYTES: usize = 15;
 #[derive(Clone, Debug, Default)]
 pub struct ProviderEvents {
     /// The signing secret, or the password for Postmark, Brevo and mappings.
-    pub secret: Option<SecretString>,
+    pub(crate) secret: Option<SecretString>,
     /// A second secret that is also accepted while the secret is rotated.
-    pub previous_secret: Option<SecretString>,
+    pub(crate) previous_secret: Option<SecretString>,
     /// SendGrid: the verification keys of the signed event webhook.
-    pub public_keys: Vec<String>,
+    pub(crate) public_keys: Vec<String>,
     /// SES: the ARNs of the SNS topics whose messages are accepted.
-    pub topics: Vec<String>,
+    pub(crate) topics: Vec<String>,
     /// SES: the base URL of Amazon SNS. The URLs of signing certificates and subscription confirmations must have this
     /// origin. Set it for an emulator; the default is the SNS endpoint in the topic's region.
-    pub sns_url: Option<String>,
+    pub(crate) sns_url: Option<String>,
     /// SMTP: the envelope sender. The message ID is added to it (VERP), so that a bounce identifies its message. By
     /// default, the envelope sender is the email's sender, unchanged.
     pub bounce_address: Option<String>,
@@ -40,22 +38,22 @@ pub struct ProviderEvents {
 
 impl ProviderEvents {
     /// Settings with only a secret.
-    pub(crate) fn with_secret(secret: impl Into<SecretString>) -> Self {
+    pub fn with_secret(secret: impl Into<SecretString>) -> Self {
         Self { secret: Some(secret.into()), ..Self::default() }
     }
 
     /// The secrets that are accepted, the current one first.
-    pub(crate) fn secrets(&self) -> impl Iterator<Item = &str> {
+    pub fn secrets(&self) -> impl Iterator<Item = &str> {
         self.secret.iter().chain(&self.previous_secret).map(|secret| secret.expose_secret())
     }
 
     /// The public keys as uncompressed points of P-256.
-    pub(crate) fn public_points(&self) -> Vec<Vec<u8>> {
+    pub fn public_points(&self) -> Vec<Vec<u8>> {
         self.public_keys.iter().filter_map(|key| public_point(key)).collect()
     }
 
     /// Each topic, with the URL of the SNS service that it belongs to.
-    pub(crate) fn topic_urls(&self) -> impl Iterator<Item = (&String, String)> {
+    pub fn topic_urls(&self) -> impl Iterator<Item = (&String, String)> {
         self.topics.iter().filter_map(|topic| Some((topic, self.sns_url.clone().or_else(|| sns_url(topic))?)))
     }
 }

@@ -2,17 +2,15 @@
 
 use std::{fmt, time::Duration};
 
+use postrider_primitives::jq::Program;
 use secrecy::SecretString;
 
 use super::{OAuth, Proxy, mapping, oauth};
 use crate::{
-    config::{
-        Pem,
-        addresses::check_url,
-        credentials::{check_identity, check_pem, check_secret, read_ca_certificates},
-        reader::{DAY, GIB, HOUR, SECOND, SettingsProblems, YEAR, millis, section},
-    },
-    primitives::jq::Program,
+    Pem,
+    addresses::check_url,
+    credentials::{check_identity, check_pem, check_secret, read_ca_certificates},
+    reader::{DAY, GIB, HOUR, SECOND, SettingsProblems, YEAR, millis, section},
 };
 
 section! {

@@ -5,7 +5,7 @@ use std::mem::discriminant;
 
 use self::Authentication::{PublicKeys, Secret, SnsTopics, StandardWebhooks};
 use super::{ApiProvider, ApiService, GraphAccount, HttpProvider, SesAccount, SmtpProvider};
-use crate::config::reader::{RawValue, Section, Value, Visitor, one_of};
+use crate::reader::{RawValue, Section, Value, Visitor, one_of};
 
 /// The name of a kind, how its delivery events are authenticated, and a function that returns its default settings.
 type KindRow = (&'static str, Authentication, fn() -> ProviderKind);
@@ -57,7 +57,7 @@ impl ProviderKind {
         Kind::from_settings(self).name()
     }
 
-    pub(crate) fn is_graph(&self) -> bool {
+    pub fn is_graph(&self) -> bool {
         matches!(self, Self::Api(ApiProvider { service: ApiService::Graph(_), .. }))
     }
 
@@ -77,10 +77,10 @@ impl ProviderKind {
 
 /// The value of the setting `kind`, as an index into [`KINDS`].
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
-pub(in crate::config) struct Kind(usize);
+pub(crate) struct Kind(usize);
 
 impl Kind {
-    pub(in crate::config) fn all() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
         (0..KINDS.len()).map(Self)
     }
 
@@ -88,7 +88,7 @@ impl Kind {
         Self::all().find(|kind| is_same_kind(&kind.blank(), settings)).expect("each kind has a row in KINDS")
     }
 
-    pub(in crate::config) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         KINDS[self.0].0
     }
 
@@ -97,7 +97,7 @@ impl Kind {
     }
 
     /// The default settings of this kind, in which the required settings are still empty.
-    pub(in crate::config) fn blank(self) -> ProviderKind {
+    pub(crate) fn blank(self) -> ProviderKind {
         KINDS[self.0].2()
     }
 }

@@ -1,8 +1,9 @@
 //! Checks the setting `mapping`, which the kinds `http` and `smtp` have.
 
+use postrider_primitives::jq::Program;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use crate::{config::reader::SettingsProblems, primitives::jq::Program};
+use crate::reader::SettingsProblems;
 
 pub(super) fn defines(mapping: Option<&SecretString>, function: &str) -> bool {
     let program = mapping.and_then(|mapping| Program::parse(mapping.expose_secret()).ok());

@@ -23,11 +23,10 @@ use super::{
         section,
     },
 };
-pub(crate) use api::SendgridRegion;
-pub use api::{ApiProvider, ApiService, GraphAccount, MailgunRegion, SesAccount};
-pub(crate) use aws::{AwsPartition, AwsRole};
+pub use api::{ApiProvider, ApiService, GraphAccount, MailgunRegion, SendgridRegion, SesAccount};
+pub use aws::{AwsPartition, AwsRole};
 pub(super) use aws::{check_aws_keys, is_region};
-pub(crate) use events::ProviderEvents;
+pub use events::ProviderEvents;
 pub use http::HttpProvider;
 use kinds::Kind;
 pub use kinds::ProviderKind;
@@ -36,7 +35,7 @@ pub use proxy::Proxy;
 pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
 
 /// By default, a provider that refuses all emails is probed this often. So email flows within 20 seconds of a recovery.
-pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(15);
+pub const PROBE_INTERVAL: Duration = Duration::from_secs(15);
 
 section! {
     /// When a provider's circuit opens and closes.
@@ -124,23 +123,23 @@ impl Provider {
     }
 
     /// The domain of `from`, in lowercase.
-    pub(crate) fn sender_domain(&self) -> Option<String> {
+    pub fn sender_domain(&self) -> Option<String> {
         Some(self.from.as_ref()?.rsplit_once('@')?.1.to_ascii_lowercase())
     }
 
     /// The cooldown after an email was refused for our quota, account or sender.
-    pub(crate) fn account_cooldown(&self) -> Duration {
+    pub fn account_cooldown(&self) -> Duration {
         self.account_rest.unwrap_or(PROBE_INTERVAL)
     }
 
     /// The first delay after a refused login. It is longer, since a server may ban us for them.
-    pub(crate) fn login_delay(&self) -> Duration {
+    pub fn login_delay(&self) -> Duration {
         self.account_rest.unwrap_or(5 * MINUTE)
     }
 
     /// Whether a delivery event is expected for each message. Graph, and an SMTP relay without a mapping, report only
     /// bounces.
-    pub(crate) fn reports_deliveries(&self) -> bool {
+    pub fn reports_deliveries(&self) -> bool {
         let is_plain_relay = matches!(&self.kind, ProviderKind::Smtp(smtp) if smtp.mapping.is_none());
         self.events.is_some() && !is_plain_relay && !self.kind.is_graph()
     }
@@ -156,13 +155,13 @@ impl Provider {
 
     /// Whether a misconfigured account is checked to find out when it works again. These checks run even if the regular
     /// checks are off. The kinds `smtp` and `http` do not get them.
-    pub(crate) fn has_account_checks(&self) -> bool {
+    pub fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
     }
 
     /// Whether the provider may accept and discard the emails that a check has found it unable to send. The others
     /// refuse such an email.
-    pub(crate) fn may_discard_emails(&self) -> bool {
+    pub fn may_discard_emails(&self) -> bool {
         match &self.kind {
             ProviderKind::Api(api) => matches!(api.service, ApiService::Postmark { .. } | ApiService::Brevo),
             ProviderKind::Http(http) => http.mapping.is_some(),
@@ -171,12 +170,12 @@ impl Provider {
     }
 
     /// Whether failed logins can lock the account or get our IP address blocked, as is common at SMTP relays.
-    pub(crate) fn may_ban_for_failed_logins(&self) -> bool {
+    pub fn may_ban_for_failed_logins(&self) -> bool {
         matches!(self.kind, ProviderKind::Smtp(_))
     }
 
     /// The name of a setting with which it logs in, if that secret is in quotes.
-    pub(crate) fn quoted_credential(&self) -> Option<String> {
+    pub fn quoted_credential(&self) -> Option<String> {
         section::quoted_secrets(Self { events: None, ..self.clone() }).into_iter().next()
     }
 

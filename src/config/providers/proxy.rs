@@ -5,7 +5,7 @@ use std::fmt;
 use secrecy::SecretString;
 use url::Url;
 
-use crate::config::{
+use crate::{
     addresses::check_url,
     reader::{SettingsProblems, section},
 };

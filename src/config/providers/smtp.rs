@@ -2,17 +2,15 @@
 
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
+use postrider_primitives::jq::Program;
 use secrecy::SecretString;
 
 use super::{OAuth, Proxy, mapping, oauth};
 use crate::{
-    config::{
-        Pem,
-        addresses::{is_loopback, parse_ip},
-        credentials::{check_identity, check_pem, read_ca_certificates, read_private_key},
-        reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, is_domain, millis, section},
-    },
-    primitives::jq::Program,
+    Pem,
+    addresses::{is_loopback, parse_ip},
+    credentials::{check_identity, check_pem, read_ca_certificates, read_private_key},
+    reader::{DAY, EnumValue, HOUR, MINUTE, SECOND, SettingsProblems, is_domain, millis, section},
 };
 
 section! {
@@ -122,12 +120,12 @@ impl SmtpProvider {
     }
 
     /// `command_timeout`, or else the 5 minutes of RFC 5321, section 4.5.3.2.
-    pub(crate) fn max_command_wait(&self) -> Duration {
+    pub fn max_command_wait(&self) -> Duration {
         self.command_timeout.unwrap_or(5 * MINUTE)
     }
 
     /// `data_timeout`, or else the 10 minutes of RFC 5321, section 4.5.3.2.
-    pub(crate) fn max_data_wait(&self) -> Duration {
+    pub fn max_data_wait(&self) -> Duration {
         self.data_timeout.unwrap_or(10 * MINUTE)
     }
 }

@@ -7,7 +7,7 @@ mod placeholder;
 mod problems;
 pub(super) mod section;
 pub(super) mod source;
-mod tree;
+pub(super) mod tree;
 mod value;
 
 use std::{
@@ -19,10 +19,16 @@ use std::{
 use secrecy::{ExposeSecret as _, SecretString};
 
 use self::pem::{Pem, text_setting};
-pub use self::problems::*;
-pub(crate) use self::section::{Section, ValueRule, Visitor};
-pub(crate) use self::tree::*;
-pub(crate) use self::value::*;
+pub use self::problems::SettingsErrors;
+pub(crate) use self::{
+    problems::{
+        EXPECTED_DOMAIN_PATTERN, SettingsProblems, check_distinct, check_name, is_domain, is_domain_pattern,
+        most_similar, same_name,
+    },
+    section::{Section, ValueRule, Visitor},
+    tree::{Node, RawValue, Table, ValueOrigin},
+    value::{DAY, EnumValue, GIB, HOUR, MASK, MINUTE, SECOND, Value, YEAR, is_pem, millis, one_of},
+};
 pub(super) use section::section;
 
 /// Reads one TOML table. Each setting removes its key from the table, and the keys left over are reported as unknown.

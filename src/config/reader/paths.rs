@@ -68,7 +68,7 @@ fn locate(file: &Path, folder: Option<&Path>) -> Location {
 }
 
 /// The path of a file for an error message. If there is no such file, the path may be the secret itself, and is masked.
-pub(crate) fn show_file(file: &Path) -> String {
+pub fn show_file(file: &Path) -> String {
     if file.exists() { file.display().to_string() } else { "***".to_owned() }
 }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{MASK, RawValue, Value};
-use crate::config::text_file::decode_text;
+use crate::text_file::decode_text;
 
 /// The dashes before and after `BEGIN LABEL` and `END LABEL`.
 const DASHES: &str = "-----";
@@ -22,7 +22,7 @@ pub enum Pem {
 
 impl Pem {
     /// Reads the file, or returns the text.
-    pub(crate) fn bytes(&self) -> io::Result<Vec<u8>> {
+    pub fn bytes(&self) -> io::Result<Vec<u8>> {
         match self {
             Self::File(file) => read_pem(file),
             Self::Text(text) => Ok(restore_lines(text).into_bytes()),
@@ -30,7 +30,7 @@ impl Pem {
     }
 
     /// The name of the setting that gave this value. `file_setting` is the name that ends in `_file`.
-    pub(crate) fn setting<'a>(&self, file_setting: &'a str) -> &'a str {
+    pub fn setting<'a>(&self, file_setting: &'a str) -> &'a str {
         match self {
             Self::File(_) => file_setting,
             Self::Text(_) => text_setting(file_setting),
@@ -95,19 +95,19 @@ impl Value for Pem {
 }
 
 /// Reads a PEM file. Converts it to UTF-8 if an editor has saved it in another text encoding.
-pub(crate) fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
+pub fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
     let bytes = fs::read(file)?;
     Ok(decode_text(bytes.clone()).map_or(bytes, String::into_bytes))
 }
 
 /// The name of the setting that takes the text, such as `ca` for `ca_file`.
-pub(in crate::config) fn text_setting(file_setting: &str) -> &str {
+pub(crate) fn text_setting(file_setting: &str) -> &str {
     file_setting.strip_suffix("_file").unwrap_or(file_setting)
 }
 
 /// Returns the PEM blocks of the text, with plain line breaks. On its way into an environment variable, PEM is often
 /// quoted or indented, or its line breaks become spaces or the two characters `\n`.
-pub(in crate::config) fn restore_lines(text: &str) -> String {
+pub(crate) fn restore_lines(text: &str) -> String {
     let text = text.replace("\\r", "\n").replace("\\n", "\n");
     let mut lines = Vec::new();
     let mut is_in_block = false;

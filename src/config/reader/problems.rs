@@ -6,8 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use postrider_primitives::plural::counted;
+
 use super::{source::Variables, tree::ValueOrigin, value::Value};
-use crate::primitives::plural::counted;
 
 pub(crate) const EXPECTED_DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";
@@ -66,7 +67,7 @@ impl SettingsErrors {
     }
 
     /// Whether there is a file, or a setting in one of Postrider's own variables.
-    pub(crate) fn has_source(&self) -> bool {
+    pub fn has_source(&self) -> bool {
         self.file.is_some() || self.has_variables
     }
 }

@@ -55,8 +55,8 @@ macro_rules! section {
             }
         }
 
-        impl $crate::config::reader::Section for $name {
-            fn visit(self, v: &mut impl $crate::config::reader::Visitor) -> Self {
+        impl $crate::reader::Section for $name {
+            fn visit(self, v: &mut impl $crate::reader::Visitor) -> Self {
                 let Self { $(mut $field,)* } = self;
                 $($field = v.$method(stringify!($field), $field $(, $argument)?);)*
                 Self { $($field,)* }
@@ -65,7 +65,7 @@ macro_rules! section {
     };
 }
 
-pub(in crate::config) use section;
+pub(crate) use section;
 
 /// The constraint on a value, in addition to its type.
 pub(crate) enum ValueRule<T> {

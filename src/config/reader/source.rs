@@ -18,7 +18,7 @@ use super::{
     section::{SettingEntry, entries},
     tree::{read_document, read_inline},
 };
-use crate::config::{Settings, text_file::read_text};
+use crate::{Settings, text_file::read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
@@ -186,7 +186,7 @@ impl Variables {
 
     /// Says where in the environment a setting or table is changed, with names in backticks; `None` if it belongs in
     /// the file. A setting that is not given belongs where its table is.
-    pub(crate) fn describe(&self, path: &str) -> Option<String> {
+    pub fn describe(&self, path: &str) -> Option<String> {
         let file = self.0.get(&format!("{path}_file"));
         if let Some(variable) = file.filter(|variable| variable.contains(SEPARATOR)) {
             return Some(format!("the file that `{variable}` names"));
@@ -312,7 +312,7 @@ pub(crate) fn read_file(path: &Path, problems: &mut SettingsProblems) -> Table {
 }
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
-pub(crate) fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
+pub fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
     let text = read_caching_pipes(file)?;
     Ok(Some(text.trim_end_matches(['\r', '\n'])).filter(|secret| !secret.is_empty()).map(SecretString::from))
 }

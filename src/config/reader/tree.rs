@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use toml::de::{DeTable, DeValue};
 
-use crate::config::text_file::find_typographic;
+use crate::text_file::find_typographic;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ValueOrigin {

@@ -7,8 +7,9 @@ use std::{
     time::Duration,
 };
 
+use postrider_primitives::plural;
+
 use super::tree::{RawValue, read_inline};
-use crate::primitives::plural;
 
 // Units for the bounds of settings.
 pub(crate) const SECOND: Duration = Duration::from_secs(1);

@@ -1,7 +1,7 @@
 //! Tells whether two versions of a provider's settings use the same account.
 
 use super::Fingerprint;
-use crate::config::{Provider, ProviderKind};
+use crate::{Provider, ProviderKind};
 
 /// The settings that identify an account. Their hash is stored in the database. The only secret among them is the API
 /// key, which the provider generates at random, so it cannot be guessed from the hash.
@@ -28,7 +28,7 @@ const PASSWORD_SETTINGS: [&str; 5] = ["password", "token", "mapping", "oauth.cli
 
 /// Hashes of the account and the credentials of a provider. Limits and timeouts are not part of them.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct AccountFingerprint {
+pub struct AccountFingerprint {
     /// The hash of the settings that identify the account. It is safe to store.
     pub identity: [u8; 32],
     /// The hash of the passwords. It never leaves the process.
@@ -37,7 +37,7 @@ pub(crate) struct AccountFingerprint {
 
 impl AccountFingerprint {
     /// The fingerprint of the account that these settings use.
-    pub(crate) fn from_provider(provider: &Provider) -> Self {
+    pub fn from_provider(provider: &Provider) -> Self {
         let settings = Fingerprint::from_section(provider.clone());
         // Version 0.6 knows no logins of a gateway, and must compute the same hash for one that has none.
         let identity = match &provider.kind {
@@ -53,7 +53,7 @@ impl AccountFingerprint {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{ApiProvider, ApiService, SmtpProvider};
+    use crate::{ApiProvider, ApiService, SmtpProvider};
 
     #[test]
     fn a_host_or_key_changes_the_identity_and_a_password_or_limit_does_not() {

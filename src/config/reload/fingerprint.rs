@@ -3,24 +3,22 @@
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
+use postrider_primitives::sha256;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::RELOADED;
 use crate::{
-    config::{
-        Settings,
-        reader::{Section, Value, ValueRule, Visitor},
-    },
-    primitives::sha256,
+    Settings,
+    reader::{Section, Value, ValueRule, Visitor},
 };
 
 /// A hash of each setting, by its path. If a reloadable setting names a file, its hash covers the file's content too.
 #[derive(Clone, Default)]
-pub(crate) struct Fingerprint(BTreeMap<String, [u8; 32]>);
+pub struct Fingerprint(BTreeMap<String, [u8; 32]>);
 
 /// The paths of the settings that differ. A table that was added or removed is listed once, without its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Changes {
+pub struct Changes {
     /// The paths that only the later settings have.
     pub added: Vec<String>,
     /// The paths whose values differ.
@@ -31,7 +29,7 @@ pub(crate) struct Changes {
 
 impl Fingerprint {
     /// Hashes the settings. This reads the files that they name.
-    pub(crate) fn from_settings(settings: &Settings) -> Self {
+    pub fn from_settings(settings: &Settings) -> Self {
         Self::from_section(settings.clone())
     }
 
@@ -48,7 +46,7 @@ impl Fingerprint {
     }
 
     /// Lists the settings that were added, changed or removed since `earlier`.
-    pub(crate) fn changes_since(&self, earlier: &Self) -> Changes {
+    pub fn changes_since(&self, earlier: &Self) -> Changes {
         let changed = self.0.iter().filter(|(path, hash)| earlier.0.get(*path).is_some_and(|before| before != *hash));
         Changes {
             added: self.missing_in(earlier),
@@ -66,12 +64,12 @@ impl Fingerprint {
 }
 
 impl Changes {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.paths().next().is_none()
     }
 
     /// Whether anything differs in this table, such as `providers.backup`.
-    pub(crate) fn affect_table(&self, table: &str) -> bool {
+    pub fn affect_table(&self, table: &str) -> bool {
         self.paths().any(|path| is_within(path, table) || is_within(table, path))
     }
 

@@ -16,8 +16,8 @@ use super::{
     Role, Settings, SettingsErrors,
     reader::{SettingsProblems, Table, source, source::Environment},
 };
-pub(crate) use account::AccountFingerprint;
-pub(crate) use fingerprint::{Changes, Fingerprint};
+pub use account::AccountFingerprint;
+pub use fingerprint::{Changes, Fingerprint};
 pub use reloadable::Reloadable;
 
 /// Lists the settings and tables that a reload applies. All others need a restart.
@@ -55,14 +55,14 @@ reloaded!(
 /// A snapshot of the settings file and the environment. Files that the settings name, such as secrets, are not part of
 /// the snapshot: they are read again at each load.
 #[derive(Clone)]
-pub(crate) struct SettingsSource {
+pub struct SettingsSource {
     file: Option<PathBuf>,
     environment: Environment,
     tree: Table,
 }
 
 /// The result of reloading the settings.
-pub(crate) struct ReloadResult {
+pub struct ReloadResult {
     /// The settings to run with. Settings that need a restart keep their current values.
     pub settings: Settings,
     /// The paths of the settings that have changed, but take effect only after a restart.
@@ -77,7 +77,7 @@ impl SettingsSource {
     /// # Errors
     ///
     /// The file cannot be read, or is not TOML.
-    pub(crate) fn read<K: Into<OsString>, V: Into<OsString>>(
+    pub fn read<K: Into<OsString>, V: Into<OsString>>(
         file: Option<&Path>,
         environment: impl IntoIterator<Item = (K, V)>,
     ) -> Result<Self, SettingsErrors> {
@@ -87,7 +87,7 @@ impl SettingsSource {
     }
 
     /// Reads the same file again.
-    pub(crate) fn read_again(&self) -> Result<Self, SettingsErrors> {
+    pub fn read_again(&self) -> Result<Self, SettingsErrors> {
         Self::from_file(self.file.clone(), self.environment.clone(), SettingsProblems::default())
     }
 
@@ -101,7 +101,7 @@ impl SettingsSource {
     }
 
     /// Loads the settings at startup, and returns them with the files that they name.
-    pub(crate) fn load(&self) -> Result<(Settings, BTreeSet<PathBuf>), SettingsErrors> {
+    pub fn load(&self) -> Result<(Settings, BTreeSet<PathBuf>), SettingsErrors> {
         let (settings, problems) = self.check()?;
         Ok((settings, problems.files().clone()))
     }
@@ -113,7 +113,7 @@ impl SettingsSource {
     /// Fails if the loaded settings are invalid, or if the reload would turn authentication off. A reload combines the
     /// loaded values of the reloadable settings with the current values of all others. It also fails if that
     /// combination is invalid.
-    pub(crate) fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
+    pub fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
         let (loaded, mut problems) = self.check()?;
         let mut settings = in_use.clone().with_reloaded(loaded.clone());
         // Switching to a different content store needs a restart. Until the restart, keep the current access keys: the
@@ -149,11 +149,7 @@ impl SettingsSource {
     /// Also fails if the TOML table that names the changed file has been edited since this snapshot was taken. The two
     /// changes must be applied together. For example, an operator may have changed both a provider's URL and its token
     /// file. Applying only the file would send the token to the wrong URL.
-    pub(crate) fn reload_files(
-        &self,
-        in_use: &Settings,
-        applied: &Fingerprint,
-    ) -> Result<ReloadResult, SettingsErrors> {
+    pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<ReloadResult, SettingsErrors> {
         let reloaded = self.reload(in_use)?;
         let changed = Fingerprint::from_settings(&reloaded.settings).changes_since(applied).all();
         if changed.is_empty() {
@@ -170,7 +166,7 @@ impl SettingsSource {
     }
 
     /// The settings file, unless it is a pipe or missing.
-    pub(crate) fn regular_file(&self) -> Option<&Path> {
+    pub fn regular_file(&self) -> Option<&Path> {
         self.file.as_deref().filter(|file| file.is_file())
     }
 

@@ -26,7 +26,7 @@ impl<T> Reloadable<T> {
     }
 
     /// Waits until `previous` has been replaced, and returns the current value.
-    pub(crate) async fn replaced(&self, previous: &Arc<T>) -> Arc<T> {
+    pub async fn replaced(&self, previous: &Arc<T>) -> Arc<T> {
         // Cannot fail: `self` holds the sender.
         drop(self.0.subscribe().wait_for(|value| !Arc::ptr_eq(value, previous)).await);
         self.get()

@@ -1,6 +1,9 @@
 //! The schema that a benchmark scenario uses, and the benchmark's own SQL: generated messages, counters, and a plain
 //! table.
 
+use postrider_config as config;
+use postrider_email::message::MessageId;
+use postrider_store::{Outbox, Store, StoreError};
 use secrecy::SecretString;
 use sqlx::{AssertSqlSafe, PgPool, Postgres, Transaction};
 use time::OffsetDateTime;
@@ -8,11 +11,6 @@ use tokio::time::{Duration, Instant, sleep};
 use uuid::Uuid;
 
 use super::{BenchError, Figure, Unit};
-use crate::{
-    config,
-    email::message::MessageId,
-    store::{Outbox, Store, StoreError},
-};
 
 /// The age of an [`ExpiredDay`], in days. It is well beyond the default retention.
 const DAYS_AGO: i64 = 9;
@@ -225,14 +223,14 @@ impl Schema {
     /// Adds delivered messages; `fill_delivered.sql` explains the arguments.
     pub(super) async fn add_delivered(&self, first_ms: u64, step_ms: u64, from: u64, count: u64) -> sqlx::Result<()> {
         let [first_ms, step_ms, from, count] = [first_ms, step_ms, from, count].map(u64::cast_signed);
-        let fill = sqlx::query_file!("src/devtools/bench/fill_delivered.sql", first_ms, step_ms, from, count);
+        let fill = sqlx::query_file!("bench/fill_delivered.sql", first_ms, step_ms, from, count);
         fill.execute(&self.pool).await.map(drop)
     }
 
     /// Adds messages to search; `fill_searched.sql` explains the arguments.
     pub(super) async fn add_searched(&self, arguments: [u64; 5]) -> sqlx::Result<()> {
         let [first_ms, step_ms, from, count, addresses] = arguments.map(u64::cast_signed);
-        let fill = sqlx::query_file!("src/devtools/bench/fill_searched.sql", first_ms, step_ms, from, count, addresses);
+        let fill = sqlx::query_file!("bench/fill_searched.sql", first_ms, step_ms, from, count, addresses);
         fill.execute(&self.pool).await.map(drop)
     }
 
@@ -281,7 +279,7 @@ impl ExpiredDay {
     /// Adds `messages` sent messages, each with an idempotency key and 1 KB of content.
     pub(super) async fn fill(&self, messages: u64) -> sqlx::Result<()> {
         let kept_one_in = KEPT_ONE_IN.cast_signed();
-        sqlx::query_file!("src/devtools/bench/fill_day.sql", self.start, messages.cast_signed(), kept_one_in)
+        sqlx::query_file!("bench/fill_day.sql", self.start, messages.cast_signed(), kept_one_in)
             .execute(&self.schema.pool)
             .await?;
         Ok(())

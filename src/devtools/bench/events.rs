@@ -6,6 +6,7 @@
 use std::{cell::Cell, ops::Range, time::Duration};
 
 use bytes::Bytes;
+use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 use tokio::{
     task::JoinSet,
@@ -15,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::{BenchError, database::Schema, figures::rate, testbed::Testbed};
-use crate::{devtools::sandbox::events::EventEndpoint, primitives::rfc3339};
+use crate::sandbox::events::EventEndpoint;
 
 const EVENTS_PER_BODY: u32 = 500;
 

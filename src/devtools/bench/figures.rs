@@ -28,7 +28,7 @@ pub(super) fn rate(count: u64, time: Duration) -> f64 {
 
 /// The unit of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unit {
+pub(crate) enum Unit {
     /// A rate, printed as `/s`.
     PerSecond,
     /// A time in microseconds, used for CPU time.
@@ -74,7 +74,7 @@ impl Unit {
 
 /// A measured value.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Figure {
+pub(crate) struct Figure {
     /// The name in snake case. The JSON key is this name plus the unit's suffix.
     pub name: &'static str,
     pub value: f64,
@@ -86,7 +86,7 @@ pub struct Figure {
 
 impl Figure {
     /// A figure without a goal.
-    pub fn new(name: &'static str, value: f64, unit: Unit) -> Self {
+    pub(crate) fn new(name: &'static str, value: f64, unit: Unit) -> Self {
         Self { name, value, unit, max: None }
     }
 
@@ -102,7 +102,7 @@ impl Figure {
     }
 
     /// A time in milliseconds.
-    pub fn milliseconds(name: &'static str, value: f64) -> Self {
+    pub(crate) fn milliseconds(name: &'static str, value: f64) -> Self {
         Self::new(name, value, Unit::Milliseconds)
     }
 

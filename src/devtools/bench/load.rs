@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use postrider_proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
 use time::OffsetDateTime;
 use tokio::{
     task::JoinSet,
@@ -24,7 +25,6 @@ use tonic::{
 use tonic_types::StatusExt as _;
 
 use super::{BenchError, figures::rate, mail, with_context};
-use crate::proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
 
 const CALLERS_PER_CONNECTION: usize = 16;
 

@@ -3,16 +3,13 @@
 use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
+use postrider_config::DEFAULT_CHAIN;
+use postrider_email::message::{ClientId, Email, EmailAddress, Mailbox, Message};
+use postrider_proto::v1 as pb;
+use postrider_store::NewMessage;
 use prost::Message as _;
 use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng, seq::IndexedRandom as _};
 use time::OffsetDateTime;
-
-use crate::{
-    config::DEFAULT_CHAIN,
-    email::message::{ClientId, Email, EmailAddress, Mailbox, Message},
-    proto::v1 as pb,
-    store::NewMessage,
-};
 
 const TEXT_BYTES: usize = 4096;
 const HTML_BYTES: usize = 73_000;

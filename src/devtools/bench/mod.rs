@@ -26,16 +26,14 @@ mod testbed;
 
 use std::{fmt::Display, path::PathBuf, thread, time::Duration};
 
+use postrider_app::StartError;
+use postrider_store::StoreError;
 use secrecy::SecretString;
 use tokio::task::JoinError;
 
-use crate::{
-    app::StartError,
-    devtools::sandbox::{Inbox, SandboxError, inbox::InboxLimits},
-    store::StoreError,
-};
-pub use report::BenchReport;
-pub(crate) use report::{Figure, ReportRow, Unit};
+use crate::sandbox::{Inbox, SandboxError, inbox::InboxLimits};
+pub use report::{BenchReport, ReportRow};
+pub(crate) use report::{Figure, Unit};
 pub use scenario::{SCENARIOS, Scenario};
 use testbed::Testbed;
 
@@ -106,7 +104,7 @@ pub struct Scale {
 
 impl Scale {
     /// For reliable figures: takes about half an hour.
-    pub(crate) fn full() -> Self {
+    pub fn full() -> Self {
         Self {
             messages: 20_000,
             callers: 64,

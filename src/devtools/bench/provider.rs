@@ -1,16 +1,15 @@
-//! Test providers: local SMTP and HTTP servers from `crate::devtools::sandbox`, and the settings that point Postrider
+//! Test providers: local SMTP and HTTP servers from `crate::sandbox`, and the settings that point Postrider
 //! at them.
 
 use std::{net::SocketAddr, time::Duration};
 
+use postrider_config::{self as config, HttpProvider, ProviderKind, SmtpProvider, SmtpTls};
+
 use super::BenchError;
-use crate::{
-    config::{self, HttpProvider, ProviderKind, SmtpProvider, SmtpTls},
-    devtools::sandbox::{
-        Inbox, SandboxError,
-        http::{self, HttpOptions, HttpServer},
-        smtp::{self, SmtpOptions, SmtpServer, Stage},
-    },
+use crate::sandbox::{
+    Inbox, SandboxError,
+    http::{self, HttpOptions, HttpServer},
+    smtp::{self, SmtpOptions, SmtpServer, Stage},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,26 +12,26 @@ pub(crate) use super::figures::{Figure, Unit};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ReportRow {
     /// The name of the scenario that produced this row.
-    pub name: &'static str,
+    pub(crate) name: &'static str,
     /// The variant that was measured, such as "64 callers" or "smtp".
-    pub case: String,
+    pub(crate) case: String,
     /// The measured figures. The first is the main one, from which the ratio is calculated.
-    pub measured: Vec<Figure>,
+    pub(crate) measured: Vec<Figure>,
     /// The figure that the main one is compared with (the baseline), followed by its components or related figures.
-    pub against: Vec<Figure>,
+    pub(crate) against: Vec<Figure>,
     /// The measured figure as a multiple of the one it is compared with.
-    pub ratio: Option<f64>,
+    pub(crate) ratio: Option<f64>,
     /// The lowest ratio that meets the goal.
-    pub min_ratio: Option<f64>,
+    pub(crate) min_ratio: Option<f64>,
     /// The highest ratio that meets the goal.
-    pub max_ratio: Option<f64>,
+    pub(crate) max_ratio: Option<f64>,
     /// The error, if the scenario failed and has no figures.
     pub failure: Option<String>,
 }
 
 impl ReportRow {
     /// A row without a comparison.
-    pub fn new(case: impl Into<String>, measured: impl Into<Vec<Figure>>) -> Self {
+    pub(crate) fn new(case: impl Into<String>, measured: impl Into<Vec<Figure>>) -> Self {
         Self { case: case.into(), measured: measured.into(), ..Self::default() }
     }
 
@@ -95,7 +95,7 @@ impl ReportRow {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BenchReport {
     /// The conditions of the run, such as the number of cores and the Postgres version.
-    pub conditions: Vec<String>,
+    pub(crate) conditions: Vec<String>,
     /// A row for each case of each scenario.
     pub rows: Vec<ReportRow>,
 }

@@ -13,6 +13,9 @@ use std::{
     time::Duration,
 };
 
+use postrider_app::App;
+use postrider_config::{DEFAULT_CHAIN, Settings};
+use postrider_proto::v1::{ProviderMode, SetProviderModeRequest, operator_service_client::OperatorServiceClient};
 use secrecy::ExposeSecret;
 use serde_json::Value;
 use time::OffsetDateTime;
@@ -31,12 +34,7 @@ use super::{
     provider::{Protocol, TestProvider},
     with_context,
 };
-use crate::{
-    app::App,
-    config::{DEFAULT_CHAIN, Settings},
-    devtools::sandbox::{Inbox, events::EventEndpoint},
-    proto::v1::{ProviderMode, SetProviderModeRequest, operator_service_client::OperatorServiceClient},
-};
+use crate::sandbox::{Inbox, events::EventEndpoint};
 
 /// The longest wait for messages to be sent.
 pub(super) const SEND_TIMEOUT: Duration = Duration::from_secs(120);

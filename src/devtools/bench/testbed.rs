@@ -12,7 +12,7 @@ use super::{
     BenchError, Options, Progress, ReportRow, Scale, database::Schema, figures::percentiles, provider::Protocol,
     service::TestService,
 };
-use crate::devtools::sandbox::{
+use crate::sandbox::{
     Inbox,
     inbox::InboxLimits,
     postgres::{Postgres, PostgresOptions},

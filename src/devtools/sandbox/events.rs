@@ -6,6 +6,8 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::{backoff::doubled, rfc3339, webhook_secret::WebhookSecret};
 use rustls::{ClientConfig, RootCertStore, crypto::ring};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -14,10 +16,6 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::{SandboxError, inbox::Mail};
-use crate::{
-    monitoring::telemetry::log,
-    primitives::{backoff::doubled, rfc3339, webhook_secret::WebhookSecret},
-};
 
 /// The capacity of the event queue. Events that do not fit are dropped.
 const QUEUE_CAPACITY: usize = 20_000;

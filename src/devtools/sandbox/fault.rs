@@ -97,7 +97,7 @@ impl AddressPattern {
         Self(pattern.trim().to_lowercase())
     }
 
-    pub fn matches(&self, address: &str) -> bool {
+    pub(crate) fn matches(&self, address: &str) -> bool {
         let address = address.to_lowercase();
         let mut parts = self.0.split('*');
         // `split` gives at least one part, the whole pattern when it has no `*`.

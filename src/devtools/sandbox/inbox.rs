@@ -132,7 +132,7 @@ pub struct Mail {
     pub message_id: String,
     /// Postrider's message ID, from the header X-Postrider-Id (SMTP) or from the field `message_id` of the JSON (HTTP).
     /// Empty if the email had none.
-    pub postrider_id: String,
+    pub(crate) postrider_id: String,
     /// The decoded subject; empty if the email has none.
     pub subject: String,
     /// When it arrived, by this machine's clock.
@@ -140,7 +140,7 @@ pub struct Mail {
     /// How many duplicates of this email arrived.
     pub duplicates: u32,
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
-    pub http_headers: Vec<(String, String)>,
+    pub(crate) http_headers: Vec<(String, String)>,
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
     pub content: MailContent,
     /// What the inbox page shows above the email. It is kept, since the page is rendered twice a second.
@@ -236,7 +236,7 @@ pub struct InboxLimits {
 
 impl InboxLimits {
     /// For looking at emails: the last 10,000, with 256 MB of content.
-    pub(crate) const CONTENT: InboxLimits = InboxLimits { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
+    pub const CONTENT: InboxLimits = InboxLimits { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
     /// For load tests: keeps only counts, and detects duplicates among the last million emails.
     pub const COUNTS: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: false };
 }

@@ -2,23 +2,21 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
+use postrider_email::{
+    delivery::{DeliveryEventKind, Status},
+    message::MessageId,
+};
+use postrider_monitoring::wording::label;
+use postrider_operations::{
+    operator::way::way,
+    status::{recipients, worst_delivery},
+};
+use postrider_store::{MessageStatus, RefusedEmail};
 use time::OffsetDateTime;
 
 use super::{
     inbox::Mail,
     inbox_service::{MAX_ENTRIES, ServiceView},
-};
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, Status},
-        message::MessageId,
-    },
-    monitoring::wording::label,
-    operations::{
-        operator::way::way,
-        status::{recipients, worst_delivery},
-    },
-    store::{MessageStatus, RefusedEmail},
 };
 
 /// An email that a provider has received, that Postrider has accepted, or both; or one that Postrider has refused.

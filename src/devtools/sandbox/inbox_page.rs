@@ -5,6 +5,10 @@ use std::sync::Arc;
 
 use maud::{DOCTYPE, Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use postrider_monitoring::wording::capitalized;
+use postrider_operations::operator::ProviderView;
+use postrider_primitives::{plural::counted, rfc3339};
+use postrider_server::console::format::Severity;
 use time::{OffsetDateTime, macros::format_description};
 use url::{Position, Url};
 
@@ -14,12 +18,6 @@ use super::{
     inbox_filter::InboxFilter,
     inbox_service::{InboxService, MAX_ENTRIES},
     inbox_view,
-};
-use crate::{
-    monitoring::wording::capitalized,
-    operations::operator::ProviderView,
-    primitives::{plural::counted, rfc3339},
-    server::console::format::Severity,
 };
 
 pub(super) const STYLE: &str =

@@ -11,6 +11,9 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
     routing::{any, get, post},
 };
+use postrider_config as config;
+use postrider_primitives::rfc3339;
+use postrider_server::console;
 use serde_json::{Value, json};
 use url::{Url, form_urlencoded};
 
@@ -25,7 +28,6 @@ use super::{
     inbox_view,
     listener::{AcceptLoop, FaultyListener, serve_http},
 };
-use crate::{config, primitives::rfc3339, server::console};
 
 /// The pages load everything from this server, and their buttons post to it.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; \

@@ -13,23 +13,21 @@ use std::{
 
 use maud::html;
 use parking_lot::Mutex;
+use postrider_config::Policy;
+use postrider_email::message::{ClientId, MessageId, TraceContext};
+use postrider_health::ProviderMode;
+use postrider_intake::{self as intake, Caller, Intake};
+use postrider_operations::{
+    operator::{Error, Operator, ProviderLabel, ProviderView},
+    status::Disclosure,
+};
+use postrider_server::contract::json_request;
+use postrider_store::{Actor, AuditSource, ListQuery, MessageStatus, RefusedEmail, Summary};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 
 use super::{inbox::Mail, inbox_filter::InboxFilter};
-use crate::{
-    config::Policy,
-    email::message::{ClientId, MessageId, TraceContext},
-    intake::{self, Caller, Intake},
-    operations::{
-        operator::{Error, Operator, ProviderLabel, ProviderView},
-        status::Disclosure,
-    },
-    provider::health::ProviderMode,
-    server::contract::json_request,
-    store::{Actor, AuditSource, ListQuery, MessageStatus, RefusedEmail, Summary},
-};
 
 /// How many emails the page lists.
 pub(super) const MAX_ENTRIES: usize = 100;
@@ -41,7 +39,7 @@ const MAX_CHECK_WAIT: Duration = Duration::from_secs(3);
 const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The parts of the sample email that the settings can restrict.
-pub(crate) struct SampleEmail {
+pub struct SampleEmail {
     client: ClientId,
     from: String,
     to: String,
@@ -75,7 +73,7 @@ pub(super) struct ServiceView {
 }
 
 impl InboxService {
-    pub(crate) fn new(intake: Intake, operator: Operator, sample: SampleEmail) -> Self {
+    pub fn new(intake: Intake, operator: Operator, sample: SampleEmail) -> Self {
         let next_invoice = AtomicU32::new(1_000 + u32::from(rand::random::<u8>()) * 30);
         let started_at = OffsetDateTime::now_utc();
         Self { intake, operator, sample, next_invoice, started_at, deletions: Mutex::default() }
@@ -156,7 +154,7 @@ impl InboxService {
 
 impl SampleEmail {
     /// An email of this client that its policy allows.
-    pub(crate) fn new(client: &str, policy: &Policy) -> Self {
+    pub fn new(client: &str, policy: &Policy) -> Self {
         let to = address_matching("ada", policy.recipients.first().map_or("example.org", String::as_str));
         Self {
             client: ClientId::new(client),

@@ -2,17 +2,15 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::{Markup, html};
+use postrider_email::{
+    eml,
+    message::{Attachment, safe_filename},
+    policy::{Draft, DraftAttachment, DraftMailbox},
+};
+use postrider_server::console::preview::{self, Links};
 use serde_json::Value;
 
 use super::inbox::{Mail, MailContent};
-use crate::{
-    email::{
-        eml,
-        message::{Attachment, safe_filename},
-        policy::{Draft, DraftAttachment, DraftMailbox},
-    },
-    server::console::preview::{self, Links},
-};
 
 /// The email as its recipient would see it, with links that work; `None` if its content is gone or cannot be read.
 pub(super) fn alone(mail: &Mail) -> Option<String> {

@@ -18,6 +18,7 @@ use futures_util::future::BoxFuture;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
+use postrider_net as net;
 use tokio::{
     net::{TcpListener, TcpSocket, TcpStream},
     runtime::Handle,
@@ -27,7 +28,6 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 
 use super::SandboxError;
-use crate::net;
 
 /// The delay after `accept` fails, for example because no file descriptor is left.
 const ACCEPT_DELAY: Duration = Duration::from_millis(100);

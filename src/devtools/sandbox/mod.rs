@@ -23,10 +23,11 @@ mod test_server;
 
 use std::{io, net::SocketAddr, path::PathBuf};
 
-pub use fault::{AddressPattern, Choice};
-pub(crate) use fault::{DeliveryFault, FaultButton, FaultSwitch};
+pub use fault::{AddressPattern, DeliveryFault, FaultSwitch};
+pub(crate) use fault::{Choice, FaultButton};
 pub use inbox::Inbox;
-pub(crate) use test_server::{ProviderFault, TestServer};
+pub(crate) use test_server::ProviderFault;
+pub use test_server::TestServer;
 
 /// Why a part of the sandbox could not start, or switch to a fault.
 #[derive(Debug, thiserror::Error)]

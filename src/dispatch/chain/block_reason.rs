@@ -3,6 +3,11 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{BlockReason, DailyDemand, DemotionWait},
+    message::Priority,
+};
+use postrider_health::UnavailableReason;
 use tokio::time::Instant;
 
 use super::{
@@ -10,13 +15,6 @@ use super::{
     decision::{self, Answer, Candidate, Situation, Trial},
     demotions::{DemotedProviders, tolerates_trial},
     managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
-};
-use crate::{
-    email::{
-        delivery::{BlockReason, DailyDemand, DemotionWait},
-        message::Priority,
-    },
-    provider::health::UnavailableReason,
 };
 
 /// How many of the messages that wait for the same block reason may be claimed at the moment.
@@ -172,16 +170,14 @@ fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::delivery::{OutcomeClass, ProviderName, ProviderSignal};
+    use postrider_health::ProviderMode;
     use tokio::time::advance;
 
     use super::*;
-    use crate::{
-        dispatch::chain::{
-            Offer,
-            test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes},
-        },
-        email::delivery::{OutcomeClass, ProviderName, ProviderSignal},
-        provider::health::ProviderMode,
+    use crate::chain::{
+        Offer,
+        test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes},
     };
 
     fn name(provider: &str) -> ProviderName {

@@ -2,6 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::WhenBusy;
+use postrider_health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{
@@ -10,10 +12,6 @@ use super::{
     decision::{Candidate, Preference, Trial, Turn},
     demotions::DemotedProviders,
     managed_provider::{ManagedProvider, cooldown::Unavailable, health_tracker::CallContext},
-};
-use crate::{
-    config::WhenBusy,
-    provider::health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason},
 };
 
 impl Chain {

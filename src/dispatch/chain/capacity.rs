@@ -6,20 +6,18 @@
 
 use std::sync::Arc;
 
+use postrider_config::WhenBusy;
+use postrider_email::{
+    delivery::ProviderName,
+    message::{Message, MessageId, Priority, Urgency},
+};
+use postrider_health::{Rank, UnavailableReason, open_calls::ClaimLimit};
 use tokio::time::Instant;
 
 use super::{
     Chain, ChainPosition,
     managed_provider::{ManagedProvider, health_tracker::CallContext},
     reservations::CapacityReservation,
-};
-use crate::{
-    config::WhenBusy,
-    email::{
-        delivery::ProviderName,
-        message::{Message, MessageId, Priority, Urgency},
-    },
-    provider::health::{Rank, UnavailableReason, open_calls::ClaimLimit},
 };
 
 /// How many urgent messages may exceed the capacity of a provider with a rate limit, on their way to another one.
@@ -38,16 +36,16 @@ pub enum ChainCapacity {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadyChain {
     /// The first available provider; if several share a position, the one with the highest weight.
-    pub provider: ProviderName,
+    pub(crate) provider: ProviderName,
     /// How many more messages the chain currently takes.
     pub free: usize,
     /// How many of the `free` messages probe a provider that may have recovered. A probe may well fail, so claim
     /// messages of the lowest priority for them.
-    pub probes: usize,
+    pub(crate) probes: usize,
     /// How many messages the chain takes when it is idle.
-    pub capacity: usize,
+    pub(crate) capacity: usize,
     /// Whether only messages of the priority `HIGH` may be claimed for `free`.
-    pub is_for_high_only: bool,
+    pub(crate) is_for_high_only: bool,
 }
 
 impl Chain {

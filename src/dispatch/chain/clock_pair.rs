@@ -1,9 +1,8 @@
 //! Converts between the monotonic clock of this process and the database's time.
 
+use postrider_email::message::Clock;
 use time::OffsetDateTime;
 use tokio::time::Instant;
-
-use crate::email::message::Clock;
 
 /// One moment, as read from the monotonic clock and from the database's clock.
 pub(super) struct ClockPair {

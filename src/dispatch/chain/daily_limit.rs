@@ -3,16 +3,15 @@
 //!
 //! A retry that the provider recognizes does not count again, but it waits at the limit too.
 
+use postrider_email::{
+    delivery::{Attempt, DeliveryState, ProviderName},
+    message::Priority,
+};
+use postrider_health::{DailyUsage, refused_recipients};
+
 use super::{
     AttemptLog, Chain,
     managed_provider::{ManagedProvider, cooldown::Unavailable, health_tracker::CallContext},
-};
-use crate::{
-    email::{
-        delivery::{Attempt, DeliveryState, ProviderName},
-        message::Priority,
-    },
-    provider::health::{DailyUsage, refused_recipients},
 };
 
 /// The number of recipients that one attempt has added to its provider's daily count, and the usage afterwards.

@@ -6,16 +6,12 @@
 
 use std::time::Duration;
 
+use postrider_email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal};
+use postrider_health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason};
+use postrider_provider::Patience;
 use tokio::time::Instant;
 
 use super::wait_rule::BetterProvider;
-use crate::{
-    email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal},
-    provider::{
-        Patience,
-        health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason},
-    },
-};
 
 /// While another provider could take an email, this is how long one may take to get ready for its content. Two silent
 /// providers then cost less than 30 seconds.
@@ -136,7 +132,7 @@ pub(super) enum Step {
     Skip(usize, Answer),
     /// The round's deadline has passed before this provider's turn.
     OutOfTime(usize),
-    /// The round is over. [`crate::email::delivery::next`] says whether the email waits or fails.
+    /// The round is over. [`postrider_email::delivery::next`] says whether the email waits or fails.
     Wait(Wait),
 }
 
@@ -306,7 +302,8 @@ pub(super) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> 
 fn ask(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Step {
     let candidate = &candidates[index];
     if let Some(until) = candidate.yields_until {
-        return Step::Skip(index, Answer::Unavailable(Unavailable::being_probed_until(until)));
+        let being_probed = Unavailable::recheck_at(until, UnavailableReason::BeingProbed);
+        return Step::Skip(index, Answer::Unavailable(being_probed));
     }
 
     let displaced = candidates.iter().filter(|other| other.position < candidate.position);

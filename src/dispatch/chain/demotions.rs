@@ -5,17 +5,15 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{DemotionKey, DemotionWait, ProviderName},
+    message::Priority,
+};
+use postrider_health::{Demotion, DemotionScope, DemotionStrength};
+use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
 use super::{Chain, Offer, managed_provider::ManagedProvider};
-use crate::{
-    email::{
-        delivery::{DemotionKey, DemotionWait, ProviderName},
-        message::Priority,
-    },
-    primitives::rfc3339,
-    provider::health::{Demotion, DemotionScope, DemotionStrength},
-};
 
 /// Of the emails that a demotion diverts to other providers, at most one in this many is used as a trial.
 pub(super) const EMAILS_PER_TRIAL: u32 = 10;

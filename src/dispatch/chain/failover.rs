@@ -1,5 +1,5 @@
 //! Failover: one round of a message through the providers of a chain, as a tower service. It carries out the steps that
-//! `decision.rs` makes, and records them. [`crate::email::delivery::next`] decides what happens after the round.
+//! `decision.rs` makes, and records them. [`postrider_email::delivery::next`] decides what happens after the round.
 
 mod judgment;
 mod skips;
@@ -14,6 +14,12 @@ use std::{
 };
 
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use postrider_email::{
+    delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
+    message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_provider::{CallProgress, ConversionCache, Patience, SendRequest};
 use tokio::time::{Instant, sleep};
 use tower::Service;
 
@@ -24,14 +30,6 @@ use super::{
     demotions::DemotedProviders,
     managed_provider::{ManagedProvider, admission::Permits, health_tracker::CallContext},
     undelivered::PassedOver,
-};
-use crate::{
-    email::{
-        delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
-        message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
-    },
-    monitoring::telemetry::{self, log},
-    provider::{CallProgress, ConversionCache, Patience, SendRequest},
 };
 
 /// How many attempts a round makes at a provider that keeps refusing because of too many connections. The provider is

@@ -7,15 +7,16 @@
 //! A sandbox certainly delivers nothing. It is used only in a chain of sandboxes, which is taken to be a test system.
 //! Any other finding may be wrong, so it counts only while a provider without a finding is turned on.
 
+use postrider_email::delivery::{HealthCause, ProviderName};
+
 use super::{
     Chain, ManagedProviders,
     managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
 };
-use crate::email::delivery::{HealthCause, ProviderName};
 
 impl ManagedProviders {
     /// Why the provider would accept and discard an email from this domain, as far as this process knows.
-    pub(crate) fn discard_cause(&self, provider: &ProviderName, domain: &str) -> Option<HealthCause> {
+    pub fn discard_cause(&self, provider: &ProviderName, domain: &str) -> Option<HealthCause> {
         let sender = Some(Sender { domain, hash: None });
         self.get(provider)?.discard_cause(CallContext { sender, ..CallContext::ANY_MESSAGE })
     }
@@ -62,18 +63,16 @@ impl Chain {
 
 #[cfg(test)]
 mod tests {
+    use postrider_config::{self as config, ApiProvider, ApiService, ProviderKind};
+    use postrider_email::delivery::{Check, CheckStep, ProviderSignal, SenderDomains, StepResult};
+    use postrider_health::{FinishedCheck, ProviderMode};
     use time::{Duration, OffsetDateTime};
     use tower::ServiceExt;
 
     use super::*;
-    use crate::{
-        config::{self, ApiProvider, ApiService, ProviderKind},
-        dispatch::chain::{
-            BlockState,
-            test_support::{MockProvider, TestChain, first_ready, offer, settings, summary},
-        },
-        email::delivery::{Check, CheckStep, ProviderSignal, SenderDomains, StepResult},
-        provider::health::{FinishedCheck, ProviderMode},
+    use crate::chain::{
+        BlockState,
+        test_support::{MockProvider, TestChain, first_ready, offer, settings, summary},
     };
 
     const SKIPPED: &str = "a(misconfigured (account is a sandbox))";

@@ -7,6 +7,10 @@ use std::{
 };
 
 use futures_util::future::join_all;
+use postrider_email::delivery::{ProviderName, ProviderSignal};
+use postrider_health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus};
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{Provider, guarded_check};
 use tokio::time::sleep;
 
 use super::{
@@ -14,31 +18,23 @@ use super::{
     clock_pair::ClockPair,
     managed_provider::{ManagedProvider, cooldown::MIN_SHARED_COOLDOWN},
 };
-use crate::{
-    email::delivery::{ProviderName, ProviderSignal},
-    monitoring::telemetry::log,
-    provider::{
-        Provider, guarded_check,
-        health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus},
-    },
-};
 
 impl ManagedProviders {
     /// Sets this process's share of each provider's concurrency and rate limits. For a provider that is not listed,
     /// this process may use the whole limits.
-    pub(crate) fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
+    pub fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
         for (name, provider) in self.providers.get().iter() {
             provider.admission.set_share(shares.get(name).copied().unwrap_or_default());
         }
     }
 
     /// Sets what all processes together have used of the daily limits.
-    pub(crate) fn set_daily_usage(&self, usage: BTreeMap<ProviderName, DailyUsage>) {
+    pub fn set_daily_usage(&self, usage: BTreeMap<ProviderName, DailyUsage>) {
         self.context.registry.replace_daily_usage(usage);
     }
 
     /// Waits until there may be health changes to share.
-    pub(crate) async fn changed(&self) {
+    pub async fn changed(&self) {
         self.context.changed.notified().await;
     }
 
@@ -62,7 +58,7 @@ impl ManagedProviders {
     }
 
     /// Puts back changes that could not be shared, so that `take_unshared` yields them again.
-    pub(crate) fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
+    pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
         let clocks = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(provider) {
             provider.health.restore_unshared(changes.map(|time| clocks.to_instant(time)));
@@ -72,7 +68,7 @@ impl ManagedProviders {
 
     /// Merges the shared status of all providers. A process without providers has nothing to merge into, so it copies
     /// the statuses unchanged to its registry, from which the API and readiness read the state of providers.
-    pub(crate) fn merge_all(&self, statuses: Vec<ProviderStatus>) {
+    pub fn merge_all(&self, statuses: Vec<ProviderStatus>) {
         if self.providers.get().is_empty() {
             self.context.registry.publish_shared(&statuses);
         }
@@ -131,7 +127,7 @@ const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
 impl ManagedProviders {
     /// Periodically checks each misconfigured account at a provider that has its own API. Providers of the generic
     /// kinds `smtp` and `http` are not checked. Never returns.
-    pub(crate) async fn check_accounts(&self) {
+    pub async fn check_accounts(&self) {
         loop {
             let providers = self.providers.get();
             let checks = async {
@@ -173,14 +169,12 @@ async fn check_account(provider: &ManagedProvider) {
 
 #[cfg(test)]
 mod tests {
+    use postrider_config::{self as config, ApiProvider, ApiService, ProviderKind};
+    use postrider_email::delivery::{OutcomeClass, ProviderSignal};
     use tokio::time::advance;
 
     use super::*;
-    use crate::{
-        config::{self, ApiProvider, ApiService, ProviderKind},
-        dispatch::chain::test_support::{MockProvider, TestChain, answer, offer, settings, summary},
-        email::delivery::{OutcomeClass, ProviderSignal},
-    };
+    use crate::chain::test_support::{MockProvider, TestChain, answer, offer, settings, summary};
 
     /// Only `a` has account checks, with these answers. A misconfigured account is unavailable for 300 s.
     fn test_chain(answers: impl IntoIterator<Item = ProviderSignal>) -> TestChain {

@@ -4,7 +4,7 @@
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
 //! applies to a provider. A provider *may have* a message when an attempt there ended with an unknown outcome.
-//! [`crate::provider::health`] explains probe, check, test email and trial.
+//! [`postrider_health`] explains probe, check, test email and trial.
 
 mod block_reason;
 mod candidates;
@@ -29,31 +29,25 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Attempt, ProviderName, Skip},
+    message::{Clock, Email, Message, MessageId, RecipientIndex, Urgency},
+};
+use postrider_health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses};
+use postrider_primitives::sha256;
+use postrider_provider::{MissingCapability, SendRequest, missing_for_all_providers};
 use time::{Date, OffsetDateTime};
 use tokio::time::Instant;
 
-use crate::{
-    config,
-    email::{
-        delivery::{Attempt, ProviderName, Skip},
-        message::{Clock, Email, Message, MessageId, RecipientIndex, Urgency},
-    },
-    primitives::sha256,
-    provider::{
-        MissingCapability, SendRequest,
-        health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses},
-        missing_for_all_providers,
-    },
-};
 pub(crate) use block_reason::BlockState;
 pub use capacity::{ChainCapacity, ReadyChain};
 use decision::Preference;
 pub use demotions::DemotionPolicy;
 use managed_provider::ManagedProvider;
-pub use managed_provider::ManagedProviders;
-pub(crate) use managed_provider::ProviderInUse;
-pub(crate) use reload::ConfiguredProvider;
-pub(crate) use reservations::CapacityReservation;
+pub use managed_provider::{ManagedProviders, ProviderInUse};
+pub use reload::ConfiguredProvider;
+pub use reservations::CapacityReservation;
 pub use wait_rule::{BetterProvider, MessageTimes};
 
 /// The chains of a process, by name.
@@ -70,7 +64,7 @@ pub type Chains = BTreeMap<String, Chain>;
 /// instead, as an urgent one soon does at a rate limit. If none of the others takes the message, it waits for
 /// the first busy provider that becomes free.
 ///
-/// As a [`tower::Service`] it takes an [`Offer`] and returns a [`crate::email::delivery::Round`]. It has no error and
+/// As a [`tower::Service`] it takes an [`Offer`] and returns a [`postrider_email::delivery::Round`]. It has no error and
 /// is always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
 #[derive(Clone)]
 pub struct Chain {
@@ -84,8 +78,8 @@ pub struct Chain {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("chain {chain} names the provider {provider}, which is not configured")]
 pub struct UnknownProvider {
-    pub chain: String,
-    pub provider: ProviderName,
+    pub(crate) chain: String,
+    pub(crate) provider: ProviderName,
 }
 
 impl Chain {
@@ -125,7 +119,7 @@ impl Chain {
     }
 
     /// The chain's name in the settings.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
@@ -135,26 +129,26 @@ impl Chain {
     }
 
     /// The hash that identifies the account of a provider of this chain. It reveals no secret, so it is safe to store.
-    pub fn account_hash(&self, provider: &ProviderName) -> Option<&[u8]> {
+    pub(crate) fn account_hash(&self, provider: &ProviderName) -> Option<&[u8]> {
         Some(&self.provider(provider)?.account_hash)
     }
 
     /// The providers that recognize a message by an idempotency key.
-    pub fn idempotent_providers(&self) -> Vec<ProviderName> {
+    pub(crate) fn idempotent_providers(&self) -> Vec<ProviderName> {
         let idempotent = self.providers().filter(|provider| provider.capabilities().idempotency.is_some());
         idempotent.map(|provider| provider.name().clone()).collect()
     }
 
     /// Lists the capability that each provider lacks to send the email to all of its recipients. The list is empty if
     /// any provider can send it.
-    pub(crate) fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
+    pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
         let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
         let named = missing.into_iter().flatten().zip(self.providers());
         named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
 
     /// Whether a provider besides this one can send an email to all of its recipients.
-    pub(crate) fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
+    pub fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
         let others = self.providers().filter(|other| other.name() != provider);
         missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
     }

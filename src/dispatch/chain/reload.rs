@@ -2,16 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use postrider_config as config;
+use postrider_email::delivery::ProviderName;
+use postrider_health::{CircuitState, ProviderMode};
+use postrider_monitoring::telemetry;
+use postrider_provider::Provider;
+
 use super::{Chain, Chains, ManagedProviders, UnknownProvider, managed_provider::ManagedProvider};
-use crate::{
-    config,
-    email::delivery::ProviderName,
-    monitoring::telemetry,
-    provider::{
-        Provider,
-        health::{CircuitState, ProviderMode},
-    },
-};
 
 /// A provider as the settings define it.
 pub struct ConfiguredProvider {

@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-use crate::email::message::Priority;
+use postrider_email::message::Priority;
 
 /// A counter of messages. Clones share it.
 #[derive(Clone, Default)]

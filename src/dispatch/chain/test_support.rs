@@ -12,32 +12,28 @@ use std::{
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use postrider_config as config;
+use postrider_email::{
+    delivery::{
+        Attempt, BlockReason, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
+        Round, StepResult, Verdict,
+    },
+    message::{
+        Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, Origin, Original, RecipientIndex,
+        Requirement,
+    },
+};
+use postrider_health::{
+    CircuitState, DailyCount, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry,
+    with_cause,
+};
+use postrider_provider::{Capabilities, Provider, SendRequest};
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt;
 
 use super::{
     AttemptLog, BlockState, Chain, ChainCapacity, DemotionPolicy, ManagedProviders, MessageTimes, Offer, Proceed,
-};
-use crate::{
-    config,
-    email::{
-        delivery::{
-            Attempt, BlockReason, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
-            Round, StepResult, Verdict,
-        },
-        message::{
-            Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, Origin, Original, RecipientIndex,
-            Requirement,
-        },
-    },
-    provider::{
-        Capabilities, Provider, SendRequest,
-        health::{
-            CircuitState, DailyCount, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus,
-            registry::ProviderRegistry, with_cause,
-        },
-    },
 };
 
 pub(super) fn first_ready(chain: &Chain) -> Option<ProviderName> {
@@ -161,7 +157,7 @@ impl Provider for MockProvider {
                 signal,
                 cause: None,
                 backoff: None,
-                domains: crate::email::delivery::SenderDomains::default(),
+                domains: postrider_email::delivery::SenderDomains::default(),
                 accepts_anyway: false,
             }
         })

@@ -9,19 +9,18 @@
 
 use std::sync::Arc;
 
+use postrider_email::{
+    delivery::{EventCause, ProviderName},
+    message::Message,
+};
+use postrider_health::{Rank, undelivered::UndeliveredEmail};
+use postrider_primitives::rfc3339;
+
 use super::{
     CapacityReservation, Chain, Offer,
     decision::Preference,
     demotions::DemotedProviders,
     managed_provider::{ManagedProvider, health_tracker::CallContext},
-};
-use crate::{
-    email::{
-        delivery::{EventCause, ProviderName},
-        message::Message,
-    },
-    primitives::rfc3339,
-    provider::health::{Rank, undelivered::UndeliveredEmail},
 };
 
 /// The providers that an email passes over because of its address.

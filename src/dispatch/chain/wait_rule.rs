@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
+use postrider_health::{Demotion, DemotionStrength, UnavailableReason};
 use time::OffsetDateTime;
-
-use crate::provider::health::{Demotion, DemotionStrength, UnavailableReason};
 
 /// The times of a message that limit its wait for a better provider.
 #[derive(Clone, Copy, Debug)]
@@ -66,10 +65,10 @@ impl BetterProvider {
 
 #[cfg(test)]
 mod tests {
+    use postrider_health::{DemotionReason, DemotionScope};
     use time::macros::datetime;
 
     use super::*;
-    use crate::provider::health::{DemotionReason, DemotionScope};
 
     const SLOW_AFTER: Duration = Duration::from_secs(300);
 
@@ -107,7 +106,7 @@ mod tests {
 
     #[test]
     fn under_a_confirmed_block_the_wait_lasts_while_the_backup_makes_progress() {
-        let reason = DemotionReason::Cause(crate::email::delivery::EventCause::Ip);
+        let reason = DemotionReason::Cause(postrider_email::delivery::EventCause::Ip);
         let block = Demotion::new(DemotionScope::default(), reason, at(-900), Duration::ZERO);
         let times = MessageTimes { due_since: at(-600), expire_at: None, wait_ends_at: Some(at(-300)) };
         for (is_confirmed, progress_at, expected) in [(true, -10, 290), (true, -700, -300), (false, -10, -300)] {

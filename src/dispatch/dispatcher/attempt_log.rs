@@ -4,30 +4,26 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{
+        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, Verdict,
+    },
+    message::RecipientIndex,
+};
+use postrider_health::{DailyCount, DemotionScope};
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{CallProgress, SendRequest};
 use time::{Date, OffsetDateTime};
 
 use super::{leases::LeaseState, sender::Sender};
-use crate::{
-    dispatch::chain::{AttemptLog, Chain, Proceed},
-    email::{
-        delivery::{
-            Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, Verdict,
-        },
-        message::RecipientIndex,
-    },
-    monitoring::telemetry::log,
-    provider::{
-        CallProgress, SendRequest,
-        health::{DailyCount, DemotionScope},
-    },
-};
+use crate::chain::{AttemptLog, Chain, Proceed};
 
 /// Why a round was stopped before the next provider was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StopReason {
     /// The lease was lost: another process may have claimed the message.
     LeaseLost,
-    /// The message expired or was canceled; [`crate::email::delivery::next`] handles both.
+    /// The message expired or was canceled; [`postrider_email::delivery::next`] handles both.
     Ended,
     /// The process is stopping.
     Draining,

@@ -5,12 +5,10 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::delivery::BlockReason;
 use tokio::time::Instant;
 
-use crate::{
-    dispatch::chain::{BlockState, Chains, DemotionPolicy},
-    email::delivery::BlockReason,
-};
+use crate::chain::{BlockState, Chains, DemotionPolicy};
 
 /// After unblocking a batch of messages, how long to wait for its outcomes before unblocking the next batch.
 const RESULT_WAIT: Duration = Duration::from_secs(1);

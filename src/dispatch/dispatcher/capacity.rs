@@ -8,16 +8,14 @@ use std::{
     },
 };
 
+use postrider_email::message::Priority;
+use postrider_monitoring::telemetry;
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore},
     time::Instant,
 };
 
-use crate::{
-    dispatch::chain::{Chain, ChainCapacity, ReadyChain},
-    email::message::Priority,
-    monitoring::telemetry,
-};
+use crate::chain::{Chain, ChainCapacity, ReadyChain};
 
 /// The send slots: how many messages this process sends concurrently. Clones share them.
 ///

@@ -2,6 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use postrider_email::message::Priority;
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::backoff::Backoff;
+use postrider_store::{ClaimRequest, ClaimResult, DueWork, StoreError, UnblockedLane};
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -17,13 +21,7 @@ use super::{
     poll_schedule::PollSchedule,
     sender::Sender,
 };
-use crate::{
-    dispatch::chain::{Chain, Chains},
-    email::message::Priority,
-    monitoring::telemetry::{self, log},
-    primitives::backoff::Backoff,
-    store::{ClaimRequest, ClaimResult, DueWork, StoreError, UnblockedLane},
-};
+use crate::chain::{Chain, Chains};
 
 /// After a claim that found nothing, a due time does not trigger another claim for this long.
 const MIN_IDLE_DELAY: Duration = Duration::from_millis(5);

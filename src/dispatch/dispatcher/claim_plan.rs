@@ -7,14 +7,12 @@ use std::{
     collections::{BTreeMap, BinaryHeap},
 };
 
+use postrider_email::message::Priority;
+use postrider_store::{Lane, LaneClaim, LaneId};
 use time::OffsetDateTime;
 
 use super::lane_index::{ClaimPlan, LaneClaimParams, LaneIndex};
-use crate::{
-    dispatch::chain::ReadyChain,
-    email::message::Priority,
-    store::{Lane, LaneClaim, LaneId},
-};
+use crate::chain::ReadyChain;
 
 /// The maximum number of lanes that a claim reads besides the planned ones, in case those have too few messages.
 const MAX_FALLBACK_LANES: usize = 1000;

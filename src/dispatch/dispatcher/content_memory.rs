@@ -9,14 +9,11 @@
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_config::Reloadable;
+use postrider_email::message::{MessageId, Priority};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, sleep, timeout},
-};
-
-use crate::{
-    config::Reloadable,
-    email::message::{MessageId, Priority},
 };
 
 /// The bytes per semaphore permit. Permits are acquired as a `u32`, which is too small to count single bytes.

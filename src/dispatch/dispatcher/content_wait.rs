@@ -11,9 +11,8 @@ use std::{
     time::Duration,
 };
 
+use postrider_store::{ContentFault, Outbox, StoreError, UnblockedLane};
 use tokio::time::Instant;
-
-use crate::store::{ContentFault, Outbox, StoreError, UnblockedLane};
 
 /// After this long, a blocked message is due even if no process unblocks it.
 const MAX_BLOCK_DURATION: Duration = Duration::from_secs(60 * 60);

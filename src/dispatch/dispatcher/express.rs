@@ -8,6 +8,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{self as config, Reloadable};
+use postrider_email::{
+    delivery::{ProviderName, SuppressedRecipients},
+    message::Message,
+};
+use postrider_store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier};
 use time::OffsetDateTime;
 use tokio::sync::{
     OwnedSemaphorePermit, Semaphore,
@@ -21,15 +27,7 @@ use super::{
     lane_index::{LaneIndex, SharedLaneIndex},
     sender::Sender,
 };
-use crate::{
-    config::{self, Reloadable},
-    dispatch::chain::{CapacityReservation, Chain, ChainCapacity, Chains, ReadyChain},
-    email::{
-        delivery::{ProviderName, SuppressedRecipients},
-        message::Message,
-    },
-    store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier},
-};
+use crate::chain::{CapacityReservation, Chain, ChainCapacity, Chains, ReadyChain};
 
 /// An express message may overtake messages of its lane that have waited less than this, since those are about to be
 /// claimed. Otherwise one waiting message would force the next to wait too, and under a steady load the express path
@@ -55,7 +53,7 @@ pub struct ExpressMessage {
     /// The content, which saves reading it back from the outbox.
     pub message: Arc<Message>,
     /// Its suppressed recipients; `None` if they still have to be looked up.
-    pub suppressed: Option<SuppressedRecipients>,
+    pub(crate) suppressed: Option<SuppressedRecipients>,
     permits: ExpressPermits,
 }
 
@@ -81,7 +79,7 @@ pub struct ExpressPath {
 }
 
 /// A send slot for one message, which is about to be stored. It is released when it is dropped.
-pub(crate) struct ExpressSlot {
+pub struct ExpressSlot {
     /// The provider to try first.
     pub provider: ProviderName,
     permits: ExpressPermits,
@@ -91,7 +89,7 @@ pub(crate) struct ExpressSlot {
 impl ExpressSlot {
     /// Passes the stored message to the dispatcher. If the dispatcher has stopped, the error contains the message's
     /// lease.
-    pub(crate) fn deliver(
+    pub fn deliver(
         self,
         claimed: ClaimedMessage,
         message: Arc<Message>,
@@ -110,7 +108,7 @@ impl ExpressPath {
 
     /// Reserves a send slot if a message of that lane can be sent immediately. Returns `None` if other messages have
     /// waited too long, or if no provider, slot or memory is available.
-    pub(crate) fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
+    pub fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
         if !self.is_enabled || self.stop.is_cancelled() {
             return None;
         }

@@ -6,13 +6,11 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use parking_lot::Mutex;
+use postrider_email::delivery::{OutcomeClass, ProviderName, Round};
+use postrider_monitoring::problem::{Problem, ProblemSource};
 use time::{Duration, OffsetDateTime};
 
 use super::leases::Leases;
-use crate::{
-    email::delivery::{OutcomeClass, ProviderName, Round},
-    monitoring::problem::{Problem, ProblemSource},
-};
 
 /// A provider is slow if a call to it has been running for longer than this, not counting its upload.
 const LONG_CALL: Duration = Duration::seconds(30);

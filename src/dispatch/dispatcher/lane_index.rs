@@ -11,12 +11,9 @@ use std::{
 };
 
 use parking_lot::{Mutex, MutexGuard};
+use postrider_email::message::Priority;
+use postrider_store::{ClaimResult, Lane, LaneClaim, LaneDue, LaneId, Remaining};
 use time::OffsetDateTime;
-
-use crate::{
-    email::message::Priority,
-    store::{ClaimResult, Lane, LaneClaim, LaneDue, LaneId, Remaining},
-};
 
 /// How many future due times are kept for each lane. Later ones are queried again.
 const MAX_LATER_TIMES: usize = 1000;

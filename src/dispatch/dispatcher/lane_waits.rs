@@ -2,14 +2,12 @@
 
 use std::collections::HashMap;
 
+use postrider_health::registry::QueueReason;
+use postrider_monitoring::telemetry;
+use postrider_store::{LANE_WAIT_INTERVAL, Lane};
 use tokio::time::sleep;
 
 use super::{Dispatcher, lane_index::SharedLaneIndex};
-use crate::{
-    monitoring::telemetry,
-    provider::health::registry::QueueReason,
-    store::{LANE_WAIT_INTERVAL, Lane},
-};
 
 impl Dispatcher {
     /// Returns immediately if spans are not exported, and otherwise never.

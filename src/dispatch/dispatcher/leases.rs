@@ -11,15 +11,12 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::delivery::ProviderName;
+use postrider_monitoring::telemetry::{self, log};
+use postrider_provider::CallProgress;
+use postrider_store::{Lease, LeaseStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 use tokio::{sync::Notify, task::JoinHandle};
-
-use crate::{
-    email::delivery::ProviderName,
-    monitoring::telemetry::{self, log},
-    provider::CallProgress,
-    store::{Lease, LeaseStatus, Outbox, StoreError},
-};
 
 /// The leases of this process. Clones share them.
 #[derive(Clone)]

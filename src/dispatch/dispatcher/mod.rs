@@ -1,7 +1,7 @@
 //! The dispatcher: claims due messages from the outbox, sends each through its chain, and writes back the result.
 //! Start reading at `ClaimLoop::claim` and `Sender::send_round`.
 //!
-//! [`crate::email::delivery::next`] decides what happens to a message, [`crate::dispatch::chain`] which provider is
+//! [`postrider_email::delivery::next`] decides what happens to a message, [`crate::chain`] which provider is
 //! tried. No database connection is held while a provider is called.
 
 mod attempt_log;
@@ -29,25 +29,24 @@ mod unreadable_content;
 use std::{sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
+use postrider_config::{self as config, Reloadable};
+use postrider_email::{delivery::RetryPolicy, policy::Policies};
+use postrider_health::registry::ProviderRegistry;
+use postrider_monitoring::{
+    problem::ProblemSources,
+    telemetry::{self, log},
+};
+use postrider_store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList};
 use tokio::{sync::watch, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::{
-    config::{self, Reloadable},
-    dispatch::chain::Chains,
-    email::{delivery::RetryPolicy, policy::Policies},
-    monitoring::{
-        problem::ProblemSources,
-        telemetry::{self, log},
-    },
-    provider::health::registry::ProviderRegistry,
-    store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
-};
+use crate::chain::Chains;
 
-pub use self::block_reasons::BlockReasonTracker;
-pub(crate) use self::express::ExpressSlot;
-pub use self::express::{ExpressPath, ExpressReceiver};
-pub(crate) use self::trials::Trials;
+pub use self::{
+    block_reasons::BlockReasonTracker,
+    express::{ExpressPath, ExpressReceiver, ExpressSlot},
+    trials::Trials,
+};
 use self::{
     claim_loop::ClaimLoop,
     hanging_calls::HangingCalls,
@@ -60,7 +59,7 @@ use self::{
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit (how long a shutdown waits for
 /// attempts in progress) is shorter.
-pub(crate) const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
+pub const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The dispatcher's settings and connections.
 pub struct Dispatcher {

@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
+use postrider_config as config;
 use tokio::time::Instant;
-
-use crate::config;
 
 /// The minimum delay after a scan, as a multiple of the time that the scan took. The database thus spends at most one
 /// percent of its time on scans. The same holds for a second periodic job, the search for overdue messages. It gives a

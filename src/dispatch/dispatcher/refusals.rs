@@ -12,16 +12,13 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use time::OffsetDateTime;
-
-use crate::{
-    email::{
-        delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round},
-        message::MessageId,
-    },
-    monitoring::problem::{Problem, ProblemSource},
-    provider::health::registry::ProviderRegistry,
+use postrider_email::{
+    delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round},
+    message::MessageId,
 };
+use postrider_health::registry::ProviderRegistry;
+use postrider_monitoring::problem::{Problem, ProblemSource};
+use time::OffsetDateTime;
 
 /// When a message is due that is handed over to the other processes.
 const HANDOVER_DELAY: Duration = Duration::from_secs(2);

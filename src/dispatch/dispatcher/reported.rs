@@ -3,16 +3,15 @@
 
 use std::time::Duration;
 
-use super::sender::Sender;
-use crate::{
-    dispatch::chain::Chain,
-    email::{
-        delivery::{Next, OutcomeClass, Round, Status},
-        message::{MessageId, UnknownOutcome},
-    },
-    monitoring::telemetry::log,
-    store::{ClaimedMessage, PartialReports},
+use postrider_email::{
+    delivery::{Next, OutcomeClass, Round, Status},
+    message::{MessageId, UnknownOutcome},
 };
+use postrider_monitoring::telemetry::log;
+use postrider_store::{ClaimedMessage, PartialReports};
+
+use super::sender::Sender;
+use crate::chain::Chain;
 
 /// When a message is claimed again if its process ends before the events have settled it.
 const RECHECK_DELAY: Duration = Duration::from_secs(30);

@@ -3,6 +3,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_email::{
+    delivery::{self, Attempt, DeliveryState, Next, Round, Status, SuppressedRecipients},
+    message::{Message, MessageId, Priority, RecipientIndex},
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_store::{ClaimedMessage, ContentFault, MessageRead, Settlement, StoreError};
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt as _;
@@ -18,15 +24,7 @@ use super::{
     settler::SendTiming,
     suppression::CheckedRecipients,
 };
-use crate::{
-    dispatch::chain::{CapacityReservation, Chain, MessageTimes, Offer},
-    email::{
-        delivery::{self, Attempt, DeliveryState, Next, Round, Status, SuppressedRecipients},
-        message::{Message, MessageId, Priority, RecipientIndex},
-    },
-    monitoring::telemetry::{self, log},
-    store::{ClaimedMessage, ContentFault, MessageRead, Settlement, StoreError},
-};
+use crate::chain::{CapacityReservation, Chain, MessageTimes, Offer};
 
 /// How long a send slot stays in use after its message was postponed for lack of memory.
 const POSTPONEMENT_INTERVAL: Duration = Duration::from_millis(250);

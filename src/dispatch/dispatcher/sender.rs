@@ -2,18 +2,16 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::Reloadable;
+use postrider_email::{delivery::RetryPolicy, policy::Policies};
+use postrider_store::{Notifier, Outbox, StatisticsStore, SuppressionList};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
     capacity::SendSlots, content_memory::ContentMemory, hanging_calls::HangingCalls, leases::Leases,
     refusals::Refusals, settler::SettlerHandle, trials::Trials, unreadable_content::UnreadableContent,
 };
-use crate::{
-    config::Reloadable,
-    dispatch::chain::Chains,
-    email::{delivery::RetryPolicy, policy::Policies},
-    store::{Notifier, Outbox, StatisticsStore, SuppressionList},
-};
+use crate::chain::Chains;
 
 pub(super) struct Sender {
     pub(super) outbox: Outbox,

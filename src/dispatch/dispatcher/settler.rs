@@ -10,6 +10,13 @@ use std::{
     time::Duration,
 };
 
+use postrider_email::{
+    delivery::{BlockReason, Next, Status},
+    message::Priority,
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::backoff::Backoff;
+use postrider_store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError};
 use time::OffsetDateTime;
 use tokio::{sync::mpsc, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -20,15 +27,6 @@ use super::{
     block_reasons::BlockReasonTracker,
     content_wait::{BlockedByStore, Postponement},
     leases::DatabaseOutage,
-};
-use crate::{
-    email::{
-        delivery::{BlockReason, Next, Status},
-        message::Priority,
-    },
-    monitoring::telemetry::{self, log},
-    primitives::backoff::Backoff,
-    store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError},
 };
 
 /// This process looks for a message that it has handed over this much later than the others.

@@ -1,19 +1,18 @@
 //! Applies the suppression list and the setting `policy.recipients` (the allowed recipients) to a round, so that no
 //! provider is offered an excluded recipient. Also suppresses addresses that a provider refuses as unknown.
 
-use super::sender::Sender;
-use crate::{
-    email::{
-        delivery::{
-            Attempt, Next, OutcomeClass, Round, Skip, SkipEnd, Status, SuppressedRecipients, SuppressionEntry,
-            SuppressionReason,
-        },
-        message::{Message, RecipientIndex},
+use postrider_email::{
+    delivery::{
+        Attempt, Next, OutcomeClass, Round, Skip, SkipEnd, Status, SuppressedRecipients, SuppressionEntry,
+        SuppressionReason,
     },
-    monitoring::telemetry::{self, log},
-    provider::events::is_unknown_address,
-    store::{ClaimedMessage, Settlement},
+    message::{Message, RecipientIndex},
 };
+use postrider_monitoring::telemetry::{self, log};
+use postrider_provider::events::is_unknown_address;
+use postrider_store::{ClaimedMessage, Settlement};
+
+use super::sender::Sender;
 
 /// The recipients of a round, after they were checked against the policy and the suppression list.
 pub(super) struct CheckedRecipients {

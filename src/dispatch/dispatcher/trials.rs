@@ -1,13 +1,12 @@
 //! Lets a client's message become the trial that tests whether a demoted provider delivers again.
 
-use crate::{
-    config::{Reloadable, Settings},
-    dispatch::chain::DemotionPolicy,
-    email::{delivery::ProviderName, message::MessageId},
-    monitoring::telemetry::log,
-    provider::health::DemotionScope,
-    store::Cluster,
-};
+use postrider_config::{Reloadable, Settings};
+use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_health::DemotionScope;
+use postrider_monitoring::telemetry::log;
+use postrider_store::Cluster;
+
+use crate::chain::DemotionPolicy;
 
 /// Decides for all processes which message is a trial.
 #[derive(Clone)]

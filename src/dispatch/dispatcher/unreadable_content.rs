@@ -3,14 +3,12 @@
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::message::MessageId;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity};
+use postrider_store::ContentFault;
 use time::OffsetDateTime;
 
 use super::content_wait::Postponement;
-use crate::{
-    email::message::MessageId,
-    monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity},
-    store::ContentFault,
-};
 
 /// How long a message still counts as waiting after its next retry is due. A read may take that long to fail again.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);

@@ -15,47 +15,47 @@ pub struct HealthCause(Cow<'static, str>);
 impl HealthCause {
     pub const CERTIFICATE_EXPIRED: Self = Self::new("certificate expired");
     /// The provider's certificate is not valid yet: one of the clocks is wrong, or it was installed too early.
-    pub(crate) const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
-    pub(crate) const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
-    pub(crate) const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
-    pub(crate) const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
+    pub const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
+    pub const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
+    pub const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
+    pub const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
     /// The provider presents a CA certificate instead of a server certificate.
-    pub(crate) const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
+    pub const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
     /// The provider's certificate is invalid for another reason.
-    pub(crate) const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
+    pub const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
     /// These four can mean that the setting `tls` does not fit the port of an SMTP server.
-    pub(crate) const NO_TLS: Self = Self::new("answers without TLS");
-    pub(crate) const NO_STARTTLS: Self = Self::new("offers no STARTTLS");
-    pub(crate) const NO_GREETING: Self = Self::new("no greeting");
-    pub(crate) const LOGIN_OR_TLS_REQUIRED: Self = Self::new("server requires a login or TLS");
+    pub const NO_TLS: Self = Self::new("answers without TLS");
+    pub const NO_STARTTLS: Self = Self::new("offers no STARTTLS");
+    pub const NO_GREETING: Self = Self::new("no greeting");
+    pub const LOGIN_OR_TLS_REQUIRED: Self = Self::new("server requires a login or TLS");
     /// The provider rejects our API key, or user name and password.
-    pub(crate) const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
+    pub const CREDENTIALS_REFUSED: Self = Self::new("credentials refused");
     /// The provider does not allow our account to send.
-    pub(crate) const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
+    pub const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
     /// Our account has sent as many emails as its plan allows.
-    pub(crate) const QUOTA_USED_UP: Self = Self::new("quota used up");
+    pub const QUOTA_USED_UP: Self = Self::new("quota used up");
     /// The provider takes emails only from listed IP addresses, and ours is not among them.
-    pub(crate) const IP_NOT_ALLOWED: Self = Self::new("our IP address may not send");
+    pub const IP_NOT_ALLOWED: Self = Self::new("our IP address may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
-    pub(crate) const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
+    pub const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
     /// A check found that our account is a sandbox account: it accepts emails, but delivers none or only some.
-    pub(crate) const SANDBOX: Self = Self::new("account is a sandbox");
+    pub const SANDBOX: Self = Self::new("account is a sandbox");
     /// The sender's address or domain is not verified with the provider.
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
     /// The provider has refused several different emails in a row as invalid.
-    pub(crate) const ALL_INVALID: Self = Self::new("every email is refused as invalid");
+    pub const ALL_INVALID: Self = Self::new("every email is refused as invalid");
     /// The provider has refused or deferred several different recipients in a row, and another has taken the last.
-    pub(crate) const ALL_REFUSED: Self = Self::new("every email is refused");
+    pub const ALL_REFUSED: Self = Self::new("every email is refused");
     /// A relay limits how many connections we may open in some time.
-    pub(crate) const CONNECTING_TOO_OFTEN: Self = Self::new("connecting too often");
+    pub const CONNECTING_TOO_OFTEN: Self = Self::new("connecting too often");
     /// A gateway's 2xx answer counts as an acceptance, but its JSON is not that of `deploy/gateway/openapi.yaml`.
-    pub(crate) const FOREIGN_ANSWER: Self = Self::new("answers with JSON of its own");
+    pub const FOREIGN_ANSWER: Self = Self::new("answers with JSON of its own");
     /// A call took longer than the setting `breaker.slow_call`.
     pub const SLOW: Self = Self::new("slow answers");
     /// Calls that hang hold all of the provider's slots in one process.
-    pub(crate) const STUCK: Self = Self::new("calls that hang hold all of its slots");
+    pub const STUCK: Self = Self::new("calls that hang hold all of its slots");
     /// A failure came without a code that is safe to log.
-    pub(crate) const UNKNOWN: Self = Self::new("no cause is known");
+    pub const UNKNOWN: Self = Self::new("no cause is known");
 
     /// A cause with a fixed text: short, lowercase, with nothing taken from a message or a provider.
     pub const fn new(phrase: &'static str) -> Self {
@@ -71,12 +71,12 @@ impl HealthCause {
     }
 
     /// A cause that Postrider itself has stored as text; `None` if the text is empty.
-    pub(crate) fn from_stored(text: &str) -> Option<Self> {
+    pub fn from_stored(text: &str) -> Option<Self> {
         (!text.is_empty()).then(|| Self(Cow::Owned(text.to_owned())))
     }
 
     /// Whether it is the provider's HTTP status or SMTP reply code, such as "503" or "550 5.7.1".
-    pub(crate) fn is_reply_code(&self) -> bool {
+    pub fn is_reply_code(&self) -> bool {
         self.0.starts_with(|first: char| first.is_ascii_digit())
     }
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::{HealthCause, ProviderSignal};
-use crate::email::message::{EmailAddress, MessageId};
+use crate::message::{EmailAddress, MessageId};
 
 /// The client name of test emails and notices.
-pub(crate) const TEST_CLIENT: &str = "postrider";
+pub const TEST_CLIENT: &str = "postrider";
 
 /// The result of checking a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,13 +55,13 @@ pub enum DomainCoverage {
 }
 
 impl SenderDomains {
-    pub(crate) fn with_coverage(coverage: DomainCoverage) -> Self {
+    pub fn with_coverage(coverage: DomainCoverage) -> Self {
         Self { coverage, ..Self::default() }
     }
 
     /// Adds a domain in the form that addresses have. `fault` is its state if it may not send. A name that is not a
     /// domain is ignored, since it would be logged.
-    pub(crate) fn add(&mut self, name: &str, fault: Option<&str>) {
+    pub fn add(&mut self, name: &str, fault: Option<&str>) {
         let Ok(address) = EmailAddress::parse(&format!("a@{name}")) else { return };
         let domain = address.domain().to_owned();
         match fault {
@@ -103,13 +103,13 @@ pub struct CheckStep {
 }
 
 impl CheckStep {
-    pub(crate) const EMAIL: &'static str = "email";
+    pub const EMAIL: &'static str = "email";
     /// The step that sends the email of a full test. An answer without it comes from a version that has no full test.
-    pub(crate) const FULL_EMAIL: &'static str = "full email";
+    pub const FULL_EMAIL: &'static str = "full email";
     /// The step that tells whether the provider has reported the delivery of a test email.
-    pub(crate) const DELIVERY: &'static str = "delivery";
+    pub const DELIVERY: &'static str = "delivery";
     /// A step of a full test that names something to look for in the inbox.
-    pub(crate) const INBOX: &'static str = "inbox";
+    pub const INBOX: &'static str = "inbox";
 
     pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
         Self { name: name.to_owned(), result, detail: detail.into() }
@@ -125,13 +125,13 @@ pub struct TestAddresses {
 
 /// A test email to send.
 #[derive(Clone)]
-pub(crate) struct TestEmail {
+pub struct TestEmail {
     pub addresses: TestAddresses,
     pub kind: TestEmailKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TestEmailKind {
+pub enum TestEmailKind {
     /// One line of text.
     Plain,
     /// Every field that the provider can carry. The email gets this ID, by which its delivery is looked up.
@@ -149,7 +149,7 @@ pub struct NoticeEmail {
 }
 
 /// A request that one process makes to another process, which is able to send through the provider.
-pub(crate) enum ProviderRequest {
+pub enum ProviderRequest {
     /// Check the provider, and send a test email if one is given.
     Test(Option<TestEmail>),
     /// Send this notice through the provider.

@@ -6,7 +6,7 @@ use std::fmt;
 use time::OffsetDateTime;
 
 use super::ProviderName;
-use crate::email::message::{EmailAddress, MessageId, RecipientIndex, address_key};
+use crate::message::{EmailAddress, MessageId, RecipientIndex, address_key};
 
 named_enum! {
     /// What became of an email.
@@ -27,7 +27,7 @@ named_enum! {
 
 impl DeliveryEventKind {
     /// Whether the email has arrived. A recipient who complains or unsubscribes must have received it too.
-    pub(crate) fn shows_delivery(self) -> bool {
+    pub fn shows_delivery(self) -> bool {
         matches!(self, Self::Delivered | Self::Complained | Self::Unsubscribed)
     }
 }
@@ -126,7 +126,7 @@ pub struct IncomingEvent {
 
 impl IncomingEvent {
     /// Whether the event says that the provider has suspended the whole account. Such an event names no email.
-    pub(crate) fn suspends_account(&self) -> bool {
+    pub fn suspends_account(&self) -> bool {
         let names_email =
             self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();
         self.event.cause == Some(EventCause::Account) && !names_email
@@ -153,7 +153,7 @@ pub struct RecordedEvent {
 impl DeliveryEvent {
     /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
     /// only if the message has exactly one.
-    pub(crate) fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
+    pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
         let Some(address) = &self.recipient else {
             return if recipients.len() == 1 { Some(0) } else { None };
         };
@@ -172,7 +172,7 @@ impl DeliveryEvent {
 /// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
 /// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie a bounce or a
 /// complaint wins. The view `outbox` sorts in the same way.
-pub(crate) fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
+pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
     recipient_events.map(|recorded| &recorded.event).max_by_key(|event| {

@@ -1,6 +1,6 @@
 //! Recognizes deferrals that say nothing about the provider, because they are about one mailbox or are routine.
 
-use crate::primitives::phrase::Fit;
+use postrider_primitives::phrase::Fit;
 
 /// Enhanced status codes without their class: unknown mailbox, unknown domain, null MX, full mailbox (RFC 3463 and RFC
 /// 7505), and Exchange Online's limits for what one recipient receives in an hour.
@@ -63,7 +63,7 @@ const ABOUT_SENDER: [&str; 5] = ["sender address", "sender domain", "sending", "
 ///
 /// `code` and `detail` are those of a [`DeliveryEvent`](super::DeliveryEvent) that is a delay without a cause. The
 /// result is false for a deferral without a reason, for throttling, and for a timeout or a general "try again later".
-pub(crate) fn is_mailbox_deferral(code: &str, detail: &str) -> bool {
+pub fn is_mailbox_deferral(code: &str, detail: &str) -> bool {
     let enhanced = code.rsplit(' ').next().and_then(|enhanced| enhanced.split_once('.'));
     if CATEGORIES.contains(&code) || enhanced.is_some_and(|(_class, rest)| STATUS_CODES.contains(&rest)) {
         return true;

@@ -3,6 +3,7 @@
 //! Everything here is pure: no clock, no database, no provider.
 
 /// Defines an enum whose values have names for SQL, logs, metrics and the command line.
+#[macro_export]
 macro_rules! named_enum {
     (
         $(#[$attribute:meta])*
@@ -32,7 +33,7 @@ macro_rules! named_enum {
         }
     };
 }
-pub(crate) use named_enum;
+pub use named_enum;
 
 mod cause;
 mod check;
@@ -48,25 +49,26 @@ mod status_event;
 mod suppression;
 mod transition;
 
-pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, CheckStep, DomainCoverage, NoticeEmail, SenderDomains, StepResult, TestAddresses};
-pub(crate) use check::{ProviderRequest, TEST_CLIENT, TestEmail, TestEmailKind};
-pub use events::{
-    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, SuppressionReason,
+pub use check::{
+    Check, CheckStep, DomainCoverage, NoticeEmail, ProviderRequest, SenderDomains, StepResult, TEST_CLIENT,
+    TestAddresses, TestEmail, TestEmailKind,
 };
-pub(crate) use events::{RecordedEvent, latest_event};
-pub(crate) use mailbox_deferral::is_mailbox_deferral;
-pub use outcome::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict};
-pub(crate) use outcome::{one_line, text_after_code};
-pub use recipient::RecipientState;
-pub(crate) use recipient::{RecordedVerdict, latest_verdicts};
+pub use events::{
+    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,
+    SuppressionReason, latest_event,
+};
+pub use mailbox_deferral::is_mailbox_deferral;
+pub use outcome::{
+    Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,
+};
+pub use postrider_config::Growth;
+pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use retry::{Deferral, RetryPolicy};
-pub use round::{Attempt, BlockReason, DailyDemand, DemotionKey, DemotionWait, Round, Skip, SkipEnd};
-pub(crate) use round::{unknown_since, wait_end};
+pub use round::{
+    Attempt, BlockReason, DailyDemand, DemotionKey, DemotionWait, Round, Skip, SkipEnd, unknown_since, wait_end,
+};
 pub use status::Status;
-pub(crate) use status_event::{RecipientResult, recipient_results};
-pub use status_event::{StatusEvent, StatusEventKind};
-pub(crate) use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
-pub use transition::{DeliveryState, Next, next, uses_up_round};
-pub(crate) use transition::{EndReason, ReclaimDecision, ReclaimFacts, reclaim};
+pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
+pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
+pub use transition::{DeliveryState, EndReason, Next, ReclaimDecision, ReclaimFacts, next, reclaim, uses_up_round};

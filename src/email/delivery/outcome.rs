@@ -5,7 +5,7 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use super::HealthCause;
-use crate::email::message::RecipientIndex;
+use crate::message::RecipientIndex;
 
 /// The name of a configured provider.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -22,7 +22,7 @@ impl ProviderName {
     }
 
     /// The name as a shared string, without a copy.
-    pub(crate) fn shared(&self) -> Arc<str> {
+    pub fn shared(&self) -> Arc<str> {
         self.0.clone()
     }
 }
@@ -134,13 +134,13 @@ pub struct Verdict {
 }
 
 /// Replaces the control characters in a provider's text with spaces, and cuts the text to `limit` characters.
-pub(crate) fn one_line(text: &str, limit: usize) -> String {
+pub fn one_line(text: &str, limit: usize) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(limit).collect()
 }
 
 /// Prepares a server's text to be shown after its code. Removes a leading `smtp;` (RFC 3464, section 2.3.6), and the
 /// code if the text repeats it.
-pub(crate) fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
+pub fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
     let mut text = match detail.split_once(';') {
         Some((r#type, reply)) if r#type.trim().eq_ignore_ascii_case("smtp") => reply.trim_start(),
         _ => detail,
@@ -157,7 +157,7 @@ pub(crate) fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
 
 impl Verdict {
     /// How much of a provider's text is kept, in characters.
-    pub(crate) const DETAIL_LIMIT: usize = 500;
+    pub const DETAIL_LIMIT: usize = 500;
 
     /// Creates a verdict. The detail is cut to the limit, and control characters become spaces.
     pub fn new(class: OutcomeClass, scope: OutcomeScope, code: impl Into<String>, detail: &str) -> Self {
@@ -183,18 +183,18 @@ impl Verdict {
     }
 
     /// Marks the verdict as a rejection of the content.
-    pub(crate) fn about_content(self) -> Self {
+    pub fn about_content(self) -> Self {
         Self { about_content: true, ..self }
     }
 
     /// Whether this provider rejected the recipient but not the message: another provider may accept it.
-    pub(crate) fn refuses_recipient_here(&self) -> bool {
+    pub fn refuses_recipient_here(&self) -> bool {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::RecipientAtProvider
     }
 
     /// Whether the provider has turned the recipient away, without blaming our account or calling the email invalid.
     /// Only its treatment of other recipients shows whether it works.
-    pub(crate) fn is_open_refusal(&self) -> bool {
+    pub fn is_open_refusal(&self) -> bool {
         match self.class {
             OutcomeClass::Deferred => true,
             OutcomeClass::Declined | OutcomeClass::Unavailable | OutcomeClass::Throttled => {
@@ -206,13 +206,13 @@ impl Verdict {
 
     /// Whether this recipient was refused only because another recipient was. The provider accepts a message for all
     /// recipients or for none, so it can be tried again without the offending recipient.
-    pub(crate) fn refused_with_another(&self) -> bool {
+    pub fn refused_with_another(&self) -> bool {
         self.class == OutcomeClass::Declined && self.scope == OutcomeScope::Recipient
     }
 
     /// Whether the message was rejected for its content (spam, or 5.7.1 after the content was sent). Another provider
     /// may accept it, but offering it to many of them makes us look like a spammer.
-    pub(crate) fn is_about_content(&self) -> bool {
+    pub fn is_about_content(&self) -> bool {
         // The rejection of a recipient cannot be about the content, because it comes before the content is sent.
         if self.class != OutcomeClass::Declined || self.scope == OutcomeScope::RecipientAtProvider {
             return false;
@@ -294,41 +294,41 @@ impl Outcome {
     }
 
     /// Whether a recipient's verdict has that class.
-    pub(crate) fn has_class(&self, class: OutcomeClass) -> bool {
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
         self.verdicts.iter().any(|(_, verdict)| verdict.class == class)
     }
 
     /// Whether it would start a cooldown because of words that the provider may have from a receiver.
-    pub(crate) fn is_unconfirmed_refusal(&self) -> bool {
+    pub fn is_unconfirmed_refusal(&self) -> bool {
         use ProviderSignal::{Cooldown, Misconfigured, MisconfiguredForSenderDomain};
         matches!(self.signal, Cooldown { .. } | Misconfigured | MisconfiguredForSenderDomain)
             && self.verdicts.iter().any(|(_, verdict)| verdict.is_unconfirmed)
     }
 
     /// Whether the provider refused the email as invalid, and accepted at most a copy.
-    pub(crate) fn claims_invalid(&self) -> bool {
+    pub fn claims_invalid(&self) -> bool {
         self.verdicts.iter().any(|(_, verdict)| verdict.claims_invalid) && !self.is_acceptance()
     }
 
     /// The recipients whose verdict meets the condition.
-    pub(crate) fn recipients_with(&self, condition: impl Fn(&Verdict) -> bool) -> impl Iterator<Item = RecipientIndex> {
+    pub fn recipients_with(&self, condition: impl Fn(&Verdict) -> bool) -> impl Iterator<Item = RecipientIndex> {
         self.verdicts.iter().filter(move |(_, verdict)| condition(verdict)).map(|(recipient, _)| *recipient)
     }
 
     /// Whether the open recipients go on to the next provider in this round. Deferred ones do if the provider may be
     /// refusing everyone. They also go along with others: a provider that loses its reply recognizes the retry only if
     /// it has the same recipients.
-    pub(crate) fn fails_over(&self) -> bool {
+    pub fn fails_over(&self) -> bool {
         self.signal == ProviderSignal::Refusing || self.verdicts.iter().any(|(_, verdict)| verdict.class.fails_over())
     }
 
     /// Whether it shows that the provider takes emails: a recipient was accepted, and not just a copy.
-    pub(crate) fn is_acceptance(&self) -> bool {
+    pub fn is_acceptance(&self) -> bool {
         self.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted && !verdict.is_mere_copy)
     }
 
     /// Marks the accepted recipients as [mere copies](Verdict::is_mere_copy).
-    pub(crate) fn with_accepted_as_copies(mut self) -> Self {
+    pub fn with_accepted_as_copies(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             verdict.is_mere_copy = verdict.class == OutcomeClass::Accepted;
         }
@@ -336,7 +336,7 @@ impl Outcome {
     }
 
     /// Limits a claim that the email is invalid to this provider, so that another one is asked.
-    pub(crate) fn with_invalid_as_declined(mut self) -> Self {
+    pub fn with_invalid_as_declined(mut self) -> Self {
         for (_, verdict) in self.verdicts.iter_mut().filter(|(_, verdict)| verdict.claims_invalid) {
             verdict.class = OutcomeClass::Declined;
             verdict.scope = OutcomeScope::MessageAtProvider;
@@ -345,7 +345,7 @@ impl Outcome {
     }
 
     /// Adds the reason why the provider is unhealthy.
-    pub(crate) fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
+    pub fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
         Self { cause: cause.into(), ..self }
     }
 
@@ -358,7 +358,7 @@ impl Outcome {
     }
 
     /// Turns deferrals into unavailability, for a provider that is at fault: another one should get the message.
-    pub(crate) fn with_deferrals_as_outage(mut self) -> Self {
+    pub fn with_deferrals_as_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             if verdict.class == OutcomeClass::Deferred {
                 verdict.class = OutcomeClass::Unavailable;

@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
+use postrider_config::PROBE_INTERVAL;
 use time::OffsetDateTime;
 
 use super::{Attempt, DeliveryState, OutcomeClass, OutcomeScope, ProviderSignal, RetryPolicy, Round};
-use crate::config::PROBE_INTERVAL;
 
 const DELAY: Duration = Duration::from_secs(5);
 

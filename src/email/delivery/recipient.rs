@@ -1,7 +1,7 @@
 //! The state of a recipient, which follows from the verdicts in the history of its message.
 
 use super::{OutcomeClass, ProviderName, Status, Verdict};
-use crate::email::message::RecipientIndex;
+use crate::message::RecipientIndex;
 
 named_enum! {
     /// What has become of a recipient.
@@ -18,7 +18,7 @@ named_enum! {
 
 /// A verdict in the history of a message.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RecordedVerdict<'a> {
+pub struct RecordedVerdict<'a> {
     pub recipient: RecipientIndex,
     pub verdict: &'a Verdict,
     /// The provider that gave the verdict.
@@ -42,7 +42,7 @@ impl RecipientState {
 
 /// The effective verdict of each recipient, by index. `recipients` is the number of recipients; `history` is sorted
 /// oldest first.
-pub(crate) fn latest_verdicts<'a>(
+pub fn latest_verdicts<'a>(
     recipients: usize,
     history: impl Iterator<Item = RecordedVerdict<'a>>,
 ) -> Vec<Option<RecordedVerdict<'a>>> {

@@ -4,8 +4,9 @@
 
 use std::time::Duration;
 
+use postrider_config::{self as config, Growth};
+
 use super::ProviderName;
-use crate::config::{self, Growth};
 
 /// How often a message is tried, and the backoff between the rounds.
 #[derive(Clone, Debug, PartialEq)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{HealthCause, Outcome, OutcomeClass, ProviderName, Verdict};
-use crate::email::message::{ClientId, Priority, RecipientIndex};
+use crate::message::{ClientId, Priority, RecipientIndex};
 
 /// One try to send a message through one provider, with its outcome.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,7 +24,7 @@ pub struct Attempt {
 
 impl Attempt {
     /// Whether the attempt was made at that provider.
-    pub(crate) fn used_provider(&self, provider: &ProviderName) -> bool {
+    pub fn used_provider(&self, provider: &ProviderName) -> bool {
         self.provider.as_ref() == Some(provider)
     }
 
@@ -34,20 +34,20 @@ impl Attempt {
     }
 
     /// Whether the provider declined the message for all recipients that it did not accept.
-    pub(crate) fn is_declined(&self) -> bool {
+    pub fn is_declined(&self) -> bool {
         let mut classes = self.outcome.verdicts.iter().map(|(_, verdict)| verdict.class);
         self.has_class(OutcomeClass::Declined)
             && classes.all(|class| matches!(class, OutcomeClass::Declined | OutcomeClass::Accepted))
     }
 
     /// Whether the provider declined the message because of its content. After that, only one more provider is tried.
-    pub(crate) fn declines_content(&self) -> bool {
+    pub fn declines_content(&self) -> bool {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_about_content())
     }
 }
 
 /// The start time of the first attempt whose outcome is unknown, if there is one.
-pub(crate) fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
+pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
     attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
 }
 
@@ -86,7 +86,7 @@ impl SkipEnd {
 }
 
 /// When the wait for a better provider ends, if these skips show one.
-pub(crate) fn wait_end(skipped: &[Skip]) -> Option<OffsetDateTime> {
+pub fn wait_end(skipped: &[Skip]) -> Option<OffsetDateTime> {
     let waits = skipped.iter().filter(|skip| matches!(skip.until, SkipEnd::AfterWait(_)));
     waits.filter_map(|skip| skip.until.time()).min()
 }
@@ -127,7 +127,7 @@ impl Round {
     }
 
     /// The recipients in `open` that got no final outcome in this round.
-    pub(crate) fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+    pub fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         open.iter()
             .copied()
             .filter(|&recipient| !self.last_class(recipient).is_some_and(OutcomeClass::is_final))
@@ -135,13 +135,13 @@ impl Round {
     }
 
     /// The providers skipped since the last attempt, or since the start if there was none.
-    pub(crate) fn skipped_since_last_attempt(&self) -> &[Skip] {
+    pub fn skipped_since_last_attempt(&self) -> &[Skip] {
         let before: usize = self.attempts.iter().map(|attempt| attempt.skipped.len()).sum();
         self.skipped.get(before..).unwrap_or_default()
     }
 
     /// The class of a recipient's last outcome.
-    pub(crate) fn last_class(&self, recipient: RecipientIndex) -> Option<OutcomeClass> {
+    pub fn last_class(&self, recipient: RecipientIndex) -> Option<OutcomeClass> {
         self.last_verdict(recipient).map(|verdict| verdict.class)
     }
 
@@ -208,7 +208,7 @@ pub struct DemotionKey {
 
 impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
-    pub(crate) fn blocks_whole_chain(&self) -> bool {
+    pub fn blocks_whole_chain(&self) -> bool {
         self.bound_to.is_none()
             && self.incapable.is_empty()
             && self.sender_domain.is_none()

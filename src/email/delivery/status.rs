@@ -34,7 +34,7 @@ impl Status {
     }
 
     /// Whether it is still to be sent, without an operator's help.
-    pub(crate) fn is_queued(self) -> bool {
+    pub fn is_queued(self) -> bool {
         !self.is_finished() && !self.is_failed()
     }
 

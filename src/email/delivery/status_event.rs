@@ -61,7 +61,7 @@ pub struct RecipientResult {
 /// The result of each recipient of a message that ended with `status`. `history` has the verdicts up to that end,
 /// oldest first. If there are more than 100 recipients, the text of the provider's reply is included only for the first
 /// 100 that were not accepted.
-pub(crate) fn recipient_results<'a>(
+pub fn recipient_results<'a>(
     addresses: Vec<String>,
     status: Status,
     history: impl Iterator<Item = RecordedVerdict<'a>>,

@@ -8,17 +8,17 @@ use super::{
     Attempt, Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, Outcome, OutcomeClass, OutcomeScope, ProviderName,
     ProviderSignal, SuppressionReason, Verdict,
 };
-use crate::email::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
+use crate::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 
 /// The code of a recipient that was rejected because it is on the list.
-pub(crate) const SUPPRESSED: &str = "SUPPRESSED";
+pub const SUPPRESSED: &str = "SUPPRESSED";
 
 /// The code of a recipient that was rejected because `policy.recipients` does not allow it.
 const NOT_ALLOWED: &str = "NOT_ALLOWED";
 
 impl DeliveryEvent {
     /// Why the event puts its recipient on the suppression list; `None` if it does not.
-    pub(crate) fn suppression_reason(&self) -> Option<SuppressionReason> {
+    pub fn suppression_reason(&self) -> Option<SuppressionReason> {
         match (self.kind, self.bounce) {
             (_, Some(Bounce { permanent: true, reason: BounceReason::NoSuchAddress })) => {
                 Some(SuppressionReason::Bounce)
@@ -87,7 +87,7 @@ impl SuppressedRecipients {
     /// Builds the history entry that rejects the suppressed recipients and the `forbidden` ones, which the policy does
     /// not allow. Returns `None` if there are neither. The entry is an attempt without a provider, because older
     /// versions of Postrider can read that form.
-    pub(crate) fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
+    pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts = Vec::new();
         for &(recipient, reason) in &self.0 {
             verdicts.push((recipient, suppressed_verdict(reason)));

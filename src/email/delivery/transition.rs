@@ -22,7 +22,7 @@ use super::{
     Attempt, BlockReason, Deferral, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
     quick_retry,
 };
-use crate::email::message::{RecipientIndex, UnknownOutcome};
+use crate::message::{RecipientIndex, UnknownOutcome};
 
 /// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
 const BLOCKED_RECHECK_DELAY: Duration = Duration::from_secs(60 * 60);
@@ -90,7 +90,7 @@ pub enum Next {
 
 impl Next {
     /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
-    pub(crate) fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
+    pub fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
         Next::Retry {
             status: Status::RequiredResend,
             due_at: now,
@@ -104,7 +104,7 @@ impl Next {
 
 /// The inputs of [`reclaim`] besides the delivery state.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ReclaimFacts {
+pub struct ReclaimFacts {
     /// The start of the interrupted attempt, if any: one whose lease expired before its outcome was stored.
     pub interrupted_at: Option<OffsetDateTime>,
     /// Whether the provider of that attempt recognizes the message by its idempotency key.
@@ -117,7 +117,7 @@ pub(crate) struct ReclaimFacts {
 
 /// What happens to a reclaimed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ReclaimDecision {
+pub struct ReclaimDecision {
     /// The number of rounds that count towards the maximum, including an interrupted round.
     pub rounds: u32,
     /// When the first attempt with an unknown outcome began. An interrupted attempt has an unknown outcome too.
@@ -130,7 +130,7 @@ pub(crate) struct ReclaimDecision {
 
 /// Why a message ends although it has open recipients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EndReason {
+pub enum EndReason {
     Canceled,
     /// Its `expire_at` has passed.
     Expired,
@@ -253,7 +253,7 @@ fn deferral_after(state: &DeliveryState, round: &Round, open: &[RecipientIndex])
 ///
 /// An interrupted attempt has an unknown outcome and counts as a round, so that a message that crashes its process is
 /// not tried forever.
-pub(crate) fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
+pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
     let is_interrupted = facts.interrupted_at.is_some();
     let rounds = state.rounds + u32::from(is_interrupted);
     let unknown_since = state.unknown_since.or(facts.interrupted_at);
@@ -347,7 +347,7 @@ impl DeliveryState {
     }
 
     /// When its waiting time began: at its acceptance, its `send_at`, or an operator's retry.
-    pub(crate) fn wanted_at(&self, policy: &RetryPolicy) -> OffsetDateTime {
+    pub fn wanted_at(&self, policy: &RetryPolicy) -> OffsetDateTime {
         self.give_up_at - self.longest_wait.unwrap_or(policy.longest_wait)
     }
 

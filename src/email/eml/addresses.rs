@@ -7,7 +7,7 @@
 use std::iter;
 
 use super::{fields::HeaderSection, headers::Decoder, on_one_line};
-use crate::email::{
+use crate::{
     message::{AddressError, EmailAddress, Mailbox, mime},
     policy::{MAX_DISPLAY_NAME_CHARS, non_empty},
 };

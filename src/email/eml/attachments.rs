@@ -6,7 +6,7 @@ use bytes::Bytes;
 use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, PartType};
 
 use super::{Source, declared_charset, decoded_content, images};
-use crate::email::{
+use crate::{
     message::{MediaType, default_name, file_name},
     policy::DraftAttachment,
 };

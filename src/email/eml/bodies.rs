@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, decoders::html::html_to_text};
 
 use super::{Source, charset, declared_charset, decoded_content, flowed};
-use crate::email::message::html_urls;
+use crate::message::html_urls;
 
 /// A decoded body.
 pub(super) enum Body {
@@ -110,7 +110,7 @@ fn to_html(text: &str) -> String {
 const BLOCK_ELEMENTS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
 
 /// The text that HTML shows, with the URL of each link after it.
-pub(crate) fn to_text(html: &str) -> String {
+pub fn to_text(html: &str) -> String {
     let mut text = String::new();
     let mut link = String::new();
     let mut rest = html;

@@ -14,7 +14,7 @@ use super::{
     charset,
     structure::Part,
 };
-use crate::email::{
+use crate::{
     message::{Attachment, EMAIL_TYPE, FALLBACK_NAME, Repair, Repairs, is_content_id, valid_name},
     policy::{self, DraftAttachment, PartRole, non_empty},
 };

@@ -9,7 +9,7 @@ use super::{
     headers::{self, Decoder},
     is_unsupported,
 };
-use crate::email::message::{EMAIL_TYPE, MediaType};
+use crate::message::{EMAIL_TYPE, MediaType};
 
 /// The maximum size of a `Content-` header's value, in bytes.
 pub(super) const MAX_VALUE_BYTES: usize = 4 * 1024;

@@ -13,7 +13,7 @@ use super::{
     on_one_line,
     structure::{Part, Reader, SMIME},
 };
-use crate::email::{
+use crate::{
     message::{
         ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN_BYTES, Origin, Original, Repair, Repairs,
         unfold,
@@ -30,7 +30,7 @@ const MAX_ENCODED_BYTES: usize = 40 * 1024;
 /// converted later.
 ///
 /// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
-pub(crate) fn convert(email: &Email) -> Result<Email, ConversionError> {
+pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
     let mut converted = read(email, original, signed_or_encrypted_error)?;
     if converted.text.is_none() && converted.html.is_none() {
@@ -42,7 +42,7 @@ pub(crate) fn convert(email: &Email) -> Result<Email, ConversionError> {
 
 /// Converts as much of a MIME email as possible to fields, for display. It also reads an email that `convert`
 /// refuses: signatures and encrypted parts become attachments.
-pub(crate) fn preview(email: &Email) -> Email {
+pub fn preview(email: &Email) -> Email {
     let Some(original) = email.original() else { return email.clone() };
     convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
 }

@@ -6,7 +6,7 @@ use super::{
     fields::{Field, HeaderSection, NonHeaderLine},
     mime_email::format_mailbox,
 };
-use crate::email::{message::Mailbox, policy::own_headers};
+use crate::{message::Mailbox, policy::own_headers};
 
 /// These headers are removed from a copy, because mailbox providers drop an email with a known Message-ID as a
 /// duplicate. Intake then adds them again with fresh values.
@@ -19,7 +19,7 @@ const RECIPIENT_HEADERS: [&str; 7] =
 /// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that their removal
 /// invalidates. If `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many
 /// headers to be read.
-pub(crate) fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
+pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     let section = HeaderSection::read(mime, NonHeaderLine::BeginsBody)?;
     let mut changed: Vec<&str> = REGENERATED_HEADERS.to_vec();
     if to.is_some() {
@@ -61,7 +61,7 @@ fn signed_headers(signature: &[u8]) -> impl Iterator<Item = &[u8]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::email::message::EmailAddress;
+    use crate::message::EmailAddress;
 
     const SIGNS_DATE: &str = "DKIM-Signature: v=1; bh=AA==;\r\n h = from :\r\n\tDATE; b=AA==\r\n";
     const SIGNS_TO: &str = "DKIM-Signature: v=1; h=from:to; b=AA==\r\n";

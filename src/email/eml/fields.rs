@@ -4,7 +4,7 @@ use std::{borrow::Cow, iter, ops::Range};
 
 use bytes::Bytes;
 
-use crate::email::message::header_section;
+use crate::message::header_section;
 
 /// The maximum size of all headers of an email, including those of its parts, in bytes.
 pub(super) const MAX_BYTES: usize = 1024 * 1024;

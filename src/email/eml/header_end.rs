@@ -7,7 +7,7 @@ use super::{
     addresses::entries,
     fields::{self, HeaderSection, NonHeaderLine},
 };
-use crate::email::{
+use crate::{
     message::Repair,
     policy::{Violation, own_headers},
 };

@@ -12,7 +12,7 @@ use super::{
     requirement::{MAX_LINE_BYTES, requirement},
     structure::Reader,
 };
-use crate::email::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
+use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
 
 /// The headers that allow no encoded words and cannot be dropped. Only a conversion can repair them.
 const UNENCODABLE_HEADERS: [&str; 5] =
@@ -21,7 +21,7 @@ const UNENCODABLE_HEADERS: [&str; 5] =
 /// Rewrites the headers of a MIME email's original so that a provider with the MIME support `supported` can send it.
 /// Returns the rewritten original and the repairs made. `allows_duplicates` gets a header name in lowercase and says
 /// whether the provider allows duplicates of it. Returns `None` if the email must be converted.
-pub(crate) fn repair_headers(
+pub fn repair_headers(
     email: &Email,
     supported: Requirement,
     allows_duplicates: impl Fn(&str) -> bool,
@@ -51,7 +51,7 @@ pub(crate) fn repair_headers(
 
 /// Returns all file names that the parts of the original declare. A part can declare several, and mail clients differ
 /// in which one they use.
-pub(crate) fn file_names(original: &Original) -> Vec<String> {
+pub fn file_names(original: &Original) -> Vec<String> {
     let decoder = Decoder::new(&original.mime);
     let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
     parts.into_iter().flat_map(|part| part.headers.filenames).collect()
@@ -168,11 +168,10 @@ fn folded(header: &[u8]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
+    use postrider_config as config;
+
     use super::*;
-    use crate::{
-        config,
-        email::eml::mime_email::tests::{checked, request},
-    };
+    use crate::eml::mime_email::tests::{checked, request};
 
     const FIRST_HEADERS: &str =
         "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";

@@ -14,7 +14,7 @@ use mail_parser::{
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::{PRESERVED_HEADERS, charset};
-use crate::email::message::header_section;
+use crate::message::header_section;
 
 const ADDRESS_HEADERS: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
 const PARAMETER_HEADERS: [&str; 2] = ["Content-Type", "Content-Disposition"];

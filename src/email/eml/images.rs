@@ -7,7 +7,7 @@ use mail_parser::{Message, MessagePartId, MimeHeaders as _};
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use crate::email::message::{
+use crate::message::{
     html_urls::{MAX_REFERENCES, refer_to_ids, unescaped},
     is_content_id,
 };

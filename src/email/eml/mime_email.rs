@@ -26,7 +26,7 @@ use super::{
     returned,
     structure::{Bodies, Part, Reader},
 };
-use crate::email::{
+use crate::{
     message::{
         AddressError, Email, EmailAddress, MAX_FILENAME_BYTES, Mailbox, MessageId, Origin, Original, Priority, Repair,
         Repairs, Requirement, header_section, mime, parser::Unreadable, quoted, removed_headers,
@@ -82,7 +82,7 @@ pub fn read_mime(
 
 /// Reads the repairs that were made at intake from the `REPAIR_HEADER` lines, for the message's history. Those lines
 /// are near the top, so only the first 512 bytes are searched.
-pub(crate) fn repairs_at_intake(original: &Original) -> Repairs {
+pub fn repairs_at_intake(original: &Original) -> Repairs {
     let top = &original.mime[..original.mime.len().min(512)];
     let mut repairs = Repairs::new();
     for at in memmem::find_iter(top, REPAIR_HEADER.as_bytes()) {

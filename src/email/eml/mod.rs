@@ -37,15 +37,16 @@ use mail_parser::{
     decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
 };
 
-pub(crate) use self::bodies::to_text;
-pub(crate) use self::conversion::{convert, preview};
-pub(crate) use self::copy::copy_of_original;
-pub(crate) use self::header_repair::{file_names, repair_headers};
-pub use self::mime_email::read_mime;
-pub(crate) use self::mime_email::repairs_at_intake;
-pub(crate) use self::sender::{has_dkim_signature, has_other_sender, with_sender};
 use self::source::Source;
-use crate::email::{
+pub use self::{
+    bodies::to_text,
+    conversion::{convert, preview},
+    copy::copy_of_original,
+    header_repair::{file_names, repair_headers},
+    mime_email::{read_mime, repairs_at_intake},
+    sender::{has_dkim_signature, has_other_sender, with_sender},
+};
+use crate::{
     message::{
         on_one_line,
         parser::{self, Unreadable},
@@ -65,21 +66,21 @@ const PRESERVED_HEADERS: [&str; 6] =
 pub struct EmlError(String);
 
 /// Reads an email in one of the forms in which editors and mail programs save it. Fails if a text would be lost or
-/// changed. Addresses and limits are checked later, by [`policy`](crate::email::policy).
+/// changed. Addresses and limits are checked later, by [`policy`](crate::policy).
 ///
 /// A panic of the parser or its decoders is returned as an error. The panic hook of the process still runs.
-pub(crate) fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
+pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
 /// Decodes the encoded words (RFC 2047) in the value of a header.
-pub(crate) fn decode_words(value: &str) -> String {
+pub fn decode_words(value: &str) -> String {
     headers::Decoder::new(b"").text(value.as_bytes())
 }
 
 /// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
-pub(crate) fn is_sensitive(file: Vec<u8>) -> bool {
+pub fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))
 }
 

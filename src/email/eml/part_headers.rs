@@ -9,7 +9,7 @@ use super::{
     is_unsupported,
     structure::Pieces,
 };
-use crate::email::message::header_section;
+use crate::message::header_section;
 
 const TYPE: &str = "Content-Type";
 const DISPOSITION: &str = "Content-Disposition";

@@ -19,7 +19,7 @@ use super::{
     structure::{MAX_DEPTH, MAX_PARTS, Pieces, has_content_headers, is_base64, is_encoded},
     transfer_encoding::{decode, uudecode},
 };
-use crate::email::message::{EMAIL_TYPE, Repair, Repairs, Requirement, mime};
+use crate::message::{EMAIL_TYPE, Repair, Repairs, Requirement, mime};
 
 /// Repairs the parts of an original, and encodes those that need more than `supported`. `submitted` is the email before
 /// its line ends were repaired, if they were. Returns `None` if no part is changed.

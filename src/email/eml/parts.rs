@@ -6,7 +6,7 @@
 use mail_parser::{MessageParser, MimeHeaders as _};
 
 use super::headers;
-use crate::email::message::parser::MAX_DEPTH;
+use crate::message::parser::MAX_DEPTH;
 
 /// A multipart that contains the current line.
 struct Multipart {

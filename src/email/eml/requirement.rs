@@ -1,6 +1,6 @@
 //! Finds the *requirement* of MIME: the support that a provider needs to send it unchanged.
 
-use crate::email::message::Requirement;
+use crate::message::Requirement;
 
 /// The longest line without its CRLF (RFC 5322, section 2.1.1).
 pub(super) const MAX_LINE_BYTES: usize = 998;

@@ -8,7 +8,7 @@ use super::{
     headers::Decoder,
     structure::{Part, Reader},
 };
-use crate::email::policy::{PartRole, Policy};
+use crate::policy::{PartRole, Policy};
 
 /// The placeholder for a removed part.
 const PLACEHOLDER: &str =

@@ -7,15 +7,15 @@ use super::{
     requirement::requirement,
     structure::Reader,
 };
-use crate::email::message::{ConversionError, Email, EmailAddress, Message, Origin, Original, Requirement, mime};
+use crate::message::{ConversionError, Email, EmailAddress, Message, Origin, Original, Requirement, mime};
 
 /// Whether From or the envelope has an address other than `sender`.
-pub(crate) fn has_other_sender(email: &Email, sender: &EmailAddress) -> bool {
+pub fn has_other_sender(email: &Email, sender: &EmailAddress) -> bool {
     [&email.from.address, email.envelope_sender()].iter().any(|address| address.key() != sender.key())
 }
 
 /// Whether the client has signed the original with DKIM. Such a signature always covers From (RFC 6376, section 5.4).
-pub(crate) fn has_dkim_signature(original: &Original) -> bool {
+pub fn has_dkim_signature(original: &Original) -> bool {
     let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody);
     section.is_some_and(|section| section.first("DKIM-Signature").is_some())
 }
@@ -24,7 +24,7 @@ pub(crate) fn has_dkim_signature(original: &Original) -> bool {
 /// Reply-To gets the original From.
 ///
 /// Fails if From must change in an S/MIME or PGP email, since mail clients compare it with the signer's address.
-pub(crate) fn with_sender(message: &Message, sender: &EmailAddress) -> Result<Email, ConversionError> {
+pub fn with_sender(message: &Message, sender: &EmailAddress) -> Result<Email, ConversionError> {
     let mut email = message.email.clone();
     let replaces_from = email.from.address.key() != sender.key();
     let adds_reply_to = replaces_from && email.reply_to.is_empty();

@@ -1,7 +1,8 @@
 //! Extracts the email from a file that an editor or a mail program has saved.
 
+use postrider_config as config;
+
 use super::headers;
-use crate::config;
 
 /// The bytes of an email, prepared for the parser.
 pub(super) struct Source {

@@ -19,7 +19,7 @@ use super::{
     headers::Decoder,
     transfer_encoding::{decode, decode_base64},
 };
-use crate::email::{
+use crate::{
     message::{EMAIL_TYPE, header_section},
     policy::{DraftPart, PartRole, Violation},
 };

@@ -1,5 +1,5 @@
 use super::*;
-use crate::email::message::file_name;
+use crate::message::file_name;
 
 fn email(lines: &str) -> Draft {
     read_bytes(lines.replace('\n', "\r\n").into_bytes()).expect("an email")

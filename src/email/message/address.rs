@@ -131,7 +131,7 @@ impl fmt::Debug for EmailAddress {
 ///
 /// Keys are stored, in the suppression list and in hashes, so this function must not change between versions. SQL
 /// statements compare addresses with the patterns of `store/address_pattern.rs`, which are derived from it.
-pub(crate) fn address_key(address: &str) -> String {
+pub fn address_key(address: &str) -> String {
     address.to_lowercase()
 }
 
@@ -223,7 +223,7 @@ fn requote(inside: &str) -> Result<String, AddressError> {
 }
 
 /// The text as a quoted string (RFC 5322, section 3.2.4), with quotes and backslashes escaped.
-pub(crate) fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
@@ -274,7 +274,7 @@ fn is_joiner(c: char) -> bool {
 
 /// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Callers mask these texts as they would
 /// mask an address.
-pub(crate) fn may_hold_address(text: &str) -> bool {
+pub fn may_hold_address(text: &str) -> bool {
     ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| text.contains(sign))
 }
 

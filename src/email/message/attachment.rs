@@ -1,4 +1,4 @@
-//! Attachments and the syntax of media types. Which types may be sent is decided in [`crate::email::policy`].
+//! Attachments and the syntax of media types. Which types may be sent is decided in [`crate::policy`].
 
 use std::fmt;
 
@@ -85,7 +85,7 @@ const MAX_EXTENSION_BYTES: usize = 20;
 /// Returns a name under which an attachment can safely be saved. The name is not empty, not that of a hidden file, and
 /// not a path. It has no character that a common file system refuses, that controls a terminal, or that changes the
 /// direction of text.
-pub(crate) fn safe_filename(name: &str) -> String {
+pub fn safe_filename(name: &str) -> String {
     let name = name.replace(is_unsafe_in_filename, "_");
     let name = name.trim_start_matches(['.', ' ', '-']).trim_end_matches(['.', ' ']);
     let (stem, extension) = split_extension(name);
@@ -103,7 +103,7 @@ fn is_unsafe_in_filename(c: char) -> bool {
 
 /// Splits a file name before the dot of its extension. The second part is empty if there is no extension, or if it is
 /// longer than `MAX_EXTENSION_BYTES`.
-pub(crate) fn split_extension(name: &str) -> (&str, &str) {
+pub fn split_extension(name: &str) -> (&str, &str) {
     match name.rfind('.') {
         Some(dot) if name.len() - dot <= MAX_EXTENSION_BYTES => name.split_at(dot),
         _ => (name, ""),
@@ -111,7 +111,7 @@ pub(crate) fn split_extension(name: &str) -> (&str, &str) {
 }
 
 /// The media type of a forwarded email.
-pub(crate) const EMAIL_TYPE: &str = "message/rfc822";
+pub const EMAIL_TYPE: &str = "message/rfc822";
 
 /// The longest media type including parameters, in bytes.
 const MAX_MEDIA_TYPE_BYTES: usize = 500;
@@ -122,7 +122,7 @@ const MAX_PARAMETER_NAME_BYTES: usize = 32;
 
 /// A media type (RFC 2045, section 5.1): `text/csv; charset=utf-8`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MediaType {
+pub struct MediaType {
     essence: String,
     parameters: Vec<Parameter>,
 }
@@ -130,12 +130,12 @@ pub(crate) struct MediaType {
 /// The text is not a media type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("is not a media type of the form type/subtype; attribute=value")]
-pub(crate) struct MediaTypeError;
+pub struct MediaTypeError;
 
 impl MediaType {
     /// Parses type, subtype and parameters. Type, subtype and parameter names are converted to lowercase; comments and
     /// non-ASCII characters are refused.
-    pub(crate) fn parse(text: &str) -> Result<Self, MediaTypeError> {
+    pub fn parse(text: &str) -> Result<Self, MediaTypeError> {
         if text.len() > MAX_MEDIA_TYPE_BYTES {
             return Err(MediaTypeError);
         }
@@ -163,7 +163,7 @@ impl MediaType {
     }
 
     /// Type and subtype in lowercase: `text/csv`.
-    pub(crate) fn essence(&self) -> &str {
+    pub fn essence(&self) -> &str {
         &self.essence
     }
 
@@ -173,7 +173,7 @@ impl MediaType {
     }
 
     /// The parameters in order, with lowercase names and unquoted values.
-    pub(crate) fn parameters(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn parameters(&self) -> impl Iterator<Item = (&str, &str)> {
         self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 }

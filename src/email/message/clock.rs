@@ -45,7 +45,7 @@ impl Clock {
     /// before and after the query. If this clock is right, `at` lies in that range. Otherwise the clock is moved just
     /// far enough for the range to include `at`. Returns by how much the clock was ahead (positive) or behind
     /// (negative).
-    pub(crate) fn correct_from_query(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
+    pub fn correct_from_query(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let ahead = (*between.start() - at).max(Duration::ZERO);
         let behind = (*between.end() - at).min(Duration::ZERO);
         let skew = ahead + behind;

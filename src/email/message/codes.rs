@@ -10,7 +10,7 @@ const MIN_GROUPED_DIGITS: usize = 6;
 const MASK: &str = "****";
 
 /// Replaces each run of four or more digits, in any script, and each code in shorter groups, such as `482 913`.
-pub(crate) fn mask_codes(subject: &str) -> String {
+pub fn mask_codes(subject: &str) -> String {
     let characters: Vec<char> = subject.chars().collect();
     let mut masked = String::with_capacity(subject.len());
     let mut rest = characters.as_slice();

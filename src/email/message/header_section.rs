@@ -7,13 +7,13 @@ use std::iter;
 use memchr::{memchr_iter, memmem};
 
 /// The bytes before the first `CRLF CRLF`, or the whole email if it has none.
-pub(crate) fn find(email: &[u8]) -> &[u8] {
+pub fn find(email: &[u8]) -> &[u8] {
     let end = memmem::find(email, b"\r\n\r\n").unwrap_or(email.len());
     &email[..end]
 }
 
 /// The fields of a header section, each with its continuation lines and its line end. Lines end in CRLF or LF.
-pub(crate) fn fields(section: &[u8]) -> impl Iterator<Item = &[u8]> {
+pub fn fields(section: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = section;
     iter::from_fn(move || {
         let (field, after) = split_first_field(rest);

@@ -31,7 +31,7 @@ impl MessageId {
 
     /// Creates an id for the email of a notice. The id carries a mark, so that any process recognizes it without a
     /// lookup: a notice may be sent while the database is down.
-    pub(crate) fn for_notice(time: OffsetDateTime) -> Self {
+    pub fn for_notice(time: OffsetDateTime) -> Self {
         let mut bytes = Self::new_at(time).0.into_bytes();
         bytes[10..].copy_from_slice(NOTICE_MARK);
         Self(Uuid::from_bytes(bytes))
@@ -39,12 +39,12 @@ impl MessageId {
 
     /// Whether the id has the mark of [`for_notice`](Self::for_notice). The id of an ordinary stored message can have
     /// the same bytes, so the mark alone does not prove that the id is a notice's.
-    pub(crate) fn has_notice_mark(self) -> bool {
+    pub fn has_notice_mark(self) -> bool {
         self.0.as_bytes().ends_with(NOTICE_MARK)
     }
 
     /// Wraps a UUID. Fails unless it is of version 7.
-    pub(crate) fn from_uuid(uuid: Uuid) -> Result<Self, MessageIdError> {
+    pub fn from_uuid(uuid: Uuid) -> Result<Self, MessageIdError> {
         if uuid.get_version_num() == 7 { Ok(Self(uuid)) } else { Err(MessageIdError::NotVersion7) }
     }
 

@@ -24,7 +24,7 @@ pub enum BlanketMark {
 
 /// How much a delay would harm. Each level also has the effects of those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Urgency {
+pub enum Urgency {
     Ordinary,
     /// It avoids a failing provider, and waits less for a silent one.
     Urgent,
@@ -36,7 +36,7 @@ pub(crate) enum Urgency {
 
 impl BlanketMark {
     /// Whether it still hides the digits of an email that was to be sent at this time.
-    pub(crate) fn hides_digits(send_at: OffsetDateTime, now: OffsetDateTime) -> bool {
+    pub fn hides_digits(send_at: OffsetDateTime, now: OffsetDateTime) -> bool {
         now - send_at < BLANKET_HIDES_DIGITS_FOR
     }
 }
@@ -48,11 +48,11 @@ impl Message {
     }
 
     /// Its priority if the request states none. A reset must not queue behind a mailing of its own client.
-    pub(crate) fn default_priority(&self) -> Priority {
+    pub fn default_priority(&self) -> Priority {
         if self.is_marked_itself() { Priority::High } else { Priority::Normal }
     }
 
-    pub(crate) fn urgency(&self, expire_at: Option<OffsetDateTime>, now: OffsetDateTime) -> Urgency {
+    pub fn urgency(&self, expire_at: Option<OffsetDateTime>, now: OffsetDateTime) -> Urgency {
         let expires_soon = expire_at.is_some_and(|at| at <= now + AWAITED_WITHIN);
         if self.priority == Priority::High || self.is_marked_itself() || expires_soon {
             return Urgency::Awaited;
@@ -65,12 +65,12 @@ impl Message {
     }
 
     /// Whether a trial may risk delaying or losing it. A copy that must avoid a provider has had trouble already.
-    pub(crate) fn tolerates_trial(&self, expire_at: Option<OffsetDateTime>) -> bool {
+    pub fn tolerates_trial(&self, expire_at: Option<OffsetDateTime>) -> bool {
         self.priority != Priority::High && !self.sensitive && expire_at.is_none() && self.not_through.is_none()
     }
 
     /// Its subject as operators may see it.
-    pub(crate) fn shown_subject(&self, now: OffsetDateTime) -> String {
+    pub fn shown_subject(&self, now: OffsetDateTime) -> String {
         let hides_digits =
             self.is_marked_itself() || (self.sensitive && BlanketMark::hides_digits(self.first_due_at(), now));
         if hides_digits { mask_codes(&self.email.subject) } else { self.email.subject.clone() }

@@ -1,7 +1,7 @@
 //! The types of a message and its email, and their rendering as MIME. The values are parsed once, when the message is
 //! accepted.
 //!
-//! Whether a message may be sent is decided in [`crate::email::policy`].
+//! Whether a message may be sent is decided in [`crate::policy`].
 //!
 //! When you add a field to the email, also change `proto/` (API and stored content), `email/policy/request.rs`,
 //! `intake/fingerprint.rs`, `store/outbox/content/`, `email/message/mime/`, and the adapters that send JSON.
@@ -10,14 +10,14 @@ mod address;
 mod attachment;
 mod clock;
 mod codes;
-pub(crate) mod header_section;
+pub mod header_section;
 pub(crate) mod html_urls;
 mod id;
 mod marks;
 pub mod mime;
 mod nesting;
 mod origin;
-pub(crate) mod parser;
+pub mod parser;
 mod repair;
 mod structured;
 
@@ -30,21 +30,18 @@ use std::{
 use bytes::Bytes;
 use time::OffsetDateTime;
 
-pub(crate) use address::quoted;
-pub(crate) use address::{AddressError, address_key, may_hold_address};
-pub use address::{EmailAddress, Mailbox};
-pub use attachment::Attachment;
-pub(crate) use attachment::{EMAIL_TYPE, MAX_FILENAME_BYTES, MediaType, valid_name};
-pub(crate) use attachment::{FALLBACK_NAME, default_name, file_name, is_content_id, safe_filename, split_extension};
+pub use address::{AddressError, EmailAddress, Mailbox, address_key, may_hold_address, quoted};
+pub use attachment::{Attachment, EMAIL_TYPE, MediaType, safe_filename, split_extension};
+pub(crate) use attachment::{FALLBACK_NAME, MAX_FILENAME_BYTES, default_name, file_name, is_content_id, valid_name};
 pub use clock::Clock;
-pub(crate) use codes::mask_codes;
+pub use codes::mask_codes;
 pub use id::MessageId;
-pub use marks::BlanketMark;
-pub(crate) use marks::Urgency;
-pub(crate) use origin::{ConversionError, Converted};
-pub use origin::{Origin, Original, Requirement};
-pub(crate) use repair::{Repair, Repairs, is_control, on_one_line, removed_headers};
-pub(crate) use structured::{HeaderKind, MAX_TOKEN_BYTES, split_name, unfold};
+pub use marks::{BlanketMark, Urgency};
+pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
+pub use repair::{Repair, Repairs};
+pub(crate) use repair::{is_control, on_one_line, removed_headers};
+pub use structured::HeaderKind;
+pub(crate) use structured::{MAX_TOKEN_BYTES, split_name, unfold};
 
 /// A message as it was accepted. It never changes.
 #[derive(Clone)]
@@ -111,17 +108,17 @@ impl Message {
 
     /// The later of its acceptance and its scheduled time. The email is dated and signed with this time: it is the same
     /// for all attempts, and spam filters penalize a date that is hours before the arrival.
-    pub(crate) fn first_due_at(&self) -> OffsetDateTime {
+    pub fn first_due_at(&self) -> OffsetDateTime {
         self.scheduled_for.map_or(self.accepted_at, |at| at.max(self.accepted_at))
     }
 
     /// The sentence that tells an operator which setting made it sensitive.
-    pub(crate) fn marking_note(&self) -> Option<String> {
+    pub fn marking_note(&self) -> Option<String> {
         Some(format!("The setting clients.{}.{} made it sensitive.", self.client, self.marked_by.as_ref()?))
     }
 
     /// Whether providers are told not to track its clicks and opens.
-    pub(crate) fn is_untracked(&self) -> bool {
+    pub fn is_untracked(&self) -> bool {
         self.sensitive || !self.tracking_opt_outs.is_empty()
     }
 }
@@ -200,7 +197,7 @@ pub struct TraceContext {
     pub tracestate: String,
 }
 
-/// The email to send. Its fields were checked by [`crate::email::policy`].
+/// The email to send. Its fields were checked by [`crate::policy`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct Email {
     pub from: Mailbox,
@@ -253,7 +250,7 @@ impl Email {
 
     /// Keeps only the fields of a sensitive email that may be shown: its mailboxes, subject, tags and document type.
     /// The original of a MIME email is replaced by an empty line.
-    pub(crate) fn without_body(self) -> Self {
+    pub fn without_body(self) -> Self {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
         if let Origin::Mime(original) = &mut origin {
             original.mime = Bytes::from_static(b"\r\n");
@@ -272,12 +269,12 @@ impl Email {
             .map(|(index, mailbox)| (RecipientIndex(u16::try_from(index).unwrap_or(u16::MAX)), mailbox))
     }
 
-    pub(crate) fn recipient_count(&self) -> usize {
+    pub fn recipient_count(&self) -> usize {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
 
     /// Whether the email is meant for this recipient, who does not just get a copy: it is in To, or nobody is.
-    pub(crate) fn is_main_recipient(&self, index: RecipientIndex) -> bool {
+    pub fn is_main_recipient(&self, index: RecipientIndex) -> bool {
         self.to.is_empty() || usize::from(index.0) < self.to.len()
     }
 
@@ -314,7 +311,7 @@ pub struct EmailHeader {
 }
 
 impl EmailHeader {
-    pub(crate) fn is_sender(&self) -> bool {
+    pub fn is_sender(&self) -> bool {
         self.name.eq_ignore_ascii_case("Sender")
     }
 }

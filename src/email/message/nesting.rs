@@ -35,7 +35,7 @@ struct Level {
 
 /// Why an email is not parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Unreadable {
+pub enum Unreadable {
     #[error("its parts are nested more than {} deep", MAX_DEPTH)]
     TooDeep,
     /// It has so many parts, or parts that never end, that parsing would cost far more than its size suggests.

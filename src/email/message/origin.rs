@@ -35,7 +35,7 @@ impl Email {
     }
 
     /// Returns the details kept from the original, if the email has been converted to fields.
-    pub(crate) fn converted(&self) -> Option<&Converted> {
+    pub fn converted(&self) -> Option<&Converted> {
         match &self.origin {
             Origin::Converted(converted) => Some(converted),
             Origin::Fields | Origin::Mime(_) => None,
@@ -45,7 +45,7 @@ impl Email {
     /// The envelope sender, to which bounces go. It is the `MAIL FROM` address, if that address is in the From
     /// address's domain or in a subdomain of it. Otherwise it is the From address. The policy checks only From, and a
     /// client must not direct bounces to any other domain.
-    pub(crate) fn envelope_sender(&self) -> &EmailAddress {
+    pub fn envelope_sender(&self) -> &EmailAddress {
         let mail_from = match &self.origin {
             Origin::Fields => None,
             Origin::Mime(original) => original.mail_from.as_ref(),
@@ -75,7 +75,7 @@ pub struct Original {
     pub mail_from: Option<EmailAddress>,
     /// The addresses that occur in its headers but in none of the email's mailbox fields. A request to erase the
     /// messages of an address searches these addresses too. The policy refuses an email with more than
-    /// [`MAX_OTHER_ADDRESSES`](crate::email::policy::MAX_OTHER_ADDRESSES).
+    /// [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
     pub other_addresses: Vec<EmailAddress>,
     /// The file names of its attachments, for searches. A stored original may lack some or all of them.
     pub filenames: Vec<String>,
@@ -99,11 +99,11 @@ pub enum Requirement {
 #[derive(Clone, PartialEq, Eq)]
 pub struct Converted {
     /// The value of the header Message-ID, in printable ASCII with its angle brackets, if it is valid.
-    pub message_id: Option<String>,
+    pub(crate) message_id: Option<String>,
     /// The value of the header Date, in printable ASCII, if it is valid.
-    pub date: Option<String>,
+    pub(crate) date: Option<String>,
     /// The address of `MAIL FROM`, if it is a valid one.
-    pub mail_from: Option<EmailAddress>,
+    pub(crate) mail_from: Option<EmailAddress>,
     /// The repairs made during the conversion.
     pub repairs: Repairs,
 }

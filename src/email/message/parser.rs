@@ -16,7 +16,7 @@ pub(crate) const MAX_DEPTH: usize = nesting::MAX_DEPTH;
 
 /// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if the bytes are not an
 /// email.
-pub(crate) fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
+pub fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
     let read = || nesting::check(email).map(|()| parser.parse(email));
     catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(Unreadable::Malformed))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 /// The repairs made to one form of an email: the original, or its conversion to fields.
-pub(crate) type Repairs = BTreeSet<Repair>;
+pub type Repairs = BTreeSet<Repair>;
 
 /// A change made to an email. The doc of each variant says what made it necessary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -13,7 +13,7 @@ pub(crate) const MAX_TOKEN_BYTES: usize = 960;
 
 /// The syntax of a header's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum HeaderKind {
+pub enum HeaderKind {
     /// Unstructured text.
     Text,
     /// Message ids (RFC 5322, section 3.6.4).
@@ -32,7 +32,7 @@ pub(crate) struct NotAscii;
 
 impl HeaderKind {
     /// The kind of the header with that name, in upper or lower case.
-    pub(crate) fn for_name(name: &str) -> Self {
+    pub fn for_name(name: &str) -> Self {
         match name.to_ascii_lowercase().as_str() {
             "in-reply-to" | "references" | "original-message-id" | "supersedes" => Self::Ids,
             "list-unsubscribe"

@@ -11,7 +11,7 @@ use super::{
     non_empty,
     request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
 };
-use crate::email::message::{Attachment, EMAIL_TYPE, MAX_FILENAME_BYTES, MediaType};
+use crate::message::{Attachment, EMAIL_TYPE, MAX_FILENAME_BYTES, MediaType};
 
 const IS_EMPTY: &str = "is empty or missing; only a text file, such as a CSV export, or an inline image may be empty";
 const CHANGES_DIRECTION: &str = "has a character that changes the direction of text";

@@ -1,14 +1,12 @@
 //! Properties of the repairs of fields, on generated requests.
 
 use mail_parser::MessageParser;
+use postrider_config as config;
+use postrider_test_base::generated;
 use proptest::{collection::vec, prelude::*, sample::select};
 
 use super::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Policy};
-use crate::{
-    config,
-    email::message::{ClientId, Message, is_control, mime},
-    generated,
-};
+use crate::message::{ClientId, Message, is_control, mime};
 
 /// What could end a header, a quoted string or an encoded word, and what could follow.
 const PIECES: [&str; 22] = [

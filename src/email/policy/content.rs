@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use super::request::{Violations, check_line};
-use crate::email::message::is_control;
+use crate::message::is_control;
 
 /// The longest subject in characters.
 pub(crate) const MAX_SUBJECT_CHARS: usize = 998;
@@ -47,7 +47,7 @@ pub(super) fn check_metadata(metadata: &BTreeMap<String, String>, violations: &m
 }
 
 /// Whether an email may have this key and value in its metadata.
-pub(crate) fn is_metadata_entry(key: &str, value: &str) -> bool {
+pub fn is_metadata_entry(key: &str, value: &str) -> bool {
     let mut violations = Violations::default();
     check_metadata_entry(key, value, &mut violations);
     violations.is_empty()

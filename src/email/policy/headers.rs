@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use super::request::{DraftHeader, Violations, check_line};
-use crate::email::message::{EmailHeader, HeaderKind, MAX_TOKEN_BYTES, unfold};
+use crate::message::{EmailHeader, HeaderKind, MAX_TOKEN_BYTES, unfold};
 
 pub(crate) const MAX_HEADERS: usize = 50;
 
@@ -118,7 +118,7 @@ pub(super) fn is_left_out(name: &str, value: &str) -> bool {
 }
 
 /// Whether a request with a header of this name is refused, whatever its value.
-pub(crate) fn is_refused_header(name: &str) -> bool {
+pub fn is_refused_header(name: &str) -> bool {
     !is_header_name(name) || is_listed(name, &REFUSED_HEADERS, &REFUSED_PREFIXES)
 }
 

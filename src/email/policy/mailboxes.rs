@@ -6,7 +6,7 @@ use super::{
     non_empty,
     request::{DraftMailbox, Violations, check_line},
 };
-use crate::email::message::{EmailAddress, EmailHeader, Mailbox, address_key, quoted, split_name};
+use crate::message::{EmailAddress, EmailHeader, Mailbox, address_key, quoted, split_name};
 
 /// The longest display name in characters.
 pub(crate) const MAX_DISPLAY_NAME_CHARS: usize = 256;
@@ -118,7 +118,7 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
 /// Domain patterns: `example.com` matches that domain, and `*.example.com` matches its subdomains. An empty list
 /// matches every domain.
 #[derive(Clone, Debug)]
-pub(crate) struct DomainPatterns {
+pub struct DomainPatterns {
     exact: BTreeSet<String>,
     /// The suffixes of the wildcard patterns, with the leading dot: `.example.com`.
     suffixes: Vec<String>,
@@ -126,7 +126,7 @@ pub(crate) struct DomainPatterns {
 
 impl DomainPatterns {
     /// Parses the patterns of the settings.
-    pub(crate) fn new(patterns: &[String]) -> Self {
+    pub fn new(patterns: &[String]) -> Self {
         // Domains of addresses are in lower case.
         let patterns = patterns.iter().map(|pattern| pattern.to_ascii_lowercase());
         let (suffixes, exact): (BTreeSet<_>, _) = patterns.partition(|pattern| pattern.starts_with('*'));
@@ -134,7 +134,7 @@ impl DomainPatterns {
     }
 
     /// Whether a domain, in lower case, matches.
-    pub(crate) fn matches(&self, domain: &str) -> bool {
+    pub fn matches(&self, domain: &str) -> bool {
         self.is_empty() || self.has_pattern_for(domain)
     }
 

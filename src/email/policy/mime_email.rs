@@ -7,26 +7,26 @@ use super::{
     mailboxes::{RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
     request::{DraftPart, PartRole},
 };
-use crate::email::message::{Email, EmailAddress};
+use crate::message::{Email, EmailAddress};
 
 /// The maximum number of addresses that the headers of a MIME email may name besides From, Reply-To and the recipients.
 /// They are stored, so that a request to erase a person's data also finds the emails that only mention the address.
 pub(crate) const MAX_OTHER_ADDRESSES: usize = 1_000;
 
 /// The `X-Postrider-` headers, with which an SMTP client sets the options that are request fields in the API.
-pub(crate) mod own_headers {
+pub mod own_headers {
     pub(crate) const PREFIX: &str = "X-Postrider-";
     /// The header with the message's ID. Postrider writes it, and drops one that a client has set.
     pub(crate) const ID: &str = "X-Postrider-Id";
-    pub(crate) const IDEMPOTENCY_KEY: &str = "X-Postrider-Idempotency-Key";
+    pub const IDEMPOTENCY_KEY: &str = "X-Postrider-Idempotency-Key";
     /// The header with the idempotency key at Resend's SMTP relay (<https://resend.com/docs/send-with-smtp>).
-    pub(crate) const RESEND_KEY: &str = "Resend-Idempotency-Key";
+    pub const RESEND_KEY: &str = "Resend-Idempotency-Key";
     pub(crate) const PRIORITY: &str = "X-Postrider-Priority";
     pub(crate) const TAGS: &str = "X-Postrider-Tags";
     pub(crate) const METADATA: &str = "X-Postrider-Metadata";
-    pub(crate) const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
+    pub const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
     pub(crate) const DOCUMENT_TYPE: &str = "X-Postrider-Document-Type";
-    pub(crate) const SENSITIVE: &str = "X-Postrider-Sensitive";
+    pub const SENSITIVE: &str = "X-Postrider-Sensitive";
     /// The headers that a client may set.
     pub(crate) const ALL: [&str; 7] =
         [IDEMPOTENCY_KEY, PRIORITY, TAGS, METADATA, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
@@ -49,7 +49,7 @@ pub struct MimeDraft {
     /// The options from its `X-Postrider-` headers. The `email` of this request is `None`.
     pub request: EmailRequest,
     /// The headers besides From that name a sender, each with its domain; `None` if the address is invalid.
-    pub senders: Vec<(&'static str, Option<String>)>,
+    pub(crate) senders: Vec<(&'static str, Option<String>)>,
     /// The email's MIME parts, without the `multipart/*` containers.
     pub parts: Vec<DraftPart>,
     /// Whether the client wrote both Message-ID and Date. Only then can an idempotency key be derived for an email that
@@ -58,7 +58,7 @@ pub struct MimeDraft {
     /// Whether the idempotency key is that of Resend's header.
     pub has_resend_key: bool,
     /// The instructions to providers that the email cannot do without. It is refused for them, unless it is a duplicate.
-    pub essential_instructions: Vec<Violation>,
+    pub(crate) essential_instructions: Vec<Violation>,
 }
 
 impl Policy {

@@ -12,10 +12,10 @@ mod mailboxes;
 mod media_type;
 mod mime_email;
 mod repair;
-pub(crate) mod request;
+pub mod request;
 mod sensitive;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 pub mod tracking;
 
 use std::{
@@ -23,30 +23,32 @@ use std::{
     sync::Arc,
 };
 
+use postrider_config as config;
 use time::OffsetDateTime;
 
-pub use self::mime_email::MimeRequest;
-pub(crate) use self::mime_email::{MAX_OTHER_ADDRESSES, MimeDraft};
-pub(crate) use self::request::{
-    Draft, DraftAttachment, DraftHeader, DraftMailbox, DraftPart, EmailRequest, PartRole, Violation, Violations,
-};
 use self::{
     attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes, sensitive::SensitiveRule,
 };
 pub(crate) use self::{
-    content::{MAX_SUBJECT_CHARS, is_metadata_entry},
+    content::MAX_SUBJECT_CHARS,
     headers::{
         MAX_HEADER_BYTES, MAX_HEADERS, accepted_header, essential_instruction, is_custom_header,
-        is_provider_instruction, is_refused_header,
+        is_provider_instruction,
     },
-    mailboxes::{DomainPatterns, MAX_DISPLAY_NAME_CHARS, MAX_REPLY_TO},
-    mime_email::{detect_content_type, own_headers},
+    mailboxes::{MAX_DISPLAY_NAME_CHARS, MAX_REPLY_TO},
+    mime_email::{MAX_OTHER_ADDRESSES, detect_content_type},
+};
+pub use self::{
+    content::is_metadata_entry,
+    headers::is_refused_header,
+    mailboxes::DomainPatterns,
+    mime_email::{MimeDraft, MimeRequest, own_headers},
     repair::BROKEN_CHARACTER,
+    request::{
+        Draft, DraftAttachment, DraftHeader, DraftMailbox, DraftPart, EmailRequest, PartRole, Violation, Violations,
+    },
 };
-use crate::{
-    config,
-    email::message::{ClientId, Email, EmailAddress, Origin},
-};
+use crate::message::{ClientId, Email, EmailAddress, Origin};
 
 /// The setting that allows more types of attachments.
 const EXTRA_TYPES_SETTING: &str = "policy.extra_attachment_types";
@@ -75,7 +77,7 @@ impl Policies {
     }
 
     /// The general policy, which applies to clients that are not in the settings.
-    pub(crate) fn general(&self) -> &Arc<Policy> {
+    pub fn general(&self) -> &Arc<Policy> {
         &self.general
     }
 
@@ -96,7 +98,7 @@ pub struct Policy {
     recipients: RecipientAllowlist,
     document_types: HashSet<String>,
     attachment_types: AttachmentRules,
-    pub(crate) sensitive: SensitiveRule,
+    pub sensitive: SensitiveRule,
 }
 
 /// The maximum number of entries in each list of an email.
@@ -142,7 +144,7 @@ impl Policy {
         self.emails_per_recipient_per_hour
     }
 
-    pub(crate) fn list_limits(&self) -> ListLimits {
+    pub fn list_limits(&self) -> ListLimits {
         ListLimits {
             recipients: self.max_recipients,
             reply_to: mailboxes::MAX_REPLY_TO,
@@ -154,12 +156,12 @@ impl Policy {
     }
 
     /// Whether `policy.recipients` allows this recipient.
-    pub(crate) fn allows_recipient(&self, address: &EmailAddress) -> bool {
+    pub fn allows_recipient(&self, address: &EmailAddress) -> bool {
         self.recipients.allows(address)
     }
 
     /// Whether `policy.recipients` has entries.
-    pub(crate) fn limits_recipients(&self) -> bool {
+    pub fn limits_recipients(&self) -> bool {
         !self.recipients.is_empty()
     }
 
@@ -186,7 +188,7 @@ impl Policy {
     /// API (`email.to[2].address`). No description contains content of the email.
     ///
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.
-    pub(crate) fn admit(&self, mut draft: Draft) -> Result<Email, Violations> {
+    pub fn admit(&self, mut draft: Draft) -> Result<Email, Violations> {
         let repairs = repair::repair(&mut draft);
         let mut violations = Violations::default();
         let (text, html) = (non_empty(draft.text), non_empty(draft.html));
@@ -243,6 +245,6 @@ impl Policy {
 }
 
 /// Returns `None` for an empty string, which is how the API marks a field as not set.
-pub(crate) fn non_empty(text: String) -> Option<String> {
+pub fn non_empty(text: String) -> Option<String> {
     if text.is_empty() { None } else { Some(text) }
 }

@@ -8,12 +8,12 @@ use std::collections::{HashMap, HashSet};
 use percent_encoding::percent_decode_str;
 
 use super::{Draft, DraftAttachment, DraftHeader, attachments, detect_content_type, headers};
-use crate::email::message::{
+use crate::message::{
     Repair, Repairs, file_name, html_urls, is_content_id, is_control, on_one_line, removed_headers, valid_name,
 };
 
 /// Stands for half of a character in JSON until the repair. Unicode reserves it for such use within a program.
-pub(crate) const BROKEN_CHARACTER: char = '\u{ffff}';
+pub const BROKEN_CHARACTER: char = '\u{ffff}';
 
 /// A longer line is past every limit, and is refused without being copied.
 const MAX_LINE_BYTES: usize = 4 * headers::MAX_HEADER_BYTES;

@@ -9,10 +9,10 @@ use std::{
 use bytes::Bytes;
 use time::{Duration, OffsetDateTime};
 
-use crate::email::message::{Priority, UnknownOutcome, is_control};
+use crate::message::{Priority, UnknownOutcome, is_control};
 
 /// The longest idempotency key in bytes.
-pub(crate) const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
+pub const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
 
 /// The longest correlation id in characters.
 pub(crate) const MAX_CORRELATION_ID_CHARS: usize = 128;
@@ -50,7 +50,7 @@ pub struct EmailRequest {
     /// The names of the caller's headers that turn a provider's tracking off.
     pub tracking_opt_outs: BTreeSet<String>,
     /// The caller's trace, if the request itself names it.
-    pub trace: Option<crate::email::message::TraceContext>,
+    pub trace: Option<crate::message::TraceContext>,
     /// The violations for values that could not be parsed, such as a time after the year 9999. Their fields are left
     /// unset.
     pub unreadable: Violations,
@@ -79,13 +79,13 @@ impl EmailRequest {
 }
 
 /// Whether the text is a valid idempotency key: up to 255 bytes without control characters.
-pub(crate) fn is_idempotency_key(text: &str) -> bool {
+pub fn is_idempotency_key(text: &str) -> bool {
     text.len() <= MAX_IDEMPOTENCY_KEY_BYTES && !text.contains(is_control)
 }
 
 /// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. The same rule
 /// applies to an ID in the headers (gRPC metadata) of a call, but an invalid ID there is replaced instead of refused.
-pub(crate) fn is_correlation_id(text: &str) -> bool {
+pub fn is_correlation_id(text: &str) -> bool {
     (1..=MAX_CORRELATION_ID_CHARS).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b))
 }
 
@@ -220,7 +220,7 @@ impl Violations {
     }
 
     /// Marks these violations as the cause of any others, such as a field that is empty because it could not be read.
-    pub(crate) fn into_root_cause(self) -> Self {
+    pub fn into_root_cause(self) -> Self {
         Self { is_root_cause: !self.is_empty(), ..self }
     }
 
@@ -252,7 +252,7 @@ impl Violations {
     }
 
     /// Whether one of the violations is that the email exceeds `policy.max_message_bytes`.
-    pub(crate) fn is_too_large(&self) -> bool {
+    pub fn is_too_large(&self) -> bool {
         self.is_too_large
     }
 
@@ -279,14 +279,14 @@ impl Violations {
 
 /// Checks that a time is in the range of `google.protobuf.Timestamp`. `None` stands for a value that is not a valid
 /// time.
-pub(crate) fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<OffsetDateTime, Violation> {
+pub fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<OffsetDateTime, Violation> {
     let description = "is not a time between the years 1 and 9999";
     time.filter(|time| time.year() >= 1)
         .ok_or_else(|| Violation { field: field.into(), description: description.into() })
 }
 
 /// Truncates a text that is longer than `limit` bytes, and then appends "…".
-pub(crate) fn truncate_with_ellipsis(mut text: String, limit: usize) -> String {
+pub fn truncate_with_ellipsis(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         text.truncate(text.floor_char_boundary(limit));
         text.push('…');
@@ -321,12 +321,12 @@ fn check_controls(field: &str, text: &str, violations: &mut Violations) {
 /// A part of a MIME email.
 pub struct DraftPart {
     /// The name of the part in a violation, such as `part 2.1`.
-    pub label: String,
+    pub(crate) label: String,
     pub role: PartRole,
     /// Whether it is inside a forwarded email. The forwarded email as a whole is listed as a part too.
     pub is_forwarded: bool,
     /// Whether it has a Content-ID or the disposition `inline`.
-    pub is_inline: bool,
+    pub(crate) is_inline: bool,
     /// Type and subtype in lower case; empty if it declares no valid ones.
     pub content_type: String,
     /// Every name that a mail client may give it, the usual one first.

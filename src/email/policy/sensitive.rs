@@ -1,9 +1,12 @@
 //! Decides which emails of a client are sensitive because the operator's settings say so.
 
-use crate::{config, email::message::BlanketMark, primitives::letter_case::fold};
+use postrider_config as config;
+use postrider_primitives::letter_case::fold;
+
+use crate::message::BlanketMark;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SensitiveRule {
+pub struct SensitiveRule {
     covers_all: bool,
     /// The [`normalized`] phrases of `sensitive_subjects`.
     phrases: Vec<String>,
@@ -16,7 +19,7 @@ impl SensitiveRule {
     }
 
     /// The name of the client's setting that marks an email with this decoded subject, if one does.
-    pub(crate) fn setting_for(&self, subject: &str) -> Option<&'static str> {
+    pub fn setting_for(&self, subject: &str) -> Option<&'static str> {
         if self.covers_all {
             return Some("sensitive");
         }
@@ -24,7 +27,7 @@ impl SensitiveRule {
     }
 
     /// The mark of an email with this decoded subject, if only the setting `sensitive` covers it.
-    pub(crate) fn blanket_mark(&self, subject: &str) -> Option<BlanketMark> {
+    pub fn blanket_mark(&self, subject: &str) -> Option<BlanketMark> {
         let mark = if self.phrases.is_empty() { BlanketMark::WithoutPhrases } else { BlanketMark::BesidePhrases };
         (self.covers_all && !self.has_phrase(subject)).then_some(mark)
     }

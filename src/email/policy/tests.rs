@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use postrider_config as config;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Policy, Violation, headers::NOT_FOLLOWED};
-use crate::{
-    config,
-    email::message::{ClientId, Email, Mailbox, Message, mime},
-};
+use crate::message::{ClientId, Email, Mailbox, Message, mime};
 
 fn mailbox(address: &str) -> DraftMailbox {
     DraftMailbox { address: address.to_owned(), name: String::new() }
@@ -41,8 +39,11 @@ fn draft() -> Draft {
     }
 }
 
-fn settings() -> config::Policy {
-    config::Policy::with_listed_types()
+/// The default settings with the list of attachment types that the manual shows.
+pub(crate) fn with_listed_types() -> config::Policy {
+    let (_, list) = include_str!("../../../docs/configuration.md").split_once("\nattachment_types = [").unwrap();
+    let types = list.split_once(']').unwrap().0.split('"').skip(1).step_by(2).map(str::to_owned).collect();
+    config::Policy { attachment_types: Some(types), ..Default::default() }
 }
 
 fn violations_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
@@ -51,13 +52,13 @@ fn violations_under(settings: &config::Policy, draft: Draft) -> Vec<String> {
 }
 
 fn violations_of(draft: Draft) -> Vec<String> {
-    violations_under(&settings(), draft)
+    violations_under(&with_listed_types(), draft)
 }
 
 #[test]
 fn an_address_inside_another_is_not_allowed_by_its_domain() {
     let recipients = ["example.com", "*.example.com", "odd%one@example.com"].map(str::to_owned).into();
-    let settings = config::Policy { recipients, ..settings() };
+    let settings = config::Policy { recipients, ..with_listed_types() };
     let refused = |address| !violations_under(&settings, Draft { to: vec![mailbox(address)], ..draft() }).is_empty();
     for address in
         ["ada%shop.example@example.com", "\"ada@shop.example\"@example.com", "shop.example!ada@mail.example.com"]
@@ -86,7 +87,7 @@ fn a_valid_email_is_accepted_unchanged() {
         document_type: "INVOICE_2".into(),
         ..draft()
     };
-    let email = Policy::new(&settings()).admit(input).expect("valid");
+    let email = Policy::new(&with_listed_types()).admit(input).expect("valid");
     assert_eq!(email.from.address.as_str(), "Rechnung@xn--mnchen-3ya.example");
     assert_eq!(email.from.name.as_deref(), Some("Müller & Söhne"));
     assert_eq!(email.recipient_count(), 4);
@@ -143,7 +144,7 @@ fn a_duplicate_recipient_gets_the_email_once() {
         bcc: vec![mailbox("cc@example.com"), mailbox("bob@example.com")],
         ..draft()
     };
-    let email = Policy::new(&settings()).admit(input).expect("valid");
+    let email = Policy::new(&with_listed_types()).admit(input).expect("valid");
     let addresses = |list: &[Mailbox]| list.iter().map(|m| m.address.as_str().to_owned()).collect::<Vec<_>>();
     assert_eq!(addresses(&email.to), ["ann@example.com", "bob@example.com"]);
     assert_eq!((addresses(&email.cc), addresses(&email.bcc)), (vec!["cc@example.com".to_owned()], vec![]));
@@ -188,7 +189,7 @@ fn structured_headers_are_normalized() {
         ("X-Campaign", " one  two ".to_owned()),
     ];
     let headers = input.iter().map(|(name, value)| header(name, value)).collect();
-    let email = Policy::new(&settings()).admit(Draft { headers, ..draft() }).expect("valid");
+    let email = Policy::new(&with_listed_types()).admit(Draft { headers, ..draft() }).expect("valid");
     let values: Vec<_> = email.headers.iter().map(|header| header.value.as_str()).collect();
     let unsubscribe = format!("{url}, <mailto:u@shop.example>");
     assert_eq!(values, [ids.join(" ").as_str(), "<2@example.com>", &unsubscribe, "one  two"]);
@@ -300,7 +301,7 @@ fn tags_metadata_and_document_types_are_refused_with_the_reason() {
 
 #[test]
 fn only_listed_document_types_are_accepted() {
-    let listed = config::Policy { document_types: vec!["INVOICE".into(), "REMINDER".into()], ..settings() };
+    let listed = config::Policy { document_types: vec!["INVOICE".into(), "REMINDER".into()], ..with_listed_types() };
     let typed = |document_type: &str| Draft { document_type: document_type.into(), ..draft() };
     assert_eq!(violations_under(&listed, typed("REMINDER")), [""; 0]);
     let table = [
@@ -312,7 +313,7 @@ fn only_listed_document_types_are_accepted() {
     ];
     for (input, expected) in table {
         assert_eq!(violations_under(&listed, typed(input)), [expected]);
-        assert_eq!(violations_under(&settings(), typed(input)), [""; 0]);
+        assert_eq!(violations_under(&with_listed_types(), typed(input)), [""; 0]);
     }
 }
 
@@ -383,14 +384,14 @@ fn a_file_is_sent_with_its_type_and_parameters() {
     ];
     for (filename, declared, content, expected) in table {
         let attachment = DraftAttachment { content_type: declared.into(), ..file(filename, content) };
-        let email = Policy::new(&settings()).admit(Draft { attachments: vec![attachment], ..draft() });
+        let email = Policy::new(&with_listed_types()).admit(Draft { attachments: vec![attachment], ..draft() });
         assert_eq!(email.expect(filename).attachments[0].content_type, expected, "{filename} {declared}");
     }
 }
 
 #[test]
 fn a_message_that_is_too_large_is_refused() {
-    let small = config::Policy { max_message_bytes: 10, ..settings() };
+    let small = config::Policy { max_message_bytes: 10, ..with_listed_types() };
     let draft_with = |text: &str, html: &str, content| {
         let attachments = vec![file("a.txt", content)];
         Draft { text: text.into(), html: html.into(), attachments, ..draft() }
@@ -411,7 +412,7 @@ fn all_violations_are_listed_in_the_order_of_the_fields() {
         document_type: "x".into(),
         ..Default::default()
     };
-    let found = Policy::new(&settings()).admit(wrong).expect_err("is wrong");
+    let found = Policy::new(&with_listed_types()).admit(wrong).expect_err("is wrong");
     let fields: Vec<_> = found.listed().iter().map(|v| v.field.as_str()).collect();
     let expected = [
         "email.from",
@@ -428,7 +429,7 @@ fn all_violations_are_listed_in_the_order_of_the_fields() {
 
 #[test]
 fn a_long_list_of_violations_is_truncated_with_a_count() {
-    let many = config::Policy { max_recipients: 1_500, ..settings() };
+    let many = config::Policy { max_recipients: 1_500, ..with_listed_types() };
     let to = (0..1_500).map(|_| mailbox("nobody")).collect();
     let found = Policy::new(&many).admit(Draft { to, ..draft() }).expect_err("is wrong");
     assert_eq!(found.count(), 1_500);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::headers::{is_provider_instruction, is_set};
-use crate::email::message::{Email, Origin, header_section};
+use crate::message::{Email, Origin, header_section};
 
 const SENDGRID_OFF: &str =
     r#"{"filters":{"clicktrack":{"settings":{"enable":0,"enable_text":false}},"opentrack":{"settings":{"enable":0}}}}"#;
@@ -43,7 +43,7 @@ pub(crate) fn opt_out(name: &str, read_value: impl FnOnce() -> String) -> Option
 }
 
 /// Removes the headers that would turn tracking on. Mailjet's are still in the email, unlike other vendors'.
-pub(crate) fn remove_opt_ins(email: &mut Email) {
+pub fn remove_opt_ins(email: &mut Email) {
     email.headers.retain(|header| !is_opt_in(&header.name, &header.value));
     let Origin::Mime(original) = &mut email.origin else { return };
     let (section, rest) =

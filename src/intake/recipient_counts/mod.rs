@@ -15,15 +15,13 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::message::{ClientId, Email, MessageId};
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_primitives::plural::counted;
 use time::OffsetDateTime;
 use tokio::{sync::Notify, time::Instant};
 
 use self::table::RecipientTable;
-use crate::{
-    email::message::{ClientId, Email, MessageId},
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    primitives::plural::counted,
-};
 
 /// This many refusals for one address within its one-hour window are reported as a problem.
 const MANY_REFUSALS: u32 = 3;
@@ -43,7 +41,7 @@ pub struct RecipientLimited {
     /// The client's `policy.emails_per_recipient_per_hour`.
     pub emails_per_hour: u32,
     /// The position of the address among To, Cc and Bcc, from 0.
-    pub index: usize,
+    pub(crate) index: usize,
     /// The time until the one-hour window of that address ends.
     pub retry_after: Duration,
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::email::message::MessageId;
+use postrider_email::message::MessageId;
 
 /// The table is set-associative: a hash selects a group, and an entry is evicted only if its group is full. So a lookup
 /// takes constant time, and the table has at most 131,072 entries in 8 MB.

@@ -1,8 +1,8 @@
 use futures_util::FutureExt as _;
+use postrider_email::message::{EmailAddress, Mailbox};
 use tokio::time::advance;
 
 use super::*;
-use crate::email::message::{EmailAddress, Mailbox};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);

@@ -1,14 +1,16 @@
 //! Arranges problems for people: it groups those with one cause into an incident, and sets commands apart from the
 //! text. Programs get the problems one by one.
 
+use postrider_config::Role;
+
 use super::{Problem, ProblemCode as Code, Situation};
-use crate::{config::Role, monitoring::wording::capitalized};
+use crate::wording::capitalized;
 
 /// How the summary of `NOTHING_SENT` begins if the problems of providers are its cause. It has other causes too.
-pub(crate) const NO_PROVIDER: &str = "No provider";
+pub const NO_PROVIDER: &str = "No provider";
 
 /// Problems that have one cause.
-pub(crate) struct Incident<'a> {
+pub struct Incident<'a> {
     /// The most urgent problem.
     pub lead: &'a Problem,
     /// The other problems, the most urgent first.
@@ -17,14 +19,14 @@ pub(crate) struct Incident<'a> {
 
 /// Some sentences of a next step, and the command that the last one refers to.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Step {
+pub struct Step {
     pub text: String,
     pub command: Option<String>,
 }
 
 impl Situation {
     /// Groups problems into incidents, which are sorted by urgency.
-    pub(crate) fn incidents<'a>(&self, problems: impl IntoIterator<Item = &'a Problem>) -> Vec<Incident<'a>> {
+    pub fn incidents<'a>(&self, problems: impl IntoIterator<Item = &'a Problem>) -> Vec<Incident<'a>> {
         let mut problems = Vec::from_iter(problems);
         problems.sort_by_key(|problem| (problem.severity, problem.code));
         let mut incidents: Vec<Incident<'a>> = Vec::new();
@@ -94,7 +96,7 @@ impl Situation {
 
 impl<'a> Incident<'a> {
     /// The problems to show, in their order. One that only says what follows from another is left out.
-    pub(crate) fn problems(&self) -> impl Iterator<Item = &'a Problem> {
+    pub fn problems(&self) -> impl Iterator<Item = &'a Problem> {
         self.all().filter(|problem| !self.all().any(|cause| problem.is_implied_by(cause)))
     }
 
@@ -104,14 +106,14 @@ impl<'a> Incident<'a> {
 }
 
 impl Problem {
-    pub(crate) fn is_implied_by(&self, cause: &Self) -> bool {
+    pub fn is_implied_by(&self, cause: &Self) -> bool {
         affects_whole_provider(cause) && is_implied(self.code, &self.summary, cause.code)
     }
 }
 
 /// Whether a problem adds nothing to another of its incident, which has the code `cause`. The problem of a provider
 /// says already whether its chain has another one.
-pub(crate) fn is_implied(code: Code, summary: &str, cause: Code) -> bool {
+pub fn is_implied(code: Code, summary: &str, cause: Code) -> bool {
     let counts_providers =
         code == Code::NoSecondProvider || (code == Code::NothingSent && summary.starts_with(NO_PROVIDER));
     counts_providers
@@ -119,7 +121,7 @@ pub(crate) fn is_implied(code: Code, summary: &str, cause: Code) -> bool {
 }
 
 /// Splits a next step after each sentence that has a command. That sentence then says "this command" instead.
-pub(crate) fn steps(next_step: &str) -> Vec<Step> {
+pub fn steps(next_step: &str) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut text = String::new();
     for sentence in next_step.split_inclusive(". ") {
@@ -141,7 +143,7 @@ pub(crate) fn steps(next_step: &str) -> Vec<Step> {
 }
 
 /// Writes a next step with each command on a line of its own. The two functions format the texts and the commands.
-pub(crate) fn steps_text(next_step: &str, text: impl Fn(&str) -> String, command: impl Fn(&str) -> String) -> String {
+pub fn steps_text(next_step: &str, text: impl Fn(&str) -> String, command: impl Fn(&str) -> String) -> String {
     let mut lines = Vec::new();
     for step in steps(next_step) {
         lines.push(text(&step.text));

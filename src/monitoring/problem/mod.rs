@@ -9,17 +9,14 @@ mod situation_tests;
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::RwLock;
+use postrider_email::{delivery::named_enum, message::MessageId};
+use postrider_primitives::rfc3339;
 use serde_json::{Map, Value, json};
 use time::OffsetDateTime;
 
-use crate::{
-    email::{delivery::named_enum, message::MessageId},
-    monitoring::wording,
-    primitives::rfc3339,
-};
-pub(crate) use incident::{Incident, NO_PROVIDER, Step, is_implied, steps, steps_text};
-pub(crate) use situation::Route;
-pub use situation::Situation;
+use crate::wording;
+pub use incident::{Incident, NO_PROVIDER, Step, is_implied, steps, steps_text};
+pub use situation::{Route, Situation};
 
 /// The maximum number of problems that one process reports.
 const MAX_PER_PROCESS: usize = 100;
@@ -218,7 +215,7 @@ impl ProblemSources {
 
 /// Merges problems that have the same key (code and subject). The most urgent one is kept (the first, if several are
 /// equally urgent), and gets the earliest `since` of the group. The result is sorted by severity and code.
-pub(crate) fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
+pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
     let mut by_key: BTreeMap<String, Problem> = BTreeMap::new();
     for mut problem in problems {
         let key = problem.key();
@@ -236,14 +233,14 @@ pub(crate) fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem>
 }
 
 /// Returns the problems that no other one of them makes redundant.
-pub(crate) fn without_replaced(problems: &[Problem]) -> Vec<Problem> {
+pub fn without_replaced(problems: &[Problem]) -> Vec<Problem> {
     let is_replaced = |other: &Problem| problems.iter().any(|one| one.replacement(other) == Some(Replacement::Always));
     problems.iter().filter(|problem| !is_replaced(problem)).cloned().collect()
 }
 
 /// The fields that a problem has wherever it is shown as JSON. Anybody may see them; callers add the texts that only
 /// their readers may see. The code is text, because a command may get it from a newer server.
-pub(crate) fn json_object<'a>(
+pub fn json_object<'a>(
     code: &str,
     severity: &str,
     subject: impl IntoIterator<Item = (&'a str, String)>,
@@ -256,7 +253,7 @@ pub(crate) fn json_object<'a>(
 
 impl ProblemCode {
     /// Whether a list that contains this code may be incomplete. A problem missing from such a list may not have ended.
-    pub(crate) fn makes_list_incomplete(self) -> bool {
+    pub fn makes_list_incomplete(self) -> bool {
         matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)
     }
 }
@@ -284,7 +281,7 @@ impl ProblemSubject {
     }
 
     /// The reverse of [`fields`](Self::fields). It skips unknown names.
-    pub(crate) fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
+    pub fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
         let fields: Vec<_> = fields.into_iter().collect();
         let get = |wanted: &str| fields.iter().find(|(field, _)| *field == wanted).map(|&(_, value)| value.to_owned());
         Self {
@@ -335,14 +332,14 @@ impl Problem {
     }
 
     /// A provider is slow to answer. Dispatchers see that in their calls, and every process in the statistics.
-    pub(crate) fn slow_provider(name: &str, since: OffsetDateTime, detail: String) -> Self {
+    pub fn slow_provider(name: &str, since: OffsetDateTime, detail: String) -> Self {
         let summary = format!("Provider {name} is slow to answer");
         let problem = Self::new(ProblemCode::ProviderSlow, Severity::Warning, summary, "Check its status page.");
         Self { subject: ProblemSubject::provider(name), since: Some(since), detail, ..problem }
     }
 
     /// A provider refuses this process. The problem is listed if others are served.
-    pub(crate) fn refused_process(provider: &str, since: OffsetDateTime, example: MessageId) -> Self {
+    pub fn refused_process(provider: &str, since: OffsetDateTime, example: MessageId) -> Self {
         let host = wording::host();
         let summary = format!("Provider {provider} refuses the process on {host}");
         let next_step = format!(
@@ -360,7 +357,7 @@ impl Problem {
     }
 
     /// Like [`Self::refused_process`], for a process that gets no connection to the provider.
-    pub(crate) fn cut_off_process(provider: &str, since: OffsetDateTime, example: MessageId) -> Self {
+    pub fn cut_off_process(provider: &str, since: OffsetDateTime, example: MessageId) -> Self {
         let host = wording::host();
         Self {
             summary: format!("The process on {host} cannot reach provider {provider}"),
@@ -378,7 +375,7 @@ impl Problem {
 
     /// Whether this problem can take the place of `other` in the problem list. While this problem is listed, `other`
     /// may be missing from the list although it has not ended.
-    pub(crate) fn supersedes(&self, other: &Self) -> bool {
+    pub fn supersedes(&self, other: &Self) -> bool {
         self.replacement(other).is_some()
     }
 
@@ -425,14 +422,14 @@ impl Problem {
     }
 
     /// Returns the [`json_object`] of this problem. `text` formats the summary and each value of the subject.
-    pub(crate) fn to_json(&self, text: impl Fn(&str) -> String) -> Value {
+    pub fn to_json(&self, text: impl Fn(&str) -> String) -> Value {
         let subject = self.subject.fields().map(|(name, value)| (name, text(value)));
         let since = self.since.and_then(|since| rfc3339::seconds(since).ok());
         json_object(self.code.as_str(), self.severity.as_str(), subject, since.as_deref(), &text(&self.summary))
     }
 
     /// The detail, followed by the reply if there is one.
-    pub(crate) fn detail_with_reply(&self) -> String {
+    pub fn detail_with_reply(&self) -> String {
         match self.reply.trim_end_matches('.') {
             "" => self.detail.clone(),
             reply => format!("{} Reply: {reply}.", self.detail).trim_start().to_owned(),

@@ -1,7 +1,7 @@
 //! Says whether email is going out. The overview, a notice and `postrider problems` all begin with this headline.
 
 use super::{Problem, ProblemCode as Code, Severity};
-use crate::monitoring::wording;
+use crate::wording;
 
 /// How many causes the headline names.
 const MAX_CAUSES: usize = 2;
@@ -18,13 +18,13 @@ pub struct Situation {
     /// How serious it is that email is held up; `None` if none is.
     pub severity: Option<Severity>,
     /// Whether no chain sends.
-    pub(crate) is_stopped: bool,
+    pub is_stopped: bool,
     pub(super) routes: Vec<Route>,
 }
 
 /// Where the emails of a chain go at present.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Route {
+pub struct Route {
     pub chain: String,
     pub providers: Vec<String>,
     /// The providers that get its emails.
@@ -35,7 +35,7 @@ pub(crate) struct Route {
 
 impl Situation {
     /// `problems` must be the whole list. `routes` is empty if the chains could not be read.
-    pub(crate) fn new(problems: &[Problem], mut routes: Vec<Route>) -> Self {
+    pub fn new(problems: &[Problem], mut routes: Vec<Route>) -> Self {
         // A chain can stall while its providers still seem to work.
         for stopped in problems.iter().filter(|problem| problem.code == Code::NothingSent) {
             for route in routes.iter_mut().filter(|route| stopped.subject.chain.as_ref() == Some(&route.chain)) {

@@ -11,6 +11,7 @@ use opentelemetry_otlp::{
     MetricExporter, OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, Protocol::HttpBinary, SpanExporter, WithExportConfig,
     WithHttpConfig, WithTonicConfig,
 };
+use postrider_config::{self as config, Pem, ServerVerifier};
 use rustls::{
     ClientConfig,
     crypto::ring,
@@ -20,10 +21,7 @@ use tokio::runtime::Handle;
 use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
 use super::export_settings::{OtlpProtocol, Signal};
-use crate::{
-    config::{self, Pem, ServerVerifier},
-    monitoring::telemetry::log,
-};
+use crate::telemetry::log;
 
 /// The gRPC endpoint if no variable names one.
 const DEFAULT_ENDPOINT: &str = "http://localhost:4317";

@@ -21,20 +21,18 @@ use opentelemetry::{
     trace::{self, Span as _, SpanBuilder, TraceContextExt},
 };
 use opentelemetry_sdk::trace::SdkTracer;
+use postrider_email::{
+    delivery::{Next, Status},
+    message::{MessageId, TraceContext},
+};
+use postrider_primitives::rfc3339;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
 use super::traces::{is_exported, parse};
-use crate::{
-    email::{
-        delivery::{Next, Status},
-        message::{MessageId, TraceContext},
-    },
-    primitives::rfc3339,
-};
 
 /// A shorter wait is a normal part of sending, and gets no span.
-pub(crate) const MIN_WAIT: Duration = Duration::from_millis(250);
+pub const MIN_WAIT: Duration = Duration::from_millis(250);
 
 pub(super) static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 
@@ -44,32 +42,32 @@ tokio::task_local! {
 }
 
 /// Writes spans into the trace of one message.
-pub(crate) struct MessageTrace {
+pub struct MessageTrace {
     id: MessageId,
     parent: Context,
 }
 
 impl MessageTrace {
     /// For children of the span that accepted the message; `None` if the stored context is invalid.
-    pub(crate) fn stored(id: MessageId, context: &TraceContext) -> Option<Self> {
+    pub fn stored(id: MessageId, context: &TraceContext) -> Option<Self> {
         Some(Self { id, parent: Context::new().with_remote_span_context(parse(context)?) })
     }
 
     /// For children of the current span; `None` if there is none, or spans are not exported.
-    pub(crate) fn current(id: MessageId) -> Option<Self> {
+    pub fn current(id: MessageId) -> Option<Self> {
         let parent = is_exported().then(|| Span::current().context())?;
         parent.has_active_span().then_some(Self { id, parent })
     }
 
     /// Writes the span of a wait that began at `start`, by the local clock.
-    pub(crate) fn write_wait(&self, waiting_for: &str, start: SystemTime, duration: Duration) {
+    pub fn write_wait(&self, waiting_for: &str, start: SystemTime, duration: Duration) {
         let Some(tracer) = TRACER.get().filter(|_| duration >= MIN_WAIT) else { return };
         let builder = self.builder("wait", KeyValue::new("postrider.waiting_for", waiting_for.to_owned()));
         builder.with_start_time(start).start_with_context(tracer, &self.parent).end_with_timestamp(start + duration);
     }
 
     /// Writes the span of a final status that no attempt shows. It is an error if the message failed or expired.
-    pub(crate) fn write_end(&self, status: Status, at: SystemTime) {
+    pub fn write_end(&self, status: Status, at: SystemTime) {
         let Some(tracer) = TRACER.get() else { return };
         let builder = self.builder("end", KeyValue::new("postrider.status", status.as_str()));
         let mut span = builder.with_start_time(at).start_with_context(tracer, &self.parent);
@@ -87,7 +85,7 @@ impl MessageTrace {
 }
 
 /// Records the number and the result of the current round.
-pub(crate) fn record_round_result(round: u32, next: &Next) {
+pub fn record_round_result(round: u32, next: &Next) {
     if !is_exported() {
         return;
     }
@@ -102,7 +100,7 @@ pub(crate) fn record_round_result(round: u32, next: &Next) {
 
 /// Runs an attempt, and adds the server of its last request to its span. An attempt can make several requests, and a
 /// span must not have an attribute twice.
-pub(crate) async fn with_server<T>(span: &Span, attempt: impl Future<Output = T>) -> T {
+pub async fn with_server<T>(span: &Span, attempt: impl Future<Output = T>) -> T {
     if !is_exported() {
         return attempt.await;
     }
@@ -117,7 +115,7 @@ pub(crate) async fn with_server<T>(span: &Span, attempt: impl Future<Output = T>
 }
 
 /// Records the server to which the current attempt sends a request. Outside an attempt it does nothing.
-pub(crate) fn record_server(host: &str, port: u16) {
+pub fn record_server(host: &str, port: u16) {
     if is_exported() {
         // A URL has an IPv6 address in brackets.
         let address = KeyValue::new("server.address", host.trim_matches(['[', ']']).to_owned());
@@ -126,7 +124,7 @@ pub(crate) fn record_server(host: &str, port: u16) {
 }
 
 /// Records the response to the request of [`record_server`].
-pub(crate) fn record_http_status(status: u16) {
+pub fn record_http_status(status: u16) {
     if is_exported() {
         let status = KeyValue::new("http.response.status_code", i64::from(status));
         SERVER.try_with(|server| server.borrow_mut().push(status)).ok();

@@ -21,7 +21,7 @@ use tracing_appender::non_blocking::WorkerGuard;
 use uuid::Uuid;
 
 use super::{collector, export_settings::ExportSettings, metrics};
-use crate::monitoring::telemetry::log;
+use crate::telemetry::log;
 
 /// Whether metrics are exported or kept for scraping.
 static HAS_METRIC_READERS: AtomicBool = AtomicBool::new(false);
@@ -154,7 +154,7 @@ fn meter_provider(exporter: Option<MetricExporter>, reader: Option<PrometheusExp
 }
 
 /// Whether metrics are exported or kept for scraping. If not, callers skip the SQL statements that only feed metrics.
-pub(crate) fn has_metric_readers() -> bool {
+pub fn has_metric_readers() -> bool {
     HAS_METRIC_READERS.load(Ordering::Relaxed)
 }
 

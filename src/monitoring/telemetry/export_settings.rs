@@ -1,8 +1,7 @@
 //! Reads OpenTelemetry's environment variables: which signals (traces, metrics) are exported, and by which protocol.
 
+use postrider_config as config;
 use url::Url;
-
-use crate::config;
 
 /// What to do if a collector does not speak gRPC.
 pub(super) const PROTOCOL_HINT: &str = "gRPC is spoken unless OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf is set";

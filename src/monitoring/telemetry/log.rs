@@ -9,6 +9,7 @@ use std::{
 
 use opentelemetry::trace::TraceContextExt;
 use parking_lot::Mutex;
+use postrider_config::LogFormat;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
 use tracing::{
@@ -27,9 +28,8 @@ use tracing_subscriber::{
 };
 
 use super::{export_settings::PROTOCOL_HINT, printable::printable};
-use crate::config::LogFormat;
 
-pub(crate) use super::log_targets::{Target, debug, error, info, info_span, target, warn};
+pub use super::log_targets::{Target, debug, error, info, info_span, target, warn};
 
 /// The fields of a span that log lines carry, each with its name in the log.
 const CONTEXT_FIELDS: [(&str, &str); 6] = [

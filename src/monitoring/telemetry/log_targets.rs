@@ -3,8 +3,8 @@
 //! Operators name targets in their filters, so a target stays the same when its module moves. It is computed at compile
 //! time, so filters, log lines and traces all see the same one.
 
-/// Modules and their targets. The longest row that matches applies, and a submodule adds the rest of its path. A module
-/// without a row has `postrider::` and its path.
+/// Modules, by their paths in `src`, and their targets. The longest row that matches applies, and a submodule adds the
+/// rest of its path. A module without a row has `postrider::` and its path.
 const TARGETS: &[(&str, &str)] = &[
     ("devtools::sandbox", "postrider::sandbox"),
     ("app::services", "postrider::app::cell"),
@@ -51,72 +51,79 @@ const TARGETS: &[(&str, &str)] = &[
 ];
 
 /// The target of the calling module. With a name, it is the target of a single line that has the row `module::name`.
+#[macro_export]
 macro_rules! target {
     ($($name:literal)?) => {{
-        const TARGET: &$crate::monitoring::telemetry::log::Target =
-            &$crate::monitoring::telemetry::log::Target::of(concat!(module_path!() $(, "::", $name)?));
+        const TARGET: &$crate::telemetry::log::Target =
+            &$crate::telemetry::log::Target::of(concat!(module_path!() $(, "::", $name)?));
         const TEXT: &str = TARGET.as_str();
         TEXT
     }};
 }
 
 /// Like [`tracing::error!`], with the target of the calling module.
+#[macro_export]
 macro_rules! error_with_target {
     ($($arguments:tt)+) => {
-        tracing::error!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+        tracing::error!(target: $crate::telemetry::log::target!(), $($arguments)+)
     };
 }
 
 /// Like [`tracing::warn!`], with the target of the calling module.
+#[macro_export]
 macro_rules! warn_with_target {
     ($($arguments:tt)+) => {
-        tracing::warn!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+        tracing::warn!(target: $crate::telemetry::log::target!(), $($arguments)+)
     };
 }
 
 /// Like [`tracing::info!`], with the target of the calling module.
+#[macro_export]
 macro_rules! info_with_target {
     ($($arguments:tt)+) => {
-        tracing::info!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+        tracing::info!(target: $crate::telemetry::log::target!(), $($arguments)+)
     };
 }
 
 /// Like [`tracing::debug!`], with the target of the calling module.
+#[macro_export]
 macro_rules! debug_with_target {
     ($($arguments:tt)+) => {
-        tracing::debug!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+        tracing::debug!(target: $crate::telemetry::log::target!(), $($arguments)+)
     };
 }
 
 /// Like [`tracing::info_span!`], with the target of the calling module.
+#[macro_export]
 macro_rules! info_span_with_target {
     ($($arguments:tt)+) => {
-        tracing::info_span!(target: $crate::monitoring::telemetry::log::target!(), $($arguments)+)
+        tracing::info_span!(target: $crate::telemetry::log::target!(), $($arguments)+)
     };
 }
 
 // The macros get their names here, because a macro that is defined as `warn` conflicts with the attribute.
-pub(crate) use debug_with_target as debug;
-pub(crate) use error_with_target as error;
-pub(crate) use info_span_with_target as info_span;
-pub(crate) use info_with_target as info;
-pub(crate) use target;
-pub(crate) use warn_with_target as warn;
+pub use debug_with_target as debug;
+pub use error_with_target as error;
+pub use info_span_with_target as info_span;
+pub use info_with_target as info;
+pub use target;
+pub use warn_with_target as warn;
 
 /// A longer target does not compile.
 const MAX_TARGET_BYTES: usize = 128;
 
 /// A target in a buffer of fixed size, since a constant cannot allocate.
-pub(crate) struct Target {
+pub struct Target {
     bytes: [u8; MAX_TARGET_BYTES],
     length: usize,
 }
 
 impl Target {
-    /// The target of a module, which is named as by `module_path!`.
-    pub(crate) const fn of(module_path: &str) -> Self {
-        let (mut start, mut rest) = module_path.split_at("postrider::".len());
-        let path = rest;
+    /// The target of a module, which is named as by `module_path!`: `postrider_store::outbox`.
+    pub const fn of(module_path: &str) -> Self {
+        let (_, path) = module_path.split_at("postrider_".len());
+        let mut start = "postrider::";
+        let mut rest = path;
         let mut index = 0;
         while index < TARGETS.len() {
             let (module, target) = TARGETS[index];
@@ -133,7 +140,7 @@ impl Target {
         target
     }
 
-    pub(crate) const fn as_str(&self) -> &str {
+    pub const fn as_str(&self) -> &str {
         match str::from_utf8(self.bytes.split_at(self.length).0) {
             Ok(text) => text,
             Err(_) => panic!("a target is made of whole strings"),
@@ -165,6 +172,9 @@ mod tests {
 
     use super::*;
 
+    /// The folder of all crates. A test runs in the folder of its own.
+    const SOURCES: &str = "../../src";
+
     #[test]
     fn a_module_has_the_target_of_its_longest_row() {
         for (module, target) in [
@@ -177,7 +187,7 @@ mod tests {
             ("store::outbox::retention::ownership", "postrider::outbox::retention"),
             ("monitoring::telemetry::collector", "opentelemetry_http"),
         ] {
-            assert_eq!(Target::of(&format!("postrider::{module}")).as_str(), target);
+            assert_eq!(Target::of(&format!("postrider_{module}")).as_str(), target);
         }
     }
 
@@ -185,16 +195,17 @@ mod tests {
     #[test]
     fn the_modules_that_log_have_the_released_targets() {
         let mut targets = BTreeSet::new();
-        for file in rust_files(Path::new("src")) {
+        for file in rust_files(Path::new(SOURCES)) {
             let source = fs::read_to_string(&file).unwrap();
             let macros = ["error", "warn", "info", "debug", "info_span", "target"];
             if macros.iter().any(|name| source.contains(&format!("log::{name}!("))) && !file.ends_with(file!()) {
-                let path = file.strip_prefix("src").unwrap().with_extension("");
-                let module = path.to_str().unwrap().trim_end_matches("/mod").replace('/', "::");
-                targets.insert(Target::of(&format!("postrider::{module}")).as_str().to_owned());
+                let path = file.strip_prefix(SOURCES).unwrap().with_extension("");
+                let module =
+                    path.to_str().unwrap().trim_end_matches("/mod").trim_end_matches("/lib").replace('/', "::");
+                targets.insert(Target::of(&format!("postrider_{module}")).as_str().to_owned());
             }
         }
-        let released = fs::read_to_string("tests/golden/log_targets.txt").unwrap();
+        let released = include_str!("../../../tests/golden/log_targets.txt");
         let released: BTreeSet<String> = released.lines().map(str::to_owned).collect();
         assert_eq!(targets.symmetric_difference(&released).collect::<Vec<_>>(), [] as [&String; 0]);
     }
@@ -210,7 +221,7 @@ mod tests {
     #[test]
     fn every_row_names_a_module() {
         for (module, _) in TARGETS {
-            let path = Path::new("src").join(module.trim_end_matches("::postpone").replace("::", "/"));
+            let path = Path::new(SOURCES).join(module.trim_end_matches("::postpone").replace("::", "/"));
             assert!(path.is_dir() || path.with_extension("rs").is_file(), "{module}");
         }
     }

@@ -19,7 +19,7 @@ mod collector;
 mod delivery_spans;
 mod export;
 mod export_settings;
-pub(crate) mod log;
+pub mod log;
 mod log_output;
 mod log_targets;
 mod metrics;
@@ -36,6 +36,7 @@ use std::{
 };
 
 use opentelemetry::trace::TracerProvider;
+use postrider_config::{self as config, LogFormat};
 use tracing::Subscriber;
 use tracing_subscriber::{
     EnvFilter, Layer, Registry,
@@ -52,38 +53,25 @@ use self::{
     export_settings::ExportSettings,
     log::{LogFormatter, RateLimitFilter, SpanFields, exported_spans_filter, store_retries_filter},
 };
-use crate::config::{self, LogFormat};
-pub(crate) use delivery_spans::{
-    MIN_WAIT, MessageTrace, record_http_status, record_round_result, record_server, with_server,
+pub use delivery_spans::{MIN_WAIT, MessageTrace, record_http_status, record_round_result, record_server, with_server};
+pub use export::{TelemetryGuard, has_metric_readers};
+pub use metrics::{
+    CallTimer, CheckGauges, OutboxGauges, PoolUsage, ProblemGauges, ProblemLabels, ProviderGauges, SourceGauges,
+    TEXT_FORMAT, UnreportedMessages, WebhookBacklog, WebhookGauges, count_accepted, count_bounce, count_circuit_change,
+    count_claim, count_content_failure, count_delivery_events, count_duplicate, count_event_requests, count_failover,
+    count_group_commit, count_late_outcome, count_lease_lost, count_refusal, count_reload, count_sent, count_settle,
+    count_source_refusal, count_submission_reply, count_suppressed_message, count_suppressed_recipient,
+    count_unsigned_requests, count_webhook_attempts, init_circuit_change_counters, init_source_refusal_counters,
+    init_suppression_counters, metrics_text, observe_checks, observe_connections, observe_content_store,
+    observe_database, observe_problems, observe_providers, observe_reloads, observe_send_slots, observe_sources,
+    observe_submission_sessions, record_attempt, record_content_request, record_delivery, record_provider_added,
+    record_provider_removed, record_statement,
 };
-pub(crate) use export::{TelemetryGuard, has_metric_readers};
-pub(crate) use metrics::{
-    CallTimer, PoolUsage, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change, count_claim,
-    count_delivery_events, count_event_requests, count_group_commit, count_late_outcome, count_lease_lost, count_sent,
-    count_settle, observe_connections, observe_database, observe_providers, observe_send_slots, record_attempt,
-    record_delivery, record_statement,
-};
-pub(crate) use metrics::{CheckGauges, observe_checks};
-pub use metrics::{OutboxGauges, count_failover, metrics_text};
-pub(crate) use metrics::{ProblemGauges, ProblemLabels, observe_problems};
-pub(crate) use metrics::{
-    SourceGauges, count_source_refusal, count_unsigned_requests, init_source_refusal_counters, observe_sources,
-};
-pub(crate) use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
-pub(crate) use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
-pub(crate) use metrics::{count_content_failure, observe_content_store, record_content_request};
-pub(crate) use metrics::{
-    count_reload, init_circuit_change_counters, observe_reloads, record_provider_added, record_provider_removed,
-};
-pub(crate) use metrics::{count_submission_reply, observe_submission_sessions};
-pub(crate) use metrics::{count_suppressed_message, count_suppressed_recipient, init_suppression_counters};
-pub(crate) use printable::printable;
-pub(crate) use traces::is_exported;
+pub use printable::printable;
 pub use traces::{
-    attempt_span, context_for_new_message, end_attempt, end_round, record_skips, round_span, server_span, trace_id,
-    traceparent,
+    attempt_span, context_for_new_message, end_attempt, end_round, is_exported, record_provider_reply, record_skips,
+    round_span, server_span, submission_span, trace_id, traceparent, valid_context,
 };
-pub(crate) use traces::{record_provider_reply, submission_span, valid_context};
 
 /// Logs each panic as one line with its location, and with a backtrace if `RUST_BACKTRACE` asks for it. The text of the
 /// panic is left out: it may quote the content of a message.
@@ -124,7 +112,7 @@ pub fn init(settings: &config::Telemetry, web: &config::Web) -> Result<Telemetry
 
 /// Like [`init`] with the default settings, but log lines are discarded unless `RUST_LOG` is set. The benchmark uses
 /// it, so that spans cost as much as in a running service while the benchmark's output stays readable.
-pub(crate) fn init_without_output() -> Result<TelemetryGuard, InitError> {
+pub fn init_without_output() -> Result<TelemetryGuard, InitError> {
     let is_wanted = env::var_os("RUST_LOG").is_some_and(|filter| !filter.is_empty());
     let output = if is_wanted { BoxMakeWriter::new(io::stderr) } else { BoxMakeWriter::new(io::sink) };
     init_with(&config::Telemetry::default(), &config::Web::default(), output)
@@ -171,7 +159,7 @@ fn init_with(
 static LOG_FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
 
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
-pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
+pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
     let new_filter = log_filter(settings)?;
     let log_level = new_filter.to_string();
     if let Some(level) = LOG_FILTER.get()
@@ -185,7 +173,7 @@ pub(crate) fn change_level(settings: &config::Telemetry) -> Result<(), InitError
 
 /// Checks the log filter, which `RUST_LOG` overrides, and returns the warnings that [`init`] would log. Exports
 /// nothing.
-pub(crate) fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
+pub fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
     log_filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());
     drop(Exporters::new(&mut export));

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 /// Escapes each character that a terminal would interpret, for example as `\u009b`. Line feeds are kept.
 ///
 /// JSON and TOML strings use the same escape syntax, so a JSON or TOML document keeps its meaning.
-pub(crate) fn printable(text: &str) -> Cow<'_, str> {
+pub fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(is_terminal_control) {
         return Cow::Borrowed(text);
     }

@@ -11,17 +11,15 @@ use opentelemetry::{
     Context, KeyValue,
     trace::{SpanContext, SpanId, TraceContextExt, TraceFlags, TraceId, TraceState},
 };
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, ProviderName, Round, Skip},
+    message::{ClientId, Message, TraceContext},
+};
+use postrider_primitives::rfc3339;
 use tracing::{Span, field};
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
-use crate::{
-    email::{
-        delivery::{Outcome, OutcomeClass, ProviderName, Round, Skip},
-        message::{ClientId, Message, TraceContext},
-    },
-    monitoring::telemetry::log,
-    primitives::rfc3339,
-};
+use crate::telemetry::log;
 
 /// The longest `tracestate` that is accepted. The W3C standard asks vendors to propagate at least this many characters.
 const MAX_TRACESTATE_BYTES: usize = 512;
@@ -36,7 +34,7 @@ pub(super) fn configure(is_exported: bool, is_propagated: bool) {
     IS_PROPAGATED.store(is_propagated, Ordering::Relaxed);
 }
 
-pub(crate) fn is_exported() -> bool {
+pub fn is_exported() -> bool {
     IS_EXPORTED.load(Ordering::Relaxed)
 }
 
@@ -58,7 +56,7 @@ pub fn context_for_new_message(headers: &HeaderMap) -> TraceContext {
 }
 
 /// Returns the context to store for a caller that gave this one without a call; `None` if it is invalid.
-pub(crate) fn valid_context(context: &TraceContext) -> Option<TraceContext> {
+pub fn valid_context(context: &TraceContext) -> Option<TraceContext> {
     parse(context).filter(|_| is_propagated()).as_ref().map(to_stored_context)
 }
 
@@ -173,7 +171,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
 /// The span of an email that is submitted by SMTP, from its final dot to the reply. It begins a trace.
 ///
 /// Its empty fields are recorded later, as in a [`server_span`]. The field `code` gets the SMTP reply code.
-pub(crate) fn submission_span(client: &ClientId) -> Span {
+pub fn submission_span(client: &ClientId) -> Span {
     log::info_span!(
         parent: None,
         "submission",
@@ -252,7 +250,7 @@ pub fn record_skips(span: &Span, skipped: &[Skip]) {
 
 /// Adds an event to the current attempt: the provider replied with this code. `stage` names the event: it is a step of
 /// the SMTP dialogue, or `http.response`.
-pub(crate) fn record_provider_reply(stage: &'static str, code: u16) {
+pub fn record_provider_reply(stage: &'static str, code: u16) {
     if is_exported() {
         Span::current().add_event(stage, vec![KeyValue::new("code", i64::from(code))]);
     }

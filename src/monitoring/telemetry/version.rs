@@ -16,7 +16,7 @@ pub fn set_commit(commit: &str) {
 }
 
 /// The version, with the commit if it is known: `0.4.0 (0123456789ab)`.
-pub(crate) fn text() -> &'static str {
+pub fn text() -> &'static str {
     TEXT.get().map_or(NUMBER, String::as_str)
 }
 

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::monitoring::wording;
+use crate::wording;
 
 /// How many subjects are named.
 const MAX_SHOWN: usize = 5;
@@ -17,7 +17,7 @@ const MAX_TIME: Duration = Duration::from_secs(5);
 
 /// How often each subject occurs. Subjects that differ only in their numbers count as one. No `Debug`, since it has
 /// subjects.
-pub(crate) struct SubjectCounts {
+pub struct SubjectCounts {
     /// For each subject without its digits: the newest such subject, the count, and whether the numbers differ.
     groups: BTreeMap<String, (String, u64, bool)>,
     total: u64,
@@ -25,12 +25,14 @@ pub(crate) struct SubjectCounts {
     is_partial: bool,
 }
 
-impl SubjectCounts {
-    pub(crate) fn new() -> Self {
+impl Default for SubjectCounts {
+    fn default() -> Self {
         Self { groups: BTreeMap::new(), total: 0, started_at: Instant::now(), is_partial: false }
     }
+}
 
-    pub(crate) fn add(&mut self, subjects: impl Iterator<Item = String>) {
+impl SubjectCounts {
+    pub fn add(&mut self, subjects: impl Iterator<Item = String>) {
         for subject in subjects {
             let key = subject.replace(|c: char| c.is_ascii_digit(), "");
             let (example, count, varies) = self.groups.entry(key).or_insert_with(|| (subject.clone(), 0, false));
@@ -41,13 +43,13 @@ impl SubjectCounts {
     }
 
     /// Call this if more messages follow. Returns whether to leave them out.
-    pub(crate) fn stop_at_limit(&mut self) -> bool {
+    pub fn stop_at_limit(&mut self) -> bool {
         self.is_partial = self.total >= MAX_MESSAGES || self.started_at.elapsed() >= MAX_TIME;
         self.is_partial
     }
 
     /// The count and the text of each row, the most frequent subject first.
-    pub(crate) fn rows(&self) -> Vec<[String; 2]> {
+    pub fn rows(&self) -> Vec<[String; 2]> {
         let mut groups = Vec::from_iter(self.groups.values());
         groups.sort_by_key(|(_, count, _)| Reverse(*count));
         let (shown, others) = groups.split_at(groups.len().min(MAX_SHOWN));
@@ -74,7 +76,7 @@ mod tests {
 
     #[test]
     fn subjects_that_differ_in_numbers_count_as_one() {
-        let mut counts = SubjectCounts::new();
+        let mut counts = SubjectCounts::default();
         let subjects = ["Invoice 7", "Reminder 10", "Reminder 9", "Reminder 8", "Invoice 7", "", "a", "b", "c", "d"];
         counts.add(subjects.into_iter().map(str::to_owned));
         let rows = Vec::from_iter(counts.rows().iter().map(|row| row.join(" ")));

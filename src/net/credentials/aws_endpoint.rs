@@ -1,21 +1,19 @@
 //! Finds the URL of an AWS service from the region and from the environment variables that the AWS SDKs read.
 
+use postrider_config::AwsPartition;
 use reqwest::Url;
 
-use crate::{
-    config::AwsPartition,
-    net::outbound::{SettingsError, parse_url},
-};
+use crate::outbound::{SettingsError, parse_url};
 
 /// A service that Postrider calls.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum AwsService {
+pub enum AwsService {
     Ses,
     Sts,
 }
 
 /// Reads an environment variable. An empty value counts as not set.
-pub(crate) fn environment(name: &str) -> Option<String> {
+pub fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
@@ -27,7 +25,7 @@ pub(crate) fn is_true(value: Option<String>) -> bool {
 impl AwsService {
     /// Returns the endpoint URL from the environment if one is set, and otherwise the service's default URL in the
     /// region. `variable` looks up an environment variable.
-    pub(crate) fn url(self, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Url, SettingsError> {
+    pub fn url(self, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Url, SettingsError> {
         let service_variable = match self {
             Self::Ses => "AWS_ENDPOINT_URL_SESV2",
             Self::Sts => "AWS_ENDPOINT_URL_STS",

@@ -3,17 +3,15 @@
 use std::sync::Arc;
 
 use aws_credential_types::Credentials;
+use postrider_config::{ApiProvider, ContentStoreSettings, SesAccount};
+use postrider_email::delivery::ProviderName;
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::{CredentialCache, CredentialError, aws_endpoint::environment, aws_role::RoleKeys};
-use crate::{
-    config::{ApiProvider, ContentStoreSettings, SesAccount},
-    email::delivery::ProviderName,
-    net::outbound::{ClientOptions, SettingsError, api_key},
-};
+use crate::outbound::{ClientOptions, SettingsError, api_key};
 
 /// The keys of an account at Amazon SES, or of the content store.
-pub(crate) struct AwsKeys(Keys);
+pub struct AwsKeys(Keys);
 
 enum Keys {
     Fixed(Arc<Credentials>),
@@ -21,11 +19,7 @@ enum Keys {
 }
 
 impl AwsKeys {
-    pub(crate) fn for_ses(
-        name: &ProviderName,
-        settings: &ApiProvider,
-        account: &SesAccount,
-    ) -> Result<Self, SettingsError> {
+    pub fn for_ses(name: &ProviderName, settings: &ApiProvider, account: &SesAccount) -> Result<Self, SettingsError> {
         let Some(role) = account.role else {
             return Self::fixed(account.access_key_id.as_deref(), api_key(settings)?, account.session_token.as_ref());
         };
@@ -33,7 +27,7 @@ impl AwsKeys {
         Ok(Self(Keys::Role(CredentialCache::new(name.clone(), keys))))
     }
 
-    pub(crate) fn for_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
+    pub fn for_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
         let ContentStoreSettings { access_key_id, key, session_token, role, timeout, ca_file, .. } = settings;
         let Some(role) = role else {
             let key = key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))?;
@@ -57,7 +51,7 @@ impl AwsKeys {
     }
 
     /// Returns the current keys. A role's keys are requested and renewed as needed.
-    pub(crate) async fn get(&self) -> Result<Arc<Credentials>, CredentialError> {
+    pub async fn get(&self) -> Result<Arc<Credentials>, CredentialError> {
         match &self.0 {
             Keys::Fixed(keys) => Ok(keys.clone()),
             Keys::Role(keys) => keys.get().await,
@@ -65,7 +59,7 @@ impl AwsKeys {
     }
 
     /// Discards the cached keys of a role, so that the next `get` requests keys again. Does nothing for fixed keys.
-    pub(crate) fn forget(&self) {
+    pub fn forget(&self) {
         if let Keys::Role(keys) = &self.0 {
             keys.forget_current();
         }

@@ -12,6 +12,7 @@ use std::{
 };
 
 use aws_credential_types::Credentials;
+use postrider_config::{self as config, AwsRole};
 use quick_xml::{Reader, events::Event};
 use reqwest::{
     Method, Url,
@@ -26,9 +27,8 @@ use super::{
     aws_endpoint::{AwsService, is_true},
     token_server::Server,
 };
-use crate::{
-    config::{self, AwsRole},
-    net::outbound::{ApiResponse, ClientOptions, Request, SettingsError, append_path, parse_url, proxy::require_https},
+use crate::outbound::{
+    ApiResponse, ClientOptions, Request, SettingsError, append_path, parse_url, proxy::require_https,
 };
 
 /// The instance metadata service.

@@ -3,56 +3,53 @@
 //! All connections of a provider share one credential. It is renewed well before it expires, while messages still use
 //! it. Each source of credentials implements [`Issuer`].
 
-pub(crate) mod aws_endpoint;
+pub mod aws_endpoint;
 mod aws_keys;
 mod aws_role;
-pub(crate) mod oauth;
+pub mod oauth;
 mod token_server;
 
-pub(crate) use aws_keys::AwsKeys;
+pub use aws_keys::AwsKeys;
 
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    message::RecipientIndex,
+};
+use postrider_monitoring::telemetry::log;
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 
-use crate::{
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-        message::RecipientIndex,
-    },
-    monitoring::telemetry::log,
-};
-
-pub(crate) trait Issuer: Send + Sync + 'static {
+pub trait Issuer: Send + Sync + 'static {
     type Credential: Send + Sync + 'static;
 
     /// Requests a credential. Must time out by itself, since a message waits for it.
     fn issue(&self) -> impl Future<Output = Result<IssuedCredential<Self::Credential>, CredentialError>> + Send;
 }
 
-pub(crate) struct IssuedCredential<T> {
+pub struct IssuedCredential<T> {
     pub(crate) credential: T,
     pub(crate) lifetime: Duration,
 }
 
 /// Why there is no credential. The message was not sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct CredentialError {
+pub struct CredentialError {
     /// What this says about the provider, which cannot be used without a credential.
-    pub(crate) signal: ProviderSignal,
+    pub signal: ProviderSignal,
     /// Which server refused the credential and why, without secrets.
-    pub(crate) cause: HealthCause,
+    pub cause: HealthCause,
 }
 
 impl CredentialError {
     /// Our account is misconfigured, so a retry does not help.
-    pub(crate) fn refused(cause_text: &str) -> Self {
+    pub fn refused(cause_text: &str) -> Self {
         Self::new(ProviderSignal::Misconfigured, cause_text)
     }
 
     /// The credential may be issued later.
-    pub(crate) fn failing(cause_text: &str) -> Self {
+    pub fn failing(cause_text: &str) -> Self {
         Self::new(ProviderSignal::Failing { retry_after: None }, cause_text)
     }
 
@@ -67,11 +64,11 @@ impl CredentialError {
     }
 
     /// Who refused the credential and why, without secrets.
-    pub(crate) fn cause(&self) -> &str {
+    pub fn cause(&self) -> &str {
         self.cause.as_str()
     }
 
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         let (class, scope) = match self.signal {
             ProviderSignal::Misconfigured => (OutcomeClass::Misconfigured, OutcomeScope::Account),
             ProviderSignal::Cooldown { .. } => (OutcomeClass::Throttled, OutcomeScope::Provider),
@@ -80,13 +77,13 @@ impl CredentialError {
         Verdict::new(class, scope, "credentials", self.cause.as_str())
     }
 
-    pub(crate) fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
+    pub fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
         Outcome::uniform(recipients, &self.verdict(), self.signal).with_cause(self.cause.clone())
     }
 }
 
 /// The current credential of a provider, renewed as needed.
-pub(crate) struct CredentialCache<I: Issuer> {
+pub struct CredentialCache<I: Issuer> {
     provider: ProviderName,
     issuer: I,
     cached: Mutex<Option<CachedCredential<I::Credential>>>,
@@ -109,12 +106,12 @@ struct FailedRenewal {
 
 impl<I: Issuer> CredentialCache<I> {
     /// Creates an empty cache. The first credential is requested on first use.
-    pub(crate) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
+    pub fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
         Arc::new(Self { provider, issuer, cached: Mutex::default(), renewal: Arc::default() })
     }
 
     /// The credential to use. One that is due for renewal is still returned, and renewed in the background.
-    pub(crate) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
+    pub async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
         let requested_at = Instant::now();
         if let Some((credential, is_due)) = self.usable_credential() {
             if is_due && let Ok(last_failure) = self.renewal.clone().try_lock_owned() {
@@ -134,13 +131,13 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// The credential in use, without requesting one.
-    pub(crate) fn current(&self) -> Option<Arc<I::Credential>> {
+    pub fn current(&self) -> Option<Arc<I::Credential>> {
         self.usable_credential().map(|(credential, _)| credential)
     }
 
     /// Renews the credential even if it is not due. If the issuer refuses while the previous credential is still valid,
     /// the account is not marked as misconfigured, because messages can still be sent.
-    pub(crate) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
+    pub async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
         let last_failure = self.renewal.clone().lock_owned().await;
         match self.renew_in_task(last_failure).await {
             Err(reason) if self.usable_credential().is_some() && reason.signal == ProviderSignal::Misconfigured => {
@@ -151,12 +148,12 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// Stops using a credential that the provider refused.
-    pub(crate) fn forget(&self, refused: &Arc<I::Credential>) {
+    pub fn forget(&self, refused: &Arc<I::Credential>) {
         self.cached.lock().take_if(|cached| Arc::ptr_eq(&cached.credential, refused));
     }
 
     /// Stops using the current credential.
-    pub(crate) fn forget_current(&self) {
+    pub fn forget_current(&self) {
         *self.cached.lock() = None;
     }
 

@@ -11,6 +11,7 @@ use std::{
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use parking_lot::Mutex;
+use postrider_config::OAuth;
 use reqwest::{
     Url,
     header::{ACCEPT, HeaderName, HeaderValue},
@@ -20,10 +21,7 @@ use serde_json::Value;
 use url::form_urlencoded;
 
 use super::{CredentialCache, CredentialError, IssuedCredential, Issuer, token_server::Server};
-use crate::{
-    config::OAuth,
-    net::outbound::{ApiResponse, ClientOptions, Request, SettingsError, authorization_header, parse_url},
-};
+use crate::outbound::{ApiResponse, ClientOptions, Request, SettingsError, authorization_header, parse_url};
 
 /// The longest wait for a response of the token server.
 const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,7 +36,7 @@ enum ClientLogin {
     Basic,
 }
 
-pub(crate) struct TokenServer {
+pub struct TokenServer {
     server: Server,
     url: Url,
     /// The client id and secret, as form fields and as a header.
@@ -55,7 +53,7 @@ pub(crate) struct TokenServer {
 impl TokenServer {
     /// The token server in the settings, if there is one. An error names a setting without its table, such as
     /// `client_id`. Callers add the prefix `oauth`.
-    pub(crate) fn new(settings: &OAuth, options: ClientOptions<'_>) -> Result<Option<Self>, SettingsError> {
+    pub fn new(settings: &OAuth, options: ClientOptions<'_>) -> Result<Option<Self>, SettingsError> {
         let OAuth { token_url, client_id, client_secret, scope, audience, refresh_token } = settings;
         let Some(url) = token_url else { return Ok(None) };
         let missing = |setting| SettingsError::new(setting, "is missing");
@@ -149,7 +147,7 @@ impl TokenServer {
 
 impl CredentialCache<TokenServer> {
     /// Adds an access token to a request.
-    pub(crate) async fn authorize(self: &Arc<Self>, mut request: Request) -> Result<Request, CredentialError> {
+    pub async fn authorize(self: &Arc<Self>, mut request: Request) -> Result<Request, CredentialError> {
         let header = authorization_header("Bearer", "token", &*self.get().await?);
         let (name, value) = header.map_err(|_| CredentialError::refused("the token is invalid in a header"))?;
         request.headers.insert(name, value);

@@ -1,12 +1,10 @@
 //! A server that issues credentials over HTTP.
 
+use postrider_email::delivery::ProviderSignal;
 use tokio::time::Instant;
 
 use super::CredentialError;
-use crate::{
-    email::delivery::ProviderSignal,
-    net::outbound::{ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError},
-};
+use crate::outbound::{ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError};
 
 pub(super) struct Server {
     /// Its name in error messages, such as "the token server".

@@ -13,30 +13,30 @@ use std::{
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use memchr::memmem;
+use postrider_primitives::sha256;
 use reqwest::header::HeaderValue;
 use serde::Serialize;
 
 use super::CallProgress;
-use crate::primitives::sha256;
 
-pub(crate) struct MultipartForm {
+pub struct MultipartForm {
     boundary: String,
     pieces: Vec<Piece>,
 }
 
 impl MultipartForm {
     /// No field may contain the boundary, which must consist of ASCII letters, digits and `-`.
-    pub(crate) fn new(boundary: String) -> Self {
+    pub fn new(boundary: String) -> Self {
         Self { boundary, pieces: Vec::new() }
     }
 
-    pub(crate) fn field(self, name: &str, value: &str) -> Self {
+    pub fn field(self, name: &str, value: &str) -> Self {
         let headers = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
         self.push_part(format!("{headers}\r\n\r\n{value}\r\n").into(), None)
     }
 
     /// Adds a file, which is sent as it is.
-    pub(crate) fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
+    pub fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
         let disposition = format!("form-data; name=\"{}\"; filename=\"{}\"", escape(name), escape(filename));
         let boundary = &self.boundary;
         let headers =
@@ -45,7 +45,7 @@ impl MultipartForm {
     }
 
     /// Ends the form. Returns the value of the Content-Type header, and the body.
-    pub(crate) fn finish(self) -> (HeaderValue, RequestBody) {
+    pub fn finish(self) -> (HeaderValue, RequestBody) {
         let content_type = HeaderValue::from_str(&format!("multipart/form-data; boundary={}", self.boundary));
         let end = format!("--{}--\r\n", self.boundary);
         let body = RequestBody::new(self.push_part(end.into(), None).pieces);
@@ -70,7 +70,7 @@ fn escape(name: &str) -> String {
 const CHUNK_BYTES: usize = 48 * 1024;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Piece {
+pub enum Piece {
     /// Sent as it is.
     Plain(Bytes),
     /// Sent in base64 (RFC 4648, section 4).
@@ -89,7 +89,7 @@ impl Piece {
 
 /// The body of a request, whose length is known before it is sent.
 #[derive(Debug)]
-pub(crate) struct RequestBody {
+pub struct RequestBody {
     pieces: VecDeque<Piece>,
     end: Option<BodyEnd>,
 }
@@ -97,18 +97,18 @@ pub(crate) struct RequestBody {
 /// Decides once whether the connection gets the last chunk of a body. The connection has a task of its own, which could
 /// otherwise complete a request that counts as not sent. Dropping any clone withholds the chunk.
 #[derive(Clone, Debug)]
-pub(crate) struct BodyEnd(Arc<OnceLock<BodyProgress>>, CallProgress);
+pub struct BodyEnd(Arc<OnceLock<BodyProgress>>, CallProgress);
 
 /// Whether the connection has taken all of a request body. Only then can the server have it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum BodyProgress {
+pub enum BodyProgress {
     Incomplete,
     Complete,
 }
 
 impl BodyEnd {
     /// Lets the connection have the last chunk, unless it is withheld already.
-    pub(crate) fn release(&self) -> BodyProgress {
+    pub fn release(&self) -> BodyProgress {
         *self.0.get_or_init(|| {
             self.1.end_upload();
             BodyProgress::Complete
@@ -116,7 +116,7 @@ impl BodyEnd {
     }
 
     /// Withholds the last chunk, unless it is released already.
-    pub(crate) fn withhold(&self) -> BodyProgress {
+    pub fn withhold(&self) -> BodyProgress {
         *self.0.get_or_init(|| BodyProgress::Incomplete)
     }
 }
@@ -128,7 +128,7 @@ impl Drop for BodyEnd {
 }
 
 impl RequestBody {
-    pub(crate) fn new(pieces: Vec<Piece>) -> Self {
+    pub fn new(pieces: Vec<Piece>) -> Self {
         let pieces = pieces.into_iter().filter(|piece| piece.encoded_len() > 0).collect();
         Self { pieces, end: None }
     }
@@ -139,7 +139,7 @@ impl RequestBody {
     }
 
     /// The SHA-256 of the encoded body, in hexadecimal digits.
-    pub(crate) fn sha256(&self) -> String {
+    pub fn sha256(&self) -> String {
         let mut copy = Self { pieces: self.pieces.clone(), end: None };
         let mut hash = sha256::Hasher::default();
         while let Some(chunk) = copy.next_chunk() {
@@ -149,7 +149,7 @@ impl RequestBody {
     }
 
     /// Has the body tell this call when its upload ends.
-    pub(crate) fn report_to(&mut self, call: &CallProgress) -> BodyEnd {
+    pub fn report_to(&mut self, call: &CallProgress) -> BodyEnd {
         self.end.insert(BodyEnd(Arc::default(), call.clone())).clone()
     }
 
@@ -166,27 +166,29 @@ impl RequestBody {
 
 /// Attachments inside JSON, which are encoded in base64 only while they are sent.
 #[derive(Debug)]
-pub(crate) struct JsonAttachments {
+pub struct JsonAttachments {
     /// The prefix of the placeholders that stand for attachments in the JSON. It is random, so that no text of a
     /// message can contain it.
     prefix: String,
     attachments: Vec<Bytes>,
 }
 
-impl JsonAttachments {
-    pub(crate) fn new() -> Self {
+impl Default for JsonAttachments {
+    fn default() -> Self {
         Self { prefix: format!("content-{:032x}-", rand::random::<u128>()), attachments: Vec::new() }
     }
+}
 
+impl JsonAttachments {
     /// Stores the content of an attachment and returns its placeholder for the JSON.
-    pub(crate) fn placeholder_for(&mut self, content: &Bytes) -> String {
+    pub fn placeholder_for(&mut self, content: &Bytes) -> String {
         self.attachments.push(content.clone());
         // The index always has eight digits, so that no placeholder is a prefix of another.
         format!("{}{:08}", self.prefix, self.attachments.len() - 1)
     }
 
     /// Replaces the placeholders in the JSON by the contents.
-    pub(crate) fn into_body(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
+    pub fn into_body(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
         let mut json = Bytes::from(serde_json::to_vec(json)?);
         let mut pieces = Vec::new();
         while let Some(start) = memmem::find(&json, self.prefix.as_bytes()) {
@@ -269,7 +271,7 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced_by_contents() {
-        let (mut contents, mut sent) = (JsonAttachments::new(), Vec::new());
+        let (mut contents, mut sent) = (JsonAttachments::default(), Vec::new());
         let texts: Vec<String> =
             (0..12).map(|n| contents.placeholder_for(&Bytes::from(vec![n; usize::from(n)]))).collect();
         let json = serde_json::json!({"a": texts[1], "b": [texts[11], texts[0]], "c": "content-0"});

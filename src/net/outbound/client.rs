@@ -13,6 +13,12 @@ use hyper_util::{
     },
     rt::{TokioExecutor, TokioTimer},
 };
+use postrider_config::Pem;
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    message::RecipientIndex,
+};
+use postrider_monitoring::telemetry;
 use reqwest::{
     Body,
     header::{ACCEPT, ACCEPT_ENCODING, HeaderMap, HeaderName, HeaderValue, USER_AGENT},
@@ -29,36 +35,28 @@ use super::{
     socket::CurrentCall,
     tls,
 };
-use crate::{
-    config::Pem,
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-        message::RecipientIndex,
-    },
-    monitoring::telemetry,
-};
 
 /// How long an idle connection is kept. Common servers close an idle connection after 5 seconds or more. We close it
 /// first, so that a request seldom goes out on a connection that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A client whose connections belong to one account.
-pub(crate) struct Client {
+pub struct Client {
     http: legacy::Client<Connector, RequestBody>,
     /// The configured timeout for a complete response.
-    pub(crate) timeout: Duration,
-    pub(crate) connect_timeout: Duration,
-    pub(crate) has_proxy: bool,
+    pub timeout: Duration,
+    pub connect_timeout: Duration,
+    pub has_proxy: bool,
 }
 
 impl Client {
     /// Reads the trusted certificates; opens no connection.
-    pub(crate) fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+    pub fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
         Self::build(options, usize::MAX)
     }
 
     /// A client that opens a connection for each request.
-    pub(crate) fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+    pub fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
         Self::build(options, 0)
     }
 
@@ -76,13 +74,13 @@ impl Client {
     }
 
     /// Sends a request and reads the response, giving up at `deadline`. An incomplete body is not an error.
-    pub(crate) async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
+    pub async fn exchange(&self, request: Request, deadline: Instant) -> Result<ApiResponse, RequestFailure> {
         let timeout = deadline.saturating_duration_since(Instant::now());
         self.upload(request, timeout, deadline, &CallProgress::with_fixed_deadline()).await
     }
 
     /// Like [`Self::exchange`], but gives up after `timeout` too. That time does not run while the upload advances.
-    pub(crate) async fn upload(
+    pub async fn upload(
         &self,
         request: Request,
         timeout: Duration,
@@ -149,7 +147,7 @@ fn default_headers() -> [(HeaderName, HeaderValue); 3] {
 /// Returns a builder for a reqwest client that follows the same rules as [`Client`].
 ///
 /// Ignores proxies in the environment: only the settings say where requests go.
-pub(crate) fn http_client_builder(ca_file: Option<&Pem>) -> Result<reqwest::ClientBuilder, SettingsError> {
+pub fn http_client_builder(ca_file: Option<&Pem>) -> Result<reqwest::ClientBuilder, SettingsError> {
     Ok(reqwest::Client::builder()
         .tls_backend_preconfigured(tls::with_http1(tls::client_config(ca_file, None)?))
         .http1_only()
@@ -172,7 +170,7 @@ enum FailedStep {
 
 /// Why a request got no response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RequestFailure {
+pub enum RequestFailure {
     /// The connection failed or broke.
     Broken {
         /// The short error code for the verdict, such as `dns` or `tls`.
@@ -191,7 +189,7 @@ pub(crate) enum RequestFailure {
 }
 
 impl RequestFailure {
-    pub(crate) fn from_reqwest(error: &reqwest::Error) -> Self {
+    pub fn from_reqwest(error: &reqwest::Error) -> Self {
         let step = if error.is_dns() {
             FailedStep::Resolve
         } else if !error.is_connect() {
@@ -249,13 +247,13 @@ impl RequestFailure {
 
     /// Returns the signal and the `HealthCause` (a short reason that is safe to log), for a failed request that carried
     /// no message.
-    pub(crate) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
+    pub fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
         let outcome = self.outcome(&[], BodyProgress::Incomplete);
         (outcome.signal, outcome.cause)
     }
 
     /// Converts the failure to the outcome of an attempt. It is unknown if the server may have the whole body.
-    pub(crate) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
+    pub fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
         let failing = ProviderSignal::Failing { retry_after: None };
         let timed_out =
             ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));

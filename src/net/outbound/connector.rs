@@ -14,6 +14,7 @@ use hyper_util::{
     client::legacy::connect::{Connected, Connection, HttpConnector, dns::GaiResolver, proxy::Tunnel},
     rt::TokioIo,
 };
+use postrider_config::{self as config, ApiProvider, Pem};
 use rustls_pki_types::ServerName;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -24,20 +25,19 @@ use super::{
     proxy::Proxy,
     tls::{self, with_http1},
 };
-use crate::config::{self, ApiProvider, Pem};
 
 pub(super) static PRODUCT: HeaderValue = HeaderValue::from_static(concat!("postrider/", env!("CARGO_PKG_VERSION")));
 
 #[derive(Clone, Copy)]
-pub(crate) struct ClientOptions<'a> {
-    pub(crate) connect_timeout: Duration,
+pub struct ClientOptions<'a> {
+    pub connect_timeout: Duration,
     /// The longest wait for the complete response, not counting an upload that advances.
-    pub(crate) timeout: Duration,
+    pub timeout: Duration,
     /// Certificates that are trusted in addition to the public ones.
-    pub(crate) ca_file: Option<&'a Pem>,
+    pub ca_file: Option<&'a Pem>,
     /// Our client certificate and its private key.
-    pub(crate) identity: Option<(&'a Pem, &'a Pem)>,
-    pub(crate) proxy: Option<&'a config::Proxy>,
+    pub identity: Option<(&'a Pem, &'a Pem)>,
+    pub proxy: Option<&'a config::Proxy>,
 }
 
 impl<'a> From<&'a ApiProvider> for ClientOptions<'a> {

@@ -2,26 +2,25 @@
 //!
 //! Provider adapters, webhooks, the content store and the requests for credentials all use them.
 
-pub(crate) mod body;
+pub mod body;
 mod client;
 mod connector;
 mod progress;
-pub(crate) mod proxy;
+pub mod proxy;
 mod reply_timeout;
 mod request;
-pub(crate) mod response;
+pub mod response;
 mod settings;
 mod socket;
-pub(crate) mod tls;
+pub mod tls;
 
-pub use self::progress::CallProgress;
-pub(crate) use self::settings::SettingsError;
-pub(crate) use self::{
+pub(crate) use self::reply_timeout::await_reply;
+pub use self::{
     client::{Client, RequestFailure, http_client_builder},
     connector::ClientOptions,
-    reply_timeout::await_reply,
+    progress::CallProgress,
     request::{Request, append_path},
     response::ApiResponse,
-    settings::{api_key, authorization_header, parse_url, secret_header},
+    settings::{SettingsError, api_key, authorization_header, parse_url, secret_header},
     socket::{DEAD_AFTER, Socket, Stream},
 };

@@ -38,7 +38,7 @@ struct State {
 
 impl CallProgress {
     /// For a call that must end by its deadline, even if its upload still advances.
-    pub(crate) fn with_fixed_deadline() -> Self {
+    pub fn with_fixed_deadline() -> Self {
         Self(Arc::new(Mutex::new(State { is_deadline_fixed: true, ..State::default() })))
     }
 
@@ -48,7 +48,7 @@ impl CallProgress {
     }
 
     /// Records that the last bytes are about to be written. From here on, the provider may have the email.
-    pub(crate) fn end_upload(&self) {
+    pub fn end_upload(&self) {
         let mut state = self.0.lock();
         state.is_unsent = Some(false);
         if let Some(permit) = state.upload_permit.upgrade() {
@@ -56,17 +56,17 @@ impl CallProgress {
         }
     }
 
-    pub(crate) fn release_after_upload(&self, permit: &Arc<Mutex<Option<OwnedSemaphorePermit>>>) {
+    pub fn release_after_upload(&self, permit: &Arc<Mutex<Option<OwnedSemaphorePermit>>>) {
         self.0.lock().upload_permit = Arc::downgrade(permit);
     }
 
     /// Whether the provider certainly does not have the email.
-    pub(crate) fn is_unsent(&self) -> bool {
+    pub fn is_unsent(&self) -> bool {
         self.0.lock().is_unsent == Some(true)
     }
 
     /// Tells the adapter that another provider could take the email, so that it gives up on a silent one.
-    pub(crate) fn report_alternative(&self) {
+    pub fn report_alternative(&self) {
         self.0.lock().has_alternative = true;
     }
 
@@ -83,12 +83,12 @@ impl CallProgress {
     }
 
     /// The part of the call's duration that is due to the line, and not to the provider.
-    pub(crate) fn upload_time(&self) -> Duration {
+    pub fn upload_time(&self) -> Duration {
         self.0.lock().upload_time()
     }
 
     /// The deadline of the call, which does not count the upload.
-    pub(crate) fn extend(&self, deadline: Instant) -> Instant {
+    pub fn extend(&self, deadline: Instant) -> Instant {
         let state = self.0.lock();
         if state.is_deadline_fixed { deadline } else { deadline + state.upload_time() }
     }
@@ -102,7 +102,7 @@ impl CallProgress {
     }
 
     /// Waits for a write or a reply until its [`Self::wait_end`], which moves on while the upload advances.
-    pub(crate) async fn wait<T>(
+    pub async fn wait<T>(
         &self,
         timeout: Duration,
         deadline: Instant,

@@ -6,24 +6,22 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::{HeaderMap, Uri, header::PROXY_AUTHORIZATION};
+use postrider_config as config;
+use postrider_email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict};
 use reqwest::{Url, header::HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{SettingsError, parse_url, secret_header};
-use crate::{
-    config,
-    email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-};
 
-pub(crate) struct Proxy {
-    pub(crate) url: Url,
+pub struct Proxy {
+    pub url: Url,
     /// The value of `Proxy-Authorization`.
-    pub(crate) authorization: Option<HeaderValue>,
+    pub authorization: Option<HeaderValue>,
 }
 
 impl Proxy {
     /// The proxy in the settings, if there is one.
-    pub(crate) fn new(settings: &config::Proxy) -> Result<Option<Self>, SettingsError> {
+    pub fn new(settings: &config::Proxy) -> Result<Option<Self>, SettingsError> {
         let Some(url) = &settings.url else { return Ok(None) };
         let url = parse_url(url).map_err(|error| SettingsError::new("proxy", error))?;
         let mut authorization = None;
@@ -44,7 +42,7 @@ impl Proxy {
 
 /// Refuses a URL that would bypass the proxy, since only https:// URLs use the proxy. This is needed for URLs from
 /// environment variables. Those in the settings get the same check when the settings are validated.
-pub(crate) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
+pub fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
     if proxy.url.is_some() && url.scheme() != "https" {
         return Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}")));
     }
@@ -53,7 +51,7 @@ pub(crate) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), Sett
 
 /// Why the proxy opened no tunnel.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ProxyFailure {
+pub enum ProxyFailure {
     /// The proxy could not be reached or gave no answer. Holds the reason.
     Unreachable(String),
     /// We refused the proxy's own certificate. Holds the reason.
@@ -65,7 +63,7 @@ pub(crate) enum ProxyFailure {
 }
 
 impl ProxyFailure {
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         let cause = self.cause();
         let detail = match self {
             Self::Unreachable(reason) | Self::Untrusted(reason) => format!("{cause}: {reason}"),
@@ -79,14 +77,14 @@ impl ProxyFailure {
         Verdict::new(class, OutcomeScope::Provider, "proxy", &detail)
     }
 
-    pub(crate) fn signal(&self) -> ProviderSignal {
+    pub fn signal(&self) -> ProviderSignal {
         match self {
             Self::Untrusted(_) | Self::CredentialsRefused => ProviderSignal::Misconfigured,
             Self::Unreachable(_) | Self::Refused(_) => ProviderSignal::Failing { retry_after: None },
         }
     }
 
-    pub(crate) fn cause(&self) -> HealthCause {
+    pub fn cause(&self) -> HealthCause {
         HealthCause::new(match self {
             Self::Unreachable(_) => "proxy does not answer",
             Self::Untrusted(_) => "certificate of the proxy refused",

@@ -9,19 +9,19 @@ use super::body::{Piece, RequestBody};
 
 /// A request to a provider. Credentials that differ for each request, such as a signature, are added later.
 #[derive(Debug)]
-pub(crate) struct Request {
-    pub(crate) method: Method,
-    pub(crate) url: Url,
-    pub(crate) headers: HeaderMap,
-    pub(crate) body: RequestBody,
+pub struct Request {
+    pub method: Method,
+    pub url: Url,
+    pub headers: HeaderMap,
+    pub body: RequestBody,
     /// The size in bytes that is compared with the provider's size limit (`Capabilities::max_bytes`). It is the length
     /// of the body, unless the adapter sets it to that of the MIME message inside the body.
-    pub(crate) size: u64,
+    pub size: u64,
 }
 
 impl Request {
     /// Creates a POST request whose `size` is the length of the whole body.
-    pub(crate) fn post(url: Url, headers: HeaderMap, body: RequestBody) -> Self {
+    pub fn post(url: Url, headers: HeaderMap, body: RequestBody) -> Self {
         let size = body.remaining();
         Self { method: Method::POST, url, headers, body, size }
     }
@@ -33,13 +33,13 @@ impl Request {
         Self::post(url, HeaderMap::from_iter([(CONTENT_TYPE, form)]), body)
     }
 
-    pub(crate) fn get(url: Url, headers: HeaderMap) -> Self {
+    pub fn get(url: Url, headers: HeaderMap) -> Self {
         Self { method: Method::GET, ..Self::post(url, headers, RequestBody::new(Vec::new())) }
     }
 }
 
 /// Appends segments to the path of a URL; each is escaped.
-pub(crate) fn append_path(base: &Url, path: &[&str]) -> Url {
+pub fn append_path(base: &Url, path: &[&str]) -> Url {
     let mut url = base.clone();
     if let Ok(mut segments) = url.path_segments_mut() {
         segments.pop_if_empty().extend(path);
@@ -50,7 +50,7 @@ pub(crate) fn append_path(base: &Url, path: &[&str]) -> Url {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::net::outbound::parse_url;
+    use crate::outbound::parse_url;
 
     #[test]
     fn path_segments_are_escaped_and_appended_to_the_base_url() {

@@ -13,13 +13,13 @@ use super::await_reply;
 
 /// A response. The status and the headers are complete; the body may not be.
 #[derive(Debug)]
-pub(crate) struct ApiResponse {
-    pub(crate) status: u16,
-    pub(crate) headers: HeaderMap,
+pub struct ApiResponse {
+    pub status: u16,
+    pub headers: HeaderMap,
     /// The body, truncated at `MAX_BODY_BYTES`; `None` if the connection broke or timed out before its end.
-    pub(crate) body: Option<Vec<u8>>,
+    pub body: Option<Vec<u8>>,
     /// When the response arrived, by the local clock.
-    pub(crate) received_at: SystemTime,
+    pub received_at: SystemTime,
 }
 
 /// How many bytes of a body are read.
@@ -36,7 +36,7 @@ async fn read_body(mut response: Response) -> Option<Vec<u8>> {
 
 impl ApiResponse {
     /// Reads the body until `deadline`.
-    pub(crate) async fn read(response: Response, deadline: Instant) -> Self {
+    pub async fn read(response: Response, deadline: Instant) -> Self {
         let (status, received_at) = (response.status().as_u16(), SystemTime::now());
         let headers = response.headers().clone();
         let body = await_reply(deadline, read_body(response)).await.ok().flatten();
@@ -44,27 +44,27 @@ impl ApiResponse {
     }
 
     /// The body; empty if it is incomplete.
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         self.body.as_deref().unwrap_or_default()
     }
 
     /// The body, if it is a JSON object.
-    pub(crate) fn json(&self) -> Option<Value> {
+    pub fn json(&self) -> Option<Value> {
         json_object(self.bytes())
     }
 
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+    pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok().map(str::trim)
     }
 
     /// The time of the response. Uses the provider's Date header if there is one, so that clock skew does not matter.
-    pub(crate) fn sent_at(&self) -> SystemTime {
+    pub fn sent_at(&self) -> SystemTime {
         self.header("date").and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or(self.received_at)
     }
 
     /// The delay that Retry-After asks for (RFC 9110, section 10.2.3): seconds, or an HTTP-date in any of its three
     /// forms. `None` if it is missing, invalid, zero or in the past.
-    pub(crate) fn retry_after(&self) -> Option<Duration> {
+    pub fn retry_after(&self) -> Option<Duration> {
         let text = self.header("retry-after")?;
         let delay = if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
             // The text is all digits, so parsing fails only on overflow.
@@ -78,7 +78,7 @@ impl ApiResponse {
     /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
     /// seconds or milliseconds. The size of the number shows which of the three it is, because no provider asks for a
     /// delay of years.
-    pub(crate) fn delay_from_header(&self, name: &str) -> Option<Duration> {
+    pub fn delay_from_header(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.sent_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
@@ -92,12 +92,12 @@ impl ApiResponse {
         (!retry_after.is_zero()).then_some(retry_after)
     }
 
-    pub(crate) fn is_incomplete(&self) -> bool {
+    pub fn is_incomplete(&self) -> bool {
         self.body.is_none()
     }
 
     /// Whether the body is a web page. That comes from a proxy or a login portal, for example, and not from the API.
-    pub(crate) fn is_web_page(&self) -> bool {
+    pub fn is_web_page(&self) -> bool {
         let content_type = self.headers.get(CONTENT_TYPE).map_or(&[][..], |value| value.as_bytes());
         let body = self.bytes().strip_prefix(b"\xef\xbb\xbf").unwrap_or(self.bytes()).trim_ascii_start();
         // Some frameworks label every response as HTML. An empty body or JSON is not a page.
@@ -116,20 +116,20 @@ fn starts_with_ignore_case(text: &[u8], prefix: &str) -> bool {
 /// Reads a body as a JSON object. Parsing is lenient, because a refusal that cannot be read would be mistaken for an
 /// acceptance. Some bodies start with a byte order mark, which a parser may ignore (RFC 8259, section 8.1), and some
 /// are not valid UTF-8.
-pub(crate) fn json_object(body: &[u8]) -> Option<Value> {
+pub fn json_object(body: &[u8]) -> Option<Value> {
     json_value(body).filter(Value::is_object)
 }
 
 /// Like [`json_object`], for JSON of any type.
-pub(crate) fn json_value(body: &[u8]) -> Option<Value> {
+pub fn json_value(body: &[u8]) -> Option<Value> {
     let body = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body);
     serde_json::from_str(&String::from_utf8_lossy(body)).ok()
 }
 
-#[cfg(test)]
 impl ApiResponse {
     /// Builds a complete response for tests, received at the Unix epoch.
-    pub(crate) fn example(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> Self {
+    #[doc(hidden)]
+    pub fn example(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> Self {
         use reqwest::header::{HeaderName, HeaderValue};
         let header = |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));
         let (headers, body) = (headers.iter().map(header).collect(), Some(body.as_bytes().to_vec()));

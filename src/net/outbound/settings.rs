@@ -2,13 +2,12 @@
 
 use std::fmt::Display;
 
+use postrider_config::ApiProvider;
 use reqwest::{
     Url,
     header::{AUTHORIZATION, HeaderName, HeaderValue},
 };
 use secrecy::{ExposeSecret, SecretString};
-
-use crate::config::ApiProvider;
 
 /// Why an HTTP client, or another part of a provider, cannot be built from its settings. The text names the setting,
 /// and says what is wrong with it. A value that may be a secret is not shown.
@@ -17,13 +16,13 @@ use crate::config::ApiProvider;
 pub struct SettingsError(String);
 
 impl SettingsError {
-    pub(crate) fn new(setting: impl Display, reason: impl Display) -> Self {
+    pub fn new(setting: impl Display, reason: impl Display) -> Self {
         Self(format!("{setting}: {reason}"))
     }
 }
 
 /// The header `Authorization`, with a scheme such as `Bearer`. `setting` names the secret in errors.
-pub(crate) fn authorization_header(
+pub fn authorization_header(
     scheme: &str,
     setting: &'static str,
     secret: &SecretString,
@@ -33,11 +32,11 @@ pub(crate) fn authorization_header(
 }
 
 /// Converts a secret to a header value. `setting` names the secret in errors.
-pub(crate) fn secret_header(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
+pub fn secret_header(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
     sensitive_value(setting, secret, secret.expose_secret())
 }
 
-pub(crate) fn parse_url(text: &str) -> Result<Url, SettingsError> {
+pub fn parse_url(text: &str) -> Result<Url, SettingsError> {
     let url = Url::parse(text).map_err(|_| SettingsError::new("url", "not a URL"))?;
     if !matches!(url.scheme(), "http" | "https") {
         return Err(SettingsError::new("url", "neither http nor https"));
@@ -49,7 +48,7 @@ pub(crate) fn parse_url(text: &str) -> Result<Url, SettingsError> {
     Ok(url)
 }
 
-pub(crate) fn api_key(settings: &ApiProvider) -> Result<&SecretString, SettingsError> {
+pub fn api_key(settings: &ApiProvider) -> Result<&SecretString, SettingsError> {
     settings.key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))
 }
 

@@ -26,13 +26,13 @@ use super::CallProgress;
 
 /// A connection breaks if the other side acknowledges nothing for this long, as after a router has forgotten it. A
 /// server that only takes its time still acknowledges keepalive probes.
-pub(crate) const DEAD_AFTER: Duration = Duration::from_secs(25);
+pub const DEAD_AFTER: Duration = Duration::from_secs(25);
 
 /// The time between keepalive probes, and before the first.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A [`Socket`], with any layers of TLS.
-pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
+pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
     fn socket(&self) -> &Socket;
 
     fn current_call(&self) -> &CurrentCall {
@@ -42,9 +42,9 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
 
 /// The call to which a socket reports its progress.
 #[derive(Clone, Default)]
-pub(crate) struct CurrentCall(Arc<Mutex<Option<CallProgress>>>);
+pub struct CurrentCall(Arc<Mutex<Option<CallProgress>>>);
 
-pub(crate) struct Socket {
+pub struct Socket {
     tcp: TcpStream,
     call: CurrentCall,
     dead_after: Duration,
@@ -53,7 +53,7 @@ pub(crate) struct Socket {
 }
 
 impl CurrentCall {
-    pub(crate) fn set(&self, progress: &CallProgress) {
+    pub fn set(&self, progress: &CallProgress) {
         *self.0.lock() = Some(progress.clone());
     }
 }
@@ -61,7 +61,7 @@ impl CurrentCall {
 impl Socket {
     /// Sets the options of a connected socket. A `timeout` from the settings that is longer than [`DEAD_AFTER`] takes
     /// its place.
-    pub(crate) fn new(tcp: TcpStream, timeout: Option<Duration>) -> io::Result<Self> {
+    pub fn new(tcp: TcpStream, timeout: Option<Duration>) -> io::Result<Self> {
         let dead_after = timeout.unwrap_or_default().max(DEAD_AFTER);
         tcp.set_nodelay(true)?;
         // Some sandboxes lack these options. The connection works without them, so an error is ignored.
@@ -72,7 +72,7 @@ impl Socket {
     }
 
     /// Lets the connection outlast an interruption of this length, until this is called again.
-    pub(crate) fn outlast(&self, interruption: Duration) {
+    pub fn outlast(&self, interruption: Duration) {
         drop(set_dead_after(&SockRef::from(&self.tcp), self.dead_after.max(interruption)));
     }
 

@@ -2,23 +2,18 @@
 
 use std::{fmt::Display, time::Duration};
 
+use postrider_config::{self as config, Pem};
+use postrider_email::delivery::HealthCause;
 use rustls::{CertificateError, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
 use time::{Date, OffsetDateTime};
 
 use super::SettingsError;
-use crate::{
-    config::{self, Pem},
-    email::delivery::HealthCause,
-};
 
-pub(crate) const OUR_CERTIFICATE_REFUSED: &str = "the server refused our client certificate or requires one";
+pub const OUR_CERTIFICATE_REFUSED: &str = "the server refused our client certificate or requires one";
 
 /// Builds a TLS configuration that trusts the public CAs, the CAs installed on this machine, and the CAs in `ca_file`.
 /// `identity` is our client certificate and its private key, for mutual TLS.
-pub(crate) fn client_config(
-    ca_file: Option<&Pem>,
-    identity: Option<(&Pem, &Pem)>,
-) -> Result<ClientConfig, SettingsError> {
+pub fn client_config(ca_file: Option<&Pem>, identity: Option<(&Pem, &Pem)>) -> Result<ClientConfig, SettingsError> {
     let Some((certificate_file, key_file)) = identity else {
         return Ok(builder_with_roots(ca_file)?.with_no_client_auth());
     };
@@ -38,7 +33,7 @@ pub(super) fn with_http1(mut config: rustls::ClientConfig) -> rustls::ClientConf
 /// The error for certificates or a key that cannot be used. They come from a file (such as `ca_file`) or from a setting
 /// that holds the PEM text itself. Pass the name of the file setting as `setting`; the error names the one that was
 /// used.
-pub(crate) fn bad_pem(setting: &str, source: &Pem, reason: &dyn Display) -> SettingsError {
+pub fn bad_pem(setting: &str, source: &Pem, reason: &dyn Display) -> SettingsError {
     match source {
         Pem::File(file) => SettingsError::new(setting, format_args!("{}: {reason}", file.display())),
         Pem::Text(_) => SettingsError::new(source.setting(setting), reason),
@@ -46,7 +41,7 @@ pub(crate) fn bad_pem(setting: &str, source: &Pem, reason: &dyn Display) -> Sett
 }
 
 /// Why the certificate of a server was refused; `None` for other errors.
-pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
+pub fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     let rustls::Error::InvalidCertificate(refusal) = error else { return None };
     Some(match refusal {
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
@@ -66,7 +61,7 @@ pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
 
 /// Whether the server has refused our certificate or requires one. It says so only after the handshake (RFC 8446,
 /// section 4.4.2.4). Older servers send the alert `HandshakeFailure` instead, so that alert counts too.
-pub(crate) fn refuses_our_certificate(error: &rustls::Error) -> bool {
+pub fn refuses_our_certificate(error: &rustls::Error) -> bool {
     use rustls::AlertDescription as Alert;
     matches!(
         error,
@@ -86,7 +81,7 @@ pub(crate) fn refuses_our_certificate(error: &rustls::Error) -> bool {
 }
 
 /// Describes a TLS error, and adds a date or advice where the rustls message is not helpful.
-pub(crate) fn describe(error: &rustls::Error) -> String {
+pub fn describe(error: &rustls::Error) -> String {
     match error {
         rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
             format!("invalid peer certificate: certificate expired on {}", day(not_after))

@@ -4,7 +4,7 @@ use super::Syntax;
 
 /// The verb of an SMTP command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verb {
+pub enum Verb {
     Ehlo,
     Helo,
     StartTls,
@@ -36,14 +36,14 @@ const VERBS: [(&str, Verb); 11] = [
 ];
 
 /// A command line. It has no `Debug`, since it may hold an address or a password.
-pub(crate) struct Command<'a> {
-    pub(crate) verb: Verb,
+pub struct Command<'a> {
+    pub verb: Verb,
     /// The text after the first space.
-    pub(crate) arguments: &'a str,
+    pub arguments: &'a str,
 }
 
 impl<'a> Command<'a> {
-    pub(crate) fn parse(line: &'a str) -> Self {
+    pub fn parse(line: &'a str) -> Self {
         let (word, arguments) = line.split_once(' ').unwrap_or((line, ""));
         // A web page can make a browser send an HTTP request to this port, and can choose an SMTP verb as its method.
         // So look for an HTTP request line before looking at the verb.
@@ -60,16 +60,16 @@ impl<'a> Command<'a> {
 }
 
 /// The path and the parameters of MAIL or RCPT (RFC 5321, section 4.1.2).
-pub(crate) struct Path<'a> {
+pub struct Path<'a> {
     /// The address without angle brackets and source route; empty for the null path. With `Syntax::Lenient`, which
     /// tolerates the mistakes of real clients, it is not validated and may be any text.
-    pub(crate) address: &'a str,
+    pub address: &'a str,
     parameters: &'a str,
 }
 
 impl<'a> Path<'a> {
     /// Parses the arguments of MAIL or RCPT. `keyword` is expected before the colon (`FROM` or `TO`).
-    pub(crate) fn parse(arguments: &'a str, keyword: &str, syntax: Syntax) -> Option<Self> {
+    pub fn parse(arguments: &'a str, keyword: &str, syntax: Syntax) -> Option<Self> {
         let (prefix, rest) = arguments.split_once(':')?;
         match syntax {
             Syntax::Strict if prefix.eq_ignore_ascii_case(keyword) => Self::strict(rest),
@@ -81,7 +81,7 @@ impl<'a> Path<'a> {
     }
 
     /// The parameters, each as `NAME` or `NAME=value`.
-    pub(crate) fn parameters(&self) -> impl Iterator<Item = (&'a str, Option<&'a str>)> + use<'a> {
+    pub fn parameters(&self) -> impl Iterator<Item = (&'a str, Option<&'a str>)> + use<'a> {
         self.parameters.split_ascii_whitespace().map(|text| match text.split_once('=') {
             Some((name, value)) => (name, Some(value)),
             None => (text, None),

@@ -9,13 +9,13 @@ mod stream;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use command::{Command, Path, Verb};
-pub(crate) use sasl::SaslCredentials;
-pub(crate) use stream::{LineError, SmtpStream, Transport};
+pub use command::{Command, Path, Verb};
+pub use sasl::SaslCredentials;
+pub use stream::{LineError, SmtpStream, Transport};
 
 /// How exactly a client has to follow the grammar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Syntax {
+pub enum Syntax {
     /// Follows RFC 5321 exactly, so that tests find the mistakes of Postrider's own SMTP client.
     Strict,
     /// Accepts the deviations of real applications.

@@ -8,14 +8,14 @@ use super::{LineError, SmtpStream};
 
 /// The user name and password that a client sent with AUTH. It has no `Debug`, so that it cannot be logged.
 #[derive(PartialEq, Eq)]
-pub(crate) struct SaslCredentials {
-    pub(crate) username: Vec<u8>,
-    pub(crate) password: Vec<u8>,
+pub struct SaslCredentials {
+    pub username: Vec<u8>,
+    pub password: Vec<u8>,
 }
 
 /// Why AUTH has not led to a login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum LoginError {
+pub enum LoginError {
     #[error("the mechanisms are PLAIN and LOGIN")]
     Mechanism,
     /// The response is invalid, or is `*`, with which a client cancels the exchange.
@@ -25,10 +25,10 @@ pub(crate) enum LoginError {
 
 impl SaslCredentials {
     /// The line that advertises AUTH in the reply to EHLO.
-    pub(crate) const EXTENSION: &'static str = "AUTH PLAIN LOGIN";
+    pub const EXTENSION: &'static str = "AUTH PLAIN LOGIN";
 
     /// Runs the rest of the AUTH exchange. `arguments` holds the mechanism and an optional initial response.
-    pub(crate) async fn read(stream: &mut SmtpStream, arguments: &str) -> io::Result<Result<Self, LoginError>> {
+    pub async fn read(stream: &mut SmtpStream, arguments: &str) -> io::Result<Result<Self, LoginError>> {
         let mut words = arguments.split_ascii_whitespace();
         let mechanism = words.next().unwrap_or_default().to_ascii_uppercase();
         let initial = words.next();
@@ -55,7 +55,7 @@ impl SaslCredentials {
 
 impl LoginError {
     /// The reply code and the enhanced status code.
-    pub(crate) fn codes(self) -> &'static str {
+    pub fn codes(self) -> &'static str {
         match self {
             Self::Mechanism => "504 5.5.4",
             Self::Response => "501 5.5.2",

@@ -28,13 +28,13 @@ const COMMAND_CHUNK_BYTES: usize = 1024;
 const DATA_CHUNK_BYTES: usize = 32 * 1024;
 
 /// A TCP stream, with or without TLS.
-pub(crate) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
 /// A connection of an SMTP server. Reading fails with `UnexpectedEof` once the client has closed it. Its `syntax` is
 /// either strict, which follows RFC 5321 exactly, or lenient, which tolerates the mistakes of real clients.
-pub(crate) struct SmtpStream {
+pub struct SmtpStream {
     transport: Box<dyn Transport>,
     syntax: Syntax,
     /// The bytes received from the client. The bytes before `start` have already been consumed.
@@ -45,7 +45,7 @@ pub(crate) struct SmtpStream {
 
 /// Why a line is not a valid command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum LineError {
+pub enum LineError {
     /// It has a bare CR or LF or a zero byte, or strict syntax is required and it is not UTF-8.
     #[error("a command is one line that ends in CRLF")]
     Malformed,
@@ -55,26 +55,26 @@ pub(crate) enum LineError {
 }
 
 impl SmtpStream {
-    pub(crate) fn new(transport: Box<dyn Transport>, syntax: Syntax) -> Self {
+    pub fn new(transport: Box<dyn Transport>, syntax: Syntax) -> Self {
         Self { transport, syntax, input: Vec::new(), start: 0, output: Vec::new() }
     }
 
     /// Takes the transport out for a TLS handshake, and leaves this stream closed. Flush the replies first. Input that
     /// was pipelined after STARTTLS is discarded, so that plaintext cannot be injected into the TLS session.
-    pub(crate) fn take_transport(&mut self) -> Box<dyn Transport> {
+    pub fn take_transport(&mut self) -> Box<dyn Transport> {
         let closed = Self::new(Box::new(tokio::io::empty()), self.syntax);
         mem::replace(self, closed).transport
     }
 
     /// Buffers a reply. It is sent once no further pipelined command is waiting (RFC 2920, section 3.2).
-    pub(crate) fn reply(&mut self, reply: impl Display) {
+    pub fn reply(&mut self, reply: impl Display) {
         // Writing to memory does not fail.
         write!(self.output, "{reply}\r\n").unwrap_or_default();
     }
 
     /// Adds the reply to EHLO: the server's name, the extensions that every SMTP server in this program offers, and the
     /// extensions in `extra`.
-    pub(crate) fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, extra: &[&str]) {
+    pub fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, extra: &[&str]) {
         self.reply(format_args!("250-{name}\r\n250-SIZE {max_bytes}"));
         let common = ["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"];
         let mut extensions = common.iter().chain(extra).peekable();
@@ -85,7 +85,7 @@ impl SmtpStream {
     }
 
     /// Sends the buffered replies. This is cancel safe: the next call continues where a dropped one stopped.
-    pub(crate) async fn flush(&mut self) -> io::Result<()> {
+    pub async fn flush(&mut self) -> io::Result<()> {
         if self.output.is_empty() {
             return Ok(());
         }
@@ -100,14 +100,14 @@ impl SmtpStream {
     }
 
     /// Sends the replies and closes the connection for writing.
-    pub(crate) async fn close(&mut self) -> io::Result<()> {
+    pub async fn close(&mut self) -> io::Result<()> {
         self.flush().await?;
         self.transport.shutdown().await
     }
 
     /// Reads the next command line, without its CRLF. In lenient syntax a bare LF also ends a line, and bytes that are
     /// not UTF-8 become U+FFFD.
-    pub(crate) async fn line(&mut self) -> io::Result<Result<String, LineError>> {
+    pub async fn line(&mut self) -> io::Result<Result<String, LineError>> {
         // A client that only writes must not make the replies pile up.
         if self.output.len() > COMMAND_CHUNK_BYTES {
             self.flush().await?;
@@ -132,7 +132,7 @@ impl SmtpStream {
     }
 
     /// Reads the data of an email up to its final dot, and passes it to `sink` in pieces, with dot-stuffing removed.
-    pub(crate) async fn data(&mut self, mut sink: impl FnMut(&[u8])) -> io::Result<()> {
+    pub async fn data(&mut self, mut sink: impl FnMut(&[u8])) -> io::Result<()> {
         let mut decoder = DataDecoder::new(self.syntax);
         if let Some(rest) = decoder.decode(&self.input[self.start..], &mut sink) {
             self.start = self.input.len() - rest.len();
@@ -149,7 +149,7 @@ impl SmtpStream {
     }
 
     /// Reads and discards everything until the connection ends.
-    pub(crate) async fn discard_input(&mut self) {
+    pub async fn discard_input(&mut self) {
         while read::<DATA_CHUNK_BYTES, _>(&mut self.transport, |_| ()).await.is_ok() {}
     }
 

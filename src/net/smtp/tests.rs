@@ -8,11 +8,11 @@ use std::{
 };
 
 use futures_util::FutureExt as _;
+use postrider_test_base::generated;
 use proptest::{collection::vec, prelude::*, sample::select};
 use tokio::io::{AsyncRead, ReadBuf};
 
 use super::{stream::MAX_COMMAND_BYTES, *};
-use crate::generated;
 
 const SYNTAXES: [Syntax; 2] = [Syntax::Strict, Syntax::Lenient];
 

@@ -6,6 +6,13 @@
 
 use std::{mem, time::Duration};
 
+use postrider_config::{Reloadable, Settings};
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, Severity},
+    readiness::DatabaseState,
+    telemetry::log,
+};
+use postrider_store::{NoticeLease, StoreError};
 use time::OffsetDateTime;
 use tokio::{
     sync::watch,
@@ -21,17 +28,8 @@ use super::{
     tracker::Tracker,
 };
 use crate::{
-    config::{Reloadable, Settings},
-    monitoring::{
-        problem::{Problem, ProblemCode, Severity},
-        readiness::DatabaseState,
-        telemetry::log,
-    },
-    operations::{
-        notice::NoticeSender,
-        operator::{Operator, database_problem},
-    },
-    store::{NoticeLease, StoreError},
+    notice::NoticeSender,
+    operator::{Operator, database_problem},
 };
 
 /// The time limit for each query during shutdown.
@@ -80,7 +78,7 @@ impl AlertJob {
     }
 
     /// Makes the job report the end of an outage that only its predecessors saw, unless `outage` will report one.
-    pub(crate) fn after_start(self, outage: &OutageAlerts) -> Self {
+    pub fn after_start(self, outage: &OutageAlerts) -> Self {
         Self { connected_at: (!outage.has_confirmed_problem()).then(|| self.tracker.clock.now()), ..self }
     }
 

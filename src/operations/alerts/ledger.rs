@@ -11,14 +11,12 @@ use std::{
     time::Duration,
 };
 
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
 use super::timing::{REMINDER_INTERVAL, Timing};
-use crate::{
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    operations::notice::{Channel, Notice},
-};
+use crate::notice::{Channel, Notice};
 
 /// How long the ledger keeps an ended problem whose notice cannot be sent, or a problem whose code only a newer version
 /// of Postrider knows.

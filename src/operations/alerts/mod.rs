@@ -1,4 +1,4 @@
-//! Decides when operators get a notice about a problem. [`notice`](crate::operations::notice) sends it.
+//! Decides when operators get a notice about a problem. [`notice`](crate::notice) sends it.
 //!
 //! `ledger.rs` records which problems were seen and reported, and decides which notices are due. `tracker.rs` sends
 //! them. One process does this for the problems of the whole cluster (`job.rs`). That needs the database, so each
@@ -15,4 +15,4 @@ mod timing;
 mod tracker;
 
 pub use job::AlertJob;
-pub(crate) use outage::OutageAlerts;
+pub use outage::OutageAlerts;

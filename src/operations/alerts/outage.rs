@@ -3,6 +3,14 @@
 
 use std::time::Duration;
 
+use postrider_config::{Reloadable, Settings};
+use postrider_email::message::Clock;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode},
+    readiness::{DatabaseState, SharedProcessState},
+    telemetry::log,
+};
+use postrider_store::{Store, StoreError};
 use secrecy::SecretString;
 use time::OffsetDateTime;
 use tokio::{
@@ -13,25 +21,15 @@ use tokio_util::sync::CancellationToken;
 
 use super::{ledger::Observation, timing::Timing, tracker::Tracker};
 use crate::{
-    config::{Reloadable, Settings},
-    email::message::Clock,
-    monitoring::{
-        problem::{Problem, ProblemCode},
-        readiness::{DatabaseState, SharedProcessState},
-        telemetry::log,
-    },
-    operations::{
-        notice::NoticeSender,
-        operator::{Operator, database_problem},
-    },
-    store::{Store, StoreError},
+    notice::NoticeSender,
+    operator::{Operator, database_problem},
 };
 
 /// The delay between two attempts to connect, while the process starts.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Tracks and reports this process's database outages, including one during startup.
-pub(crate) struct OutageAlerts(Tracker);
+pub struct OutageAlerts(Tracker);
 
 impl Default for OutageAlerts {
     fn default() -> Self {
@@ -41,7 +39,7 @@ impl Default for OutageAlerts {
 
 impl OutageAlerts {
     /// Lets the notice about the end of an outage say whether email is going out again.
-    pub(crate) fn with_operator(mut self, operator: Operator) -> Self {
+    pub fn with_operator(mut self, operator: Operator) -> Self {
         self.0.operator = Some(operator);
         self
     }
@@ -49,7 +47,7 @@ impl OutageAlerts {
     /// Waits until the database is available, and sends notices about the outage meanwhile. The process must not exit
     /// instead: each restart would begin with an empty ledger, so it would report the outage either on every start or
     /// never.
-    pub(crate) async fn wait_for_database(&mut self, settings: &Settings) {
+    pub async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
         let Some(error) = try_connect(settings, url).await else { return };
@@ -67,7 +65,7 @@ impl OutageAlerts {
 
     /// Watches the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
     /// It runs no query to do so.
-    pub(crate) async fn run(
+    pub async fn run(
         mut self,
         settings: Reloadable<Settings>,
         process: SharedProcessState,

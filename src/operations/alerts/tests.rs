@@ -3,16 +3,14 @@
 
 use std::{ops::Range, time::Duration};
 
+use postrider_monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity};
 use time::{OffsetDateTime, macros::datetime};
 
 use super::{
     ledger::{Ledger, Observation},
     timing::Timing,
 };
-use crate::{
-    monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-    operations::notice::{Channel, Notice},
-};
+use crate::notice::{Channel, Notice};
 
 const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const TIMING: Timing = Timing { confirm_after: Duration::from_mins(5) };

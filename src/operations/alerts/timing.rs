@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::primitives::backoff::doubled;
+use postrider_primitives::backoff::doubled;
 
 /// How often a lasting problem is reported again.
 pub(super) const REMINDER_INTERVAL: Duration = Duration::from_hours(24);

@@ -5,19 +5,17 @@
 
 use std::{collections::BTreeSet, future::pending, time::Duration};
 
+use postrider_email::message::Clock;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, Situation},
+    telemetry::log,
+};
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{ledger::Ledger, timing::Timing};
 use crate::{
-    email::message::Clock,
-    monitoring::{
-        problem::{Problem, ProblemCode, Situation},
-        telemetry::log,
-    },
-    operations::{
-        notice::{Channel, Notice, NoticeSender},
-        operator::Operator,
-    },
+    notice::{Channel, Notice, NoticeSender},
+    operator::Operator,
 };
 
 /// A ledger, and the tasks that are sending its notices. Dropping the tracker aborts the tasks.

@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
+use postrider_config::Settings;
+use postrider_email::delivery::Outcome;
+use postrider_health::refused_recipients;
+use postrider_provider::{AdapterPanicked, Provider, SendRequest, guarded_send};
+use postrider_store::Outbox;
 use tokio::time::timeout;
-
-use crate::{
-    config::Settings,
-    email::delivery::Outcome,
-    provider::{AdapterPanicked, Provider, SendRequest, guarded_send, health::refused_recipients},
-    store::Outbox,
-};
 
 /// How long an email waits for the database to count it.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);

@@ -5,15 +5,13 @@
 
 use std::time::Duration;
 
+use postrider_config as config;
+use postrider_email::delivery::HealthCause;
+use postrider_health::{Demotion, Evidence};
+use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 
 use super::steps::TEST_TIMEOUT;
-use crate::{
-    config,
-    email::delivery::HealthCause,
-    provider::health::{Demotion, Evidence},
-    store::ProviderRecord,
-};
 
 /// After a failure, the interval to the next check or test email is divided by this.
 pub(super) const RETRY_DIVISOR: u32 = 5;
@@ -116,14 +114,12 @@ pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, no
 
 #[cfg(test)]
 mod tests {
+    use postrider_config::{HttpProvider, ProviderKind, SmtpProvider};
+    use postrider_email::delivery::StepResult;
+    use postrider_health::{DemotionReason, DemotionScope, Failure, FailureKind};
     use time::macros::datetime;
 
     use super::*;
-    use crate::{
-        config::{HttpProvider, ProviderKind, SmtpProvider},
-        email::delivery::StepResult,
-        provider::health::{DemotionReason, DemotionScope, Failure, FailureKind},
-    };
 
     const INTERVAL: Duration = Duration::from_secs(300);
 

@@ -1,18 +1,16 @@
 //! The email of a full test. It has every field that the provider can carry, and goes to one address only.
 
 use bytes::Bytes;
+use postrider_config::Settings;
+use postrider_email::{
+    delivery::{CheckStep, StepResult, TestAddresses},
+    message::{Message, MessageId},
+    policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Violations},
+};
+use postrider_provider::{Capabilities, Provider};
 use time::OffsetDateTime;
 
 use super::steps::{draft_mailbox, internal_message};
-use crate::{
-    config::Settings,
-    email::{
-        delivery::{CheckStep, StepResult, TestAddresses},
-        message::{Message, MessageId},
-        policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Violations},
-    },
-    provider::{Capabilities, Provider},
-};
 
 const NAME: &str = "Postrider Grüße";
 const HEADER: &str = "X-Full-Test";

@@ -2,7 +2,7 @@
 //! *test* is a check, optionally followed by a test email. In a *full test*, that email has every field.
 //!
 //! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
-//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider::health::Evidence`]
+//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`postrider_health::Evidence`]
 //! has the rules for what counts as working.
 //!
 //! The check of a misconfigured account is separate from the regular checks. It decides whether the provider gets
@@ -22,30 +22,25 @@ mod steps;
 
 use std::sync::Arc;
 
+use postrider_config::{ProviderKind, Reloadable, Settings};
+use postrider_dispatch::chain::ManagedProviders;
+use postrider_email::{
+    delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
+    message::MessageId,
+};
+use postrider_health::{FinishedCheck, demotion::DeliveryHistory, registry::ProviderRegistry};
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{LoginGate, Provider};
+use postrider_store::{Store, StoreError, TestEmailAnswer};
 use tokio::time::Instant;
 
-use crate::{
-    config::{ProviderKind, Reloadable, Settings},
-    dispatch::chain::ManagedProviders,
-    email::{
-        delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
-        message::MessageId,
-    },
-    monitoring::telemetry::log,
-    provider::{
-        LoginGate, Provider,
-        health::{FinishedCheck, demotion::DeliveryHistory, registry::ProviderRegistry},
-    },
-    store::{Store, StoreError, TestEmailAnswer},
-};
 pub(crate) use direct_send::DirectSender;
 pub use due::should_check;
 pub use notices::notice_message;
 pub(crate) use notices::{NOTICE_STEP, send_notice};
-pub(crate) use requests::ANSWER_TIMEOUT;
-pub(crate) use requests::ask_another_process;
+pub(crate) use requests::{ANSWER_TIMEOUT, ask_another_process};
 use steps::TestEmailResult;
-pub(crate) use steps::{test_message, test_unrecorded};
+pub use steps::{test_message, test_unrecorded};
 
 /// Checks the providers that this process sends through, and records the results. Cheap to clone.
 #[derive(Clone)]

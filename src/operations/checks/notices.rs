@@ -5,21 +5,19 @@
 
 use std::sync::Arc;
 
+use postrider_config::Settings;
+use postrider_email::{
+    delivery::{CheckStep, NoticeEmail, Outcome, OutcomeClass, StepResult},
+    message::{Message, MessageId, RecipientIndex, mime::MimeCache},
+    policy::{Draft, DraftHeader, Violations},
+};
+use postrider_provider::{CallProgress, ConversionCache, SendRequest};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{
     DirectSender,
     steps::{TEST_TIMEOUT, draft_mailbox, internal_message},
-};
-use crate::{
-    config::Settings,
-    email::{
-        delivery::{CheckStep, NoticeEmail, Outcome, OutcomeClass, StepResult},
-        message::{Message, MessageId, RecipientIndex, mime::MimeCache},
-        policy::{Draft, DraftHeader, Violations},
-    },
-    provider::{CallProgress, ConversionCache, SendRequest},
 };
 
 /// The name of each step that [`send_notice`] returns.

@@ -6,13 +6,11 @@
 
 use std::time::Duration;
 
+use postrider_primitives::backoff::doubled;
+use postrider_store::{ProviderRecord, RefusedLogins};
 use time::OffsetDateTime;
 
 use super::due::{RETRY_DIVISOR, happened_within, is_check_running};
-use crate::{
-    primitives::backoff::doubled,
-    store::{ProviderRecord, RefusedLogins},
-};
 
 /// After this many refusals in a series, the backoff is at its maximum.
 const MAX_REFUSALS_PER_HOUR: u32 = 4;

@@ -4,19 +4,17 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
+use postrider_config::Settings;
+use postrider_email::{delivery::ProviderName, message::Clock};
+use postrider_health::{
+    Assessment, ChainCondition, Condition, Demotion, ProblemOrigin, RankPurpose,
+    registry::{Assessed, ProviderRegistry},
+};
+use postrider_monitoring::telemetry::{self, CheckGauges, log};
+use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 
 use super::chains_with;
-use crate::{
-    config::Settings,
-    email::{delivery::ProviderName, message::Clock},
-    monitoring::telemetry::{self, CheckGauges, log},
-    provider::health::{
-        Assessment, ChainCondition, Condition, Demotion, ProblemOrigin, RankPurpose,
-        registry::{Assessed, ProviderRegistry},
-    },
-    store::ProviderRecord,
-};
 
 pub(super) struct CheckReporter {
     clock: Clock,

@@ -3,13 +3,11 @@
 
 use std::time::Duration;
 
+use postrider_email::delivery::{CheckStep, ProviderName, ProviderRequest};
+use postrider_store::{CheckStore, Notifier, StoreError};
 use tokio::time::{Instant, sleep};
 
 use super::{Checker, DirectSender, send_notice, steps::TEST_TIMEOUT};
-use crate::{
-    email::delivery::{CheckStep, ProviderName, ProviderRequest},
-    store::{CheckStore, Notifier, StoreError},
-};
 
 /// How long to wait for another process: the time for the test, plus the time for it to see the request.
 pub(crate) const ANSWER_TIMEOUT: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(4));

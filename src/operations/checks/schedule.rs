@@ -13,6 +13,13 @@ use std::{
     time::Duration,
 };
 
+use postrider_config::{self as config, AccountFingerprint, Settings};
+use postrider_dispatch::chain::ProviderInUse;
+use postrider_email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind};
+use postrider_health::ProviderMode;
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{LoginGate, Provider};
+use postrider_store::{Notifier, ProviderRecord, StoreError};
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep},
@@ -25,14 +32,6 @@ use super::{
     refused_logins::{is_retry_due, must_stop_logins},
     report::CheckReporter,
     steps::TEST_TIMEOUT,
-};
-use crate::{
-    config::{self, AccountFingerprint, Settings},
-    dispatch::chain::ProviderInUse,
-    email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind},
-    monitoring::telemetry::log,
-    provider::{LoginGate, Provider, health::ProviderMode},
-    store::{Notifier, ProviderRecord, StoreError},
 };
 
 /// How often the records are read, unless checks are due more often.

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    config::Settings,
-    email::{
-        delivery::{Check, CheckStep, DomainCoverage, HealthCause, SenderDomains, StepResult},
-        message::EmailAddress,
-        policy::DomainPatterns,
-    },
+use postrider_config::Settings;
+use postrider_email::{
+    delivery::{Check, CheckStep, DomainCoverage, HealthCause, SenderDomains, StepResult},
+    message::EmailAddress,
+    policy::DomainPatterns,
 };
 
 const MAX_SHOWN_DOMAINS: usize = 3;

@@ -5,28 +5,25 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{self as config, Settings};
+use postrider_email::{
+    delivery::{
+        Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, SenderDomains, StepResult, TEST_CLIENT,
+        TestAddresses, TestEmailKind,
+    },
+    message::{ClientId, Message, RecipientIndex, mime::MimeCache},
+    policy::{Draft, DraftMailbox, Policy, Violations},
+};
+use postrider_health::FailureKind;
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{CHECK_TIMEOUT, CallProgress, ConversionCache, Provider, SendRequest, guarded_check};
+use postrider_store::{StoreError, TestEmailAnswer};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
 use super::{
     direct_send::{DirectSendError, DirectSender},
     sender_domains::{all_sender_domains, with_domain_steps},
-};
-use crate::{
-    config::{self, Settings},
-    email::{
-        delivery::{
-            Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, SenderDomains, StepResult,
-            TEST_CLIENT, TestAddresses, TestEmailKind,
-        },
-        message::{ClientId, Message, RecipientIndex, mime::MimeCache},
-        policy::{Draft, DraftMailbox, Policy, Violations},
-    },
-    monitoring::telemetry::log,
-    provider::{
-        CHECK_TIMEOUT, CallProgress, ConversionCache, Provider, SendRequest, guarded_check, health::FailureKind,
-    },
-    store::{StoreError, TestEmailAnswer},
 };
 
 /// The time limit of a test: a check, a test email, or both together. It is longer than the adapters' `CHECK_TIMEOUT`,
@@ -61,7 +58,7 @@ impl TestEmailResult {
 
 /// The test email for a provider. Fails if an address is invalid, if no policy allows the sender, or if the general
 /// policy does not allow the recipient. Each violation names the field `from` or `to`.
-pub(crate) fn test_message(
+pub fn test_message(
     settings: &Settings,
     provider: &str,
     addresses: &TestAddresses,
@@ -99,7 +96,7 @@ pub(super) fn internal_message(settings: &Settings, draft: Draft, now: OffsetDat
 /// Checks a provider, and sends it the test email if there is one. `is_suppressed` says that the recipient is on the
 /// suppression list. Records nothing. `postrider check-config --connect` uses this, since it must not change the
 /// database.
-pub(crate) async fn test_unrecorded(
+pub async fn test_unrecorded(
     adapter: &dyn Provider,
     settings: &Settings,
     email: Option<Message>,

@@ -5,13 +5,14 @@
 //! Mattermost always links `@name` (docs.mattermost.com, "Slack compatibility"), so `<`, `>` and `@` are replaced with
 //! lookalikes even inside code spans.
 
+use postrider_config::WebhookFormat;
+use postrider_monitoring::problem::steps_text;
 use serde_json::{Value, json};
 
 use super::{
     Notice,
     wording::{Entry, Installation, clean, entries, headline, incident_entries},
 };
-use crate::{config::WebhookFormat, monitoring::problem::steps_text};
 
 /// The maximum length of a text. ntfy refuses 4,096 bytes, or makes an attachment of them. The others take more.
 const MAX_TEXT_BYTES: usize = 4_000;
@@ -151,8 +152,9 @@ fn code_span(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+
     use super::*;
-    use crate::monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
     fn installation() -> Installation {
         Installation { name: "mail-1".to_owned(), console_url: Some("https://mail.example.com/console/".to_owned()) }

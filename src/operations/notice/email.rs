@@ -6,27 +6,22 @@ use std::{
     sync::Arc,
 };
 
+use postrider_config::{self as config, DEFAULT_CHAIN, Role, Settings};
+use postrider_email::{
+    delivery::{CheckStep, HealthCause, NoticeEmail, ProviderName, ProviderRequest, StepResult},
+    message::EmailAddress,
+};
+use postrider_health::{
+    Availability, DailyUsage, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
+};
+use postrider_monitoring::telemetry::log;
+use postrider_provider::Provider;
+use postrider_store::{ProviderRecord, StoreError};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{DATABASE_TIMEOUT, Notice, NoticeSender, wording};
-use crate::{
-    config::{self, DEFAULT_CHAIN, Role, Settings},
-    email::{
-        delivery::{CheckStep, HealthCause, NoticeEmail, ProviderName, ProviderRequest, StepResult},
-        message::EmailAddress,
-    },
-    monitoring::telemetry::log,
-    operations::checks::{DirectSender, NOTICE_STEP, ask_another_process, notice_message, send_notice},
-    provider::{
-        Provider,
-        health::{
-            Availability, DailyUsage, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason,
-            registry::ProviderState,
-        },
-    },
-    store::{ProviderRecord, StoreError},
-};
+use crate::checks::{DirectSender, NOTICE_STEP, ask_another_process, notice_message, send_notice};
 
 /// The result of sending a notice by email.
 pub(super) struct NoticeEmailResult {
@@ -60,7 +55,7 @@ struct SharedState {
 }
 
 /// Returns a warning if the policy refuses the addresses of notices, so that no notice could be sent by email.
-pub(crate) fn email_warning(settings: &Settings) -> Option<String> {
+pub fn email_warning(settings: &Settings) -> Option<String> {
     let email = build_email(&Notice::test(), settings)?;
     let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
     Some(format!("alerts: no notice can be sent by email: {}", violations.summary()))
@@ -254,8 +249,9 @@ fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
 mod tests {
     use std::time::Duration;
 
+    use postrider_health::{DemotionReason, DemotionScope, OpenCircuit, Unavailable};
+
     use super::*;
-    use crate::provider::health::{DemotionReason, DemotionScope, OpenCircuit, Unavailable};
 
     /// Each provider is described by a word, and named by its position.
     fn order(providers: &str) -> String {

@@ -10,27 +10,26 @@ mod wording;
 
 use std::time::Duration;
 
+use postrider_config::{Reloadable, Settings};
+use postrider_dispatch::chain::ManagedProviders;
+use postrider_email::{delivery::named_enum, message::Clock};
+use postrider_health::registry::ProviderRegistry;
+use postrider_monitoring::{
+    problem::{Problem, Situation},
+    telemetry::log,
+};
+use postrider_provider::registry::build;
+use postrider_store::{Notifier, Store};
 use tokio::time::timeout;
 
-use crate::{
-    config::{Reloadable, Settings},
-    dispatch::chain::ManagedProviders,
-    email::{delivery::named_enum, message::Clock},
-    monitoring::{
-        problem::{Problem, Situation},
-        telemetry::log,
-    },
-    provider::{health::registry::ProviderRegistry, registry::build},
-    store::{Notifier, Store},
-};
-pub(crate) use email::email_warning;
+pub use email::email_warning;
 
 /// How long a notice waits for the database, which may be down.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The problems that one email or chat message reports to operators.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Notice {
+pub(crate) struct Notice {
     /// Problems that are reported for the first time, or have become critical.
     pub begun: Vec<Problem>,
     /// Problems that were reported before and are still present.
@@ -75,7 +74,7 @@ pub struct NoticeSender {
 
 impl Notice {
     /// The notice of `postrider problems --test`.
-    pub fn test() -> Self {
+    pub(crate) fn test() -> Self {
         Self { is_test: true, ..Self::default() }
     }
 }
@@ -136,7 +135,7 @@ impl NoticeSender {
     }
 
     /// Sends a test notice. If it is accepted, the channel does not count as failing any more.
-    pub async fn test(&self, channel: Channel) -> ChannelTest {
+    pub(crate) async fn test(&self, channel: Channel) -> ChannelTest {
         let notice = Notice::test();
         let result = match channel {
             Channel::Email => Box::pin(self.send_email(&notice)).await.and_then(|sent| sent.into_test_result()),

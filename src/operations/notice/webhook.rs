@@ -1,5 +1,6 @@
 //! Posts a notice to `alerts.webhook_url`, in the format that the service there asks for.
 
+use postrider_config::{Alerts, WebhookFormat};
 use secrecy::ExposeSecret as _;
 use serde_json::{Value, json};
 use url::Url;
@@ -8,10 +9,7 @@ use super::{
     Notice, chat,
     wording::{Installation, clean},
 };
-use crate::{
-    config::{Alerts, WebhookFormat},
-    operations::webhooks::post_once,
-};
+use crate::webhooks::post_once;
 
 /// The domains of the services. Teams gives out URLs of Power Automate, which formerly were those of Logic Apps.
 const DOMAINS: [(&str, WebhookFormat); 6] = [
@@ -107,8 +105,9 @@ fn teams_attachment(text: &str, installation: &Installation) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use postrider_monitoring::problem::{Problem, ProblemCode, Severity};
+
     use super::{WebhookFormat::*, *};
-    use crate::monitoring::problem::{Problem, ProblemCode, Severity};
 
     fn installation() -> Installation {
         Installation { name: "mail-1".to_owned(), console_url: Some("https://mail.example.com/?a&b".to_owned()) }

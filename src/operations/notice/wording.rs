@@ -1,18 +1,16 @@
 //! Writes the text of a notice, and the subject and body of its email. All text of a problem goes through
 //! [`Entry::new`], which removes addresses.
 
+use postrider_config::Alerts;
+use postrider_email::message::may_hold_address;
+use postrider_monitoring::{
+    problem::{Problem, Severity, steps_text},
+    telemetry::printable,
+};
 use time::{OffsetDateTime, UtcOffset};
 use url::Url;
 
 use super::Notice;
-use crate::{
-    config::Alerts,
-    email::message::may_hold_address,
-    monitoring::{
-        problem::{Problem, Severity, steps_text},
-        telemetry::printable,
-    },
-};
 
 /// The maximum length of a summary, a detail or a next step, in characters.
 const MAX_TEXT_CHARS: usize = 600;
@@ -225,10 +223,10 @@ fn format_minute(time: OffsetDateTime) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_monitoring::problem::{ProblemCode, ProblemSubject, Situation};
     use time::macros::datetime;
 
     use super::*;
-    use crate::monitoring::problem::{ProblemCode, ProblemSubject, Situation};
 
     #[test]
     fn addresses_are_masked_in_every_form() {

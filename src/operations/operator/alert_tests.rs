@@ -3,15 +3,13 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use postrider_store::{Actor, AuditAction};
 use tokio::time::timeout;
 
 use super::{Error, Operator, audit::target};
 use crate::{
-    operations::{
-        checks::ANSWER_TIMEOUT,
-        notice::{Channel, ChannelTest, NoticeSender},
-    },
-    store::{Actor, AuditAction},
+    checks::ANSWER_TIMEOUT,
+    notice::{Channel, ChannelTest, NoticeSender},
 };
 
 /// The time limit for testing one channel (email or webhook). This process may ask another one to send the email, and
@@ -20,12 +18,12 @@ const CHANNEL_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_s
 
 impl Operator {
     /// Sets the sender that is used for test notices.
-    pub(crate) fn with_notice_sender(self, sender: NoticeSender) -> Self {
+    pub fn with_notice_sender(self, sender: NoticeSender) -> Self {
         Self { notice_sender: Some(sender), ..self }
     }
 
     /// Sends a test notice on each channel in this process's settings.
-    pub(crate) async fn test_alerts(&self, actor: &Actor) -> Result<Vec<ChannelTest>, Error> {
+    pub async fn test_alerts(&self, actor: &Actor) -> Result<Vec<ChannelTest>, Error> {
         let Some(sender) = self.notice_sender.as_ref().filter(|sender| !sender.channels().is_empty()) else {
             return Err(Error::invalid(
                 "alerts",

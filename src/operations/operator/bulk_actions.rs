@@ -4,25 +4,24 @@
 
 use std::collections::BTreeSet;
 
+use postrider_email::{
+    delivery,
+    message::{EmailAddress, MessageId},
+};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions};
+
 use super::{
     Error, Operator,
     audit::{counts, target},
 };
-use crate::{
-    email::{
-        delivery,
-        message::{EmailAddress, MessageId},
-    },
-    monitoring::telemetry::log,
-    operations::status::is_partly_sent,
-    store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
-};
+use crate::status::is_partly_sent;
 
 /// How many of the messages that match a filter are handled in one batch.
 const BATCH_SIZE: usize = 1_000;
 
 /// A request to retry or to cancel.
-pub(crate) struct BulkRequest {
+pub struct BulkRequest {
     pub selection: Selection,
     pub dry_run: bool,
     /// Whether to retry messages whose outcome is unknown. Canceling ignores it.
@@ -33,7 +32,7 @@ pub(crate) struct BulkRequest {
 
 /// How many messages a request has changed, or would change.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct BulkCounts {
+pub struct BulkCounts {
     pub messages: u64,
     /// How many of the messages may have been sent. Only canceling sets it.
     pub may_have_been_sent: u64,
@@ -43,13 +42,13 @@ pub(crate) struct BulkCounts {
 
 /// The messages that a request applies to.
 #[derive(Clone)]
-pub(crate) enum Selection {
+pub enum Selection {
     Ids(Vec<MessageId>),
     Filter(Box<Filter>),
 }
 
 /// A message that the request names by ID and that cannot be retried.
-pub(crate) struct NotRetryable {
+pub struct NotRetryable {
     pub id: MessageId,
     /// `None` if there is no such message.
     pub status: Option<delivery::Status>,
@@ -57,7 +56,7 @@ pub(crate) struct NotRetryable {
 }
 
 /// The result of one page of an erasure. In a dry run, the counts say how many messages would be erased.
-pub(crate) struct ErasedPage {
+pub struct ErasedPage {
     pub count: u64,
     /// How many of the erased messages have the address as their sender.
     pub as_sender: u64,
@@ -79,7 +78,7 @@ enum SelectedMessages {
 impl Operator {
     /// Erases the content of messages that name an address. One call handles one page: it starts at `from`, and
     /// examines about `page_size` messages, or all messages if that is `None`.
-    pub(crate) async fn erase(
+    pub async fn erase(
         &self,
         actor: &Actor,
         address: &EmailAddress,
@@ -140,7 +139,7 @@ impl Operator {
     }
 
     /// Retries messages. A dry run only counts them.
-    pub(crate) async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+    pub async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
         let retry = RetryOptions { include_outcome_unknown, longest_wait: self.longest_wait, dry_run, limit };
@@ -161,7 +160,7 @@ impl Operator {
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
-    pub(crate) async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
+    pub async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
         let found = self.statuses.find_all(ids, None).await?;
         let include_outcome_unknown = request.include_outcome_unknown;
@@ -220,7 +219,7 @@ impl Operator {
     }
 
     /// Cancels messages. A dry run only counts them.
-    pub(crate) async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+    pub async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let BulkRequest { selection, dry_run, limit, .. } = request;
         let (selected, target) = self.select(selection, is_cancelable).await?;
         if dry_run && let Some(filter) = selected.countable_filter() {
@@ -324,7 +323,7 @@ impl SelectedMessages {
     }
 }
 
-pub(crate) fn is_cancelable(status: delivery::Status) -> bool {
+pub fn is_cancelable(status: delivery::Status) -> bool {
     !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown
 }
 

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use postrider_config::Settings;
+use postrider_health::{DemotionScope, DemotionStrength};
+
 use super::{Operator, ProviderLabel, ProviderView};
-use crate::{
-    config::Settings,
-    provider::health::{DemotionScope, DemotionStrength},
-};
 
 /// The effect of a provider's problem on one chain.
-pub(crate) struct ChainEffect {
-    pub chain: String,
+pub struct ChainEffect {
+    pub(crate) chain: String,
     /// The label of the best other provider, for the affected emails; `None` if no other one takes them.
     pub fallback: Option<ProviderLabel>,
     /// A sentence about the chain, for an operator who is about to turn the provider off.
@@ -31,7 +30,7 @@ struct Alternative {
 }
 
 impl ChainEffect {
-    pub(crate) fn is_likely_to_fail(&self) -> bool {
+    pub fn is_likely_to_fail(&self) -> bool {
         self.fallback.is_none_or(|label| label >= ProviderLabel::Failing)
     }
 }
@@ -39,7 +38,7 @@ impl ChainEffect {
 impl Operator {
     /// Returns the effect on each chain that contains the provider `name`. If the problem is a demotion or is about
     /// some emails only, `affected` is its scope.
-    pub(crate) fn chain_effects(
+    pub fn chain_effects(
         &self,
         views: &[ProviderView],
         name: &str,

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use postrider_config as config;
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_store::{DeliveryCounts, DeliveryStatistics};
+
 use super::{Error, Operator};
-use crate::{
-    config,
-    email::delivery::DeliveryEventKind,
-    store::{DeliveryCounts, DeliveryStatistics},
-};
 
 /// The delivery events that providers have reported in the last 7 days.
-pub(crate) struct Deliveries {
+pub struct Deliveries {
     pub statistics: DeliveryStatistics,
     /// Deliveries, bounces and complaints.
     pub figures: [DeliveryFigure; 3],
@@ -21,7 +20,7 @@ pub(crate) struct Deliveries {
 
 /// The number of events of one kind, and the number of recipients that it is compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct DeliveryFigure {
+pub struct DeliveryFigure {
     pub kind: DeliveryEventKind,
     pub count: u64,
     /// The denominator of the rate: the recipients at providers that report such events. Including other providers
@@ -31,21 +30,21 @@ pub(crate) struct DeliveryFigure {
 
 impl Deliveries {
     /// Whether any event was counted.
-    pub(crate) fn has_events(&self) -> bool {
+    pub fn has_events(&self) -> bool {
         self.figures.iter().any(|figure| figure.count > 0)
     }
 }
 
 impl DeliveryFigure {
     /// The rate, from 0 to 1; `None` if no provider that reports such events has sent anything.
-    pub(crate) fn rate(self) -> Option<f64> {
+    pub fn rate(self) -> Option<f64> {
         (self.recipients > 0).then(|| self.count as f64 / self.recipients as f64)
     }
 }
 
 impl Operator {
     /// Reads the delivery statistics of the last 7 days. The cost does not depend on the number of events.
-    pub(crate) async fn deliveries(&self) -> Result<Deliveries, Error> {
+    pub async fn deliveries(&self) -> Result<Deliveries, Error> {
         let statistics = self.store.statistics.deliveries().await?;
         let settings = self.settings();
         let figures = figures(&statistics.providers, |name| settings.providers.get(name));

@@ -1,8 +1,9 @@
 //! Says whether Postrider would notice that a provider accepts emails and does not deliver them.
 
+use postrider_config::Settings;
+use postrider_health::demotion::DeliveryHistory;
+use postrider_store::ProviderRecord;
 use time::{Duration, OffsetDateTime};
-
-use crate::{config::Settings, provider::health::demotion::DeliveryHistory, store::ProviderRecord};
 
 /// How many sender domains are listed by name.
 const MAX_NAMED_DOMAINS: usize = 5;
@@ -16,19 +17,19 @@ const MIN_EVENT_GAP: std::time::Duration = std::time::Duration::from_mins(5);
 
 /// What is known about the delivery events of a provider.
 #[derive(Default)]
-pub(crate) struct DeliveryWatch {
+pub struct DeliveryWatch {
     /// Why its deliveries are not watched, or those of some sender domains, as a sentence. `None` if all are watched.
     pub gap: Option<String>,
     /// Whether it has had emails from a sender domain, and reported no delivery for it.
-    pub has_unwatched_senders: bool,
+    pub(crate) has_unwatched_senders: bool,
     /// Since when it has taken emails without reporting on any, if that is too long.
-    pub events_missing_since: Option<OffsetDateTime>,
+    pub(crate) events_missing_since: Option<OffsetDateTime>,
     /// When Postrider last refused a post to its event endpoint, if no event has arrived since.
-    pub posts_refused_at: Option<OffsetDateTime>,
+    pub(crate) posts_refused_at: Option<OffsetDateTime>,
     /// When Postrider last refused a post, even if events have arrived since.
-    pub last_refusal_at: Option<OffsetDateTime>,
+    pub(crate) last_refusal_at: Option<OffsetDateTime>,
     /// Whether its posts are being refused: it has taken an email since its last event, and its events have stopped.
-    pub are_events_refused: bool,
+    pub(crate) are_events_refused: bool,
 }
 
 impl DeliveryWatch {

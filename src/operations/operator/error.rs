@@ -1,22 +1,21 @@
 //! Why a request of an operator has failed. The texts for a fault of the database and for a panic are also used by
 //! `EmailService`, the gRPC service through which clients send.
 
+use postrider_email::{message::ClientId, policy::Violations};
+use postrider_intake as intake;
+use postrider_monitoring::telemetry::log;
+use postrider_net::MemoryFull;
+use postrider_store::StoreError;
+
 use super::ResendRefusal;
-use crate::{
-    email::{message::ClientId, policy::Violations},
-    intake,
-    monitoring::telemetry::log,
-    net::MemoryFull,
-    operations::status::NotFound,
-    store::StoreError,
-};
+use crate::status::NotFound;
 
 const SEE_THE_LOG: &str = "internal error; the server's log has the details";
 
 /// Why a request has failed, classified by what the operator should do next. The text goes to callers and to the audit
 /// log, so it never quotes a database error.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Error {
+pub enum Error {
     /// The request is invalid. The violations name fields as the gRPC contract does.
     #[error("{}", .0.summary())]
     Invalid(Violations),
@@ -41,7 +40,7 @@ impl Error {
     }
 
     /// The error for a task that has panicked. It leaves out the panic message, which may quote an email.
-    pub(crate) fn panicked() -> Self {
+    pub fn panicked() -> Self {
         log::error!("a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
     }

@@ -1,15 +1,14 @@
 //! Validates the text that an operator has entered. In each function, `field` is the name that an error uses for the
 //! input. For optional inputs, empty text means "not given".
 
+use postrider_config::is_client_name;
+use postrider_email::message::{ClientId, EmailAddress};
+use postrider_store::SuppressionFilter;
+
 use super::Error;
-use crate::{
-    config::is_client_name,
-    email::message::{ClientId, EmailAddress},
-    store::SuppressionFilter,
-};
 
 /// Parses the text conditions of a suppression filter.
-pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> Result<SuppressionFilter, Error> {
+pub fn suppression_filter(address: &str, domain: &str, client: &str) -> Result<SuppressionFilter, Error> {
     let address = if address.is_empty() { None } else { Some(self::address("filter.address", address)?) };
     Ok(SuppressionFilter {
         address,
@@ -20,19 +19,19 @@ pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> R
 }
 
 /// Validates the ID with which the entries of one import to the suppression list are tagged.
-pub(crate) fn import_id(field: &str, text: &str) -> Result<Option<String>, Error> {
+pub fn import_id(field: &str, text: &str) -> Result<Option<String>, Error> {
     if text.len() > 64 || !text.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Err(Error::invalid(field, "is not up to 64 letters and digits"));
     }
     Ok((!text.is_empty()).then(|| text.to_owned()))
 }
 
-pub(crate) fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
+pub fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
     EmailAddress::parse(text).map_err(|error| Error::invalid(field, error.to_string()))
 }
 
 /// Normalizes a domain in the same way as the domain of an email address, by parsing a dummy address.
-pub(crate) fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
+pub fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
     if text.is_empty() {
         return Ok(None);
     }
@@ -42,7 +41,7 @@ pub(crate) fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
     }
 }
 
-pub(crate) fn client(field: &str, name: &str) -> Result<Option<ClientId>, Error> {
+pub fn client(field: &str, name: &str) -> Result<Option<ClientId>, Error> {
     match name {
         "" => Ok(None),
         name if is_client_name(name) => Ok(Some(ClientId::new(name))),

@@ -1,26 +1,24 @@
 //! Lists messages and reads their content. Operators see the messages of every client.
 
 use bytes::Bytes;
+use postrider_config::is_client_name;
+use postrider_email::{
+    delivery::ProviderName,
+    eml,
+    message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
+    policy::{Violations, non_empty},
+};
+use postrider_intake::{DERIVED_KEY_PREFIX, LARGE_REQUEST_BYTES};
+use postrider_monitoring::wording::SubjectCounts;
+use postrider_net::AnswerMemory;
+use postrider_primitives::{blocking, letter_case::fold};
+use postrider_store::{
+    Acceptance, Actor, AuditAction, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, RefusedEmail,
+    StoreError,
+};
 use uuid::Uuid;
 
 use super::{Error, MAX_PAGE_SIZE, Operator, audit::target, input, page_limit};
-use crate::{
-    config::is_client_name,
-    email::{
-        delivery::ProviderName,
-        eml,
-        message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
-        policy::{Violations, non_empty},
-    },
-    intake::{DERIVED_KEY_PREFIX, LARGE_REQUEST_BYTES},
-    monitoring::wording::SubjectCounts,
-    net::AnswerMemory,
-    primitives::{blocking, letter_case::fold},
-    store::{
-        Acceptance, Actor, AuditAction, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, RefusedEmail,
-        StoreError,
-    },
-};
 
 /// The maximum length of a search term in bytes. No searchable value of a message is longer.
 const MAX_TERM_BYTES: usize = 1_000;
@@ -37,7 +35,7 @@ const MAX_REFUSED_PAGE_SIZE: usize = 100;
 const ANY_CLIENT: &str = "any client";
 
 /// The text conditions of a message filter, as the operator entered them. An empty string means "not set".
-pub(crate) struct FilterText {
+pub struct FilterText {
     pub client: String,
     pub provider: String,
     pub failed_provider: String,
@@ -50,7 +48,7 @@ pub(crate) struct FilterText {
 }
 
 /// The stored content of a message.
-pub(crate) struct MessageContent {
+pub struct MessageContent {
     /// For an email submitted as MIME, this has the fields parsed from the original. A sensitive email has no body.
     pub message: Message,
     /// The email as MIME: the original if it was submitted that way. Empty if it is sensitive or cannot be rendered.
@@ -61,8 +59,8 @@ pub(crate) struct MessageContent {
 
 impl Operator {
     /// Counts the subjects of the newest messages that match a filter.
-    pub(crate) async fn count_subjects(&self, filter: Filter) -> Result<SubjectCounts, Error> {
-        let (query, mut counts, mut from) = (ListQuery { filter, search: None }, SubjectCounts::new(), None);
+    pub async fn count_subjects(&self, filter: Filter) -> Result<SubjectCounts, Error> {
+        let (query, mut counts, mut from) = (ListQuery { filter, search: None }, SubjectCounts::default(), None);
         loop {
             let page = self.list_messages(&query, from, Some(MAX_PAGE_SIZE)).await?;
             from = page.next;
@@ -74,7 +72,7 @@ impl Operator {
     }
 
     /// Returns a page of the messages that match. A short page is not necessarily the last one.
-    pub(crate) async fn list_messages(
+    pub async fn list_messages(
         &self,
         query: &ListQuery,
         from: Option<PageCursor>,
@@ -84,7 +82,7 @@ impl Operator {
     }
 
     /// Returns a page of the refused emails that match, and the position at which the next page begins.
-    pub(crate) async fn refused_emails(
+    pub async fn refused_emails(
         &self,
         query: &ListQuery,
         below: Option<Uuid>,
@@ -99,7 +97,7 @@ impl Operator {
     }
 
     /// Marks a client's refused emails as seen, which ends the warning about them. Returns how many it changed.
-    pub(crate) async fn mark_refused_emails_seen(&self, actor: &Actor, client: &ClientId) -> Result<u64, Error> {
+    pub async fn mark_refused_emails_seen(&self, actor: &Actor, client: &ClientId) -> Result<u64, Error> {
         let target = target::described(format!("refused emails of client {client}"));
         let entry = self.begin_audit(actor, AuditAction::MarkRefusedEmailsSeen, target).await?;
         let marked = self.store.outbox.refused_emails().mark_seen(client).await;
@@ -107,13 +105,13 @@ impl Operator {
     }
 
     /// Returns the message with this ID, which may be an alias (a second ID for the message).
-    pub(crate) async fn message(&self, id: MessageId) -> Result<MessageStatus, Error> {
+    pub async fn message(&self, id: MessageId) -> Result<MessageStatus, Error> {
         Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, ANY_CLIENT))?)
     }
 
     /// Returns details of how a message came in, such as whether it was submitted by SMTP, and the idempotency key that
     /// its client chose.
-    pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
+    pub async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
         let acceptance = self.store.outbox.acceptance(message.id).await?;
         let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, ANY_CLIENT))?;
 
@@ -130,7 +128,7 @@ impl Operator {
 
     /// Returns a message with its content, unless that was erased, and records the read in the audit log. For a
     /// sensitive email it returns only the fields that lists show, and records nothing.
-    pub(crate) async fn message_with_content(
+    pub async fn message_with_content(
         &self,
         actor: &Actor,
         id: MessageId,
@@ -161,7 +159,7 @@ impl Operator {
 impl FilterText {
     /// Parses the conditions into a filter. Invalid conditions are added to `violations`, with field names that begin
     /// with `prefix`.
-    pub(crate) fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
+    pub fn read(self, prefix: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{prefix}.client"), "is not the name of a client");
         }

@@ -5,7 +5,7 @@
 //!
 //! To add an action:
 //!
-//! 1. Write a method of [`Operator`] that takes an [`Actor`](crate::store::Actor) and domain types. The module docs of
+//! 1. Write a method of [`Operator`] that takes an [`Actor`](postrider_store::Actor) and domain types. The module docs of
 //!    `audit/mod.rs` say how to record it. Text that needs validation is parsed in `input.rs`.
 //! 2. Call it from `server/api/operator_service/`, from a page in `server/console/pages/`, or from both.
 
@@ -16,7 +16,7 @@ mod chain_effects;
 mod deliveries;
 mod delivery_watch;
 mod error;
-pub(crate) mod input;
+pub mod input;
 mod messages;
 mod modes;
 mod problems;
@@ -28,50 +28,47 @@ mod resend;
 mod resend_refusal;
 mod suppressed_recipients;
 mod suppressions;
-pub(crate) mod way;
+pub mod way;
 mod webhooks;
 
 use std::{sync::Arc, time::Duration};
 
-use crate::{
-    config::{Reloadable, Settings},
-    intake::Intake,
-    monitoring::readiness::SharedProcessState,
-    net::MemoryBudget,
-    operations::{checks::Checker, notice::NoticeSender, status::StatusLookup},
-    provider::ProviderLists,
-    store::{BacklogCache, Notifier, Store},
-};
-pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection, is_cancelable};
-pub(crate) use deliveries::{Deliveries, DeliveryFigure};
-pub(crate) use error::Error;
-pub(crate) use messages::{FilterText, MessageContent};
-pub(crate) use modes::LaneName;
-pub(crate) use problems::database_problem;
-pub(crate) use provider_tests::ProviderTest;
-pub(crate) use provider_views::{ProviderLabel, ProviderView};
+use postrider_config::{Reloadable, Settings};
+use postrider_intake::Intake;
+use postrider_monitoring::readiness::SharedProcessState;
+use postrider_net::MemoryBudget;
+use postrider_provider::ProviderLists;
+use postrider_store::{BacklogCache, Notifier, Store};
+
+use crate::{checks::Checker, notice::NoticeSender, status::StatusLookup};
+pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection, is_cancelable};
+pub use deliveries::{Deliveries, DeliveryFigure};
+pub use error::Error;
+pub use messages::{FilterText, MessageContent};
+pub use modes::LaneName;
+pub use problems::database_problem;
+pub use provider_tests::ProviderTest;
+pub use provider_views::{ProviderLabel, ProviderView};
 pub use providers::ProviderSummary;
-pub(crate) use queues::Queue;
-pub(crate) use resend::{
-    BulkResendPage, BulkResendRequest, ResendPlan, ResendRequest, ResendResult, resending_clients,
-};
-pub(crate) use resend_refusal::ResendRefusal;
-pub(crate) use suppressed_recipients::SuppressedOnRetry;
-pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
+pub use queues::Queue;
+pub use resend::{BulkResendPage, BulkResendRequest, ResendPlan, ResendRequest, ResendResult, resending_clients};
+pub use resend_refusal::ResendRefusal;
+pub use suppressed_recipients::SuppressedOnRetry;
+pub use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 
 const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// The maximum page size. Even with the largest entries, a page stays below the 4 MB that gRPC clients accept.
-pub(crate) const MAX_PAGE_SIZE: usize = 1_000;
+pub const MAX_PAGE_SIZE: usize = 1_000;
 
 /// Carries out the requests of operators. Cheap to clone.
 #[derive(Clone)]
 pub struct Operator {
     /// Callers also use the store directly, for reads that need no validation or audit entry, such as counts.
-    pub(crate) store: Store,
-    pub(crate) statuses: StatusLookup,
+    pub store: Store,
+    pub statuses: StatusLookup,
     /// The cached counts of unfinished messages, shared by gRPC calls and console pages.
-    pub(crate) backlog: BacklogCache,
+    pub backlog: BacklogCache,
     intake: Intake,
     provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
@@ -90,7 +87,7 @@ pub struct Operator {
 }
 
 /// One page of a paginated list.
-pub(crate) struct ListPage<T> {
+pub struct ListPage<T> {
     pub entries: Vec<T>,
     /// The token for the next page; `None` on the last page.
     pub next_token: Option<String>,
@@ -127,17 +124,17 @@ impl Operator {
     }
 
     /// Sets the checker that tests this process's providers. Without one, tests are passed to a dispatcher process.
-    pub(crate) fn with_checker(self, checker: Option<Checker>) -> Self {
+    pub fn with_checker(self, checker: Option<Checker>) -> Self {
         Self { checker, ..self }
     }
 
     /// Sets the process state, so that the list of problems includes a database outage that this process's readiness
     /// check has found.
-    pub(crate) fn with_process_state(self, process: SharedProcessState) -> Self {
+    pub fn with_process_state(self, process: SharedProcessState) -> Self {
         Self { process, ..self }
     }
 
-    pub(crate) fn settings(&self) -> Arc<Settings> {
+    pub fn settings(&self) -> Arc<Settings> {
         self.settings.get()
     }
 }

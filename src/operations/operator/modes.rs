@@ -1,18 +1,17 @@
 //! Turns providers on and off, and pauses and resumes lanes.
 
-use super::{Error, Operator, ProviderSummary, audit::target};
-use crate::{
-    email::{
-        delivery::ProviderName,
-        message::{ClientId, Priority},
-    },
-    monitoring::telemetry::log,
-    provider::health::ProviderMode,
-    store::{Actor, AuditAction, LaneMode},
+use postrider_email::{
+    delivery::ProviderName,
+    message::{ClientId, Priority},
 };
+use postrider_health::ProviderMode;
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Actor, AuditAction, LaneMode};
+
+use super::{Error, Operator, ProviderSummary, audit::target};
 
 /// Names a lane, which need not exist yet.
-pub(crate) struct LaneName {
+pub struct LaneName {
     pub chain: String,
     pub priority: Priority,
     pub client: ClientId,
@@ -21,7 +20,7 @@ pub(crate) struct LaneName {
 impl Operator {
     /// Sets a provider's mode in all processes: on, off, or drain (no new messages). `On` also clears the provider's
     /// recorded problems.
-    pub(crate) async fn set_provider_mode(
+    pub async fn set_provider_mode(
         &self,
         actor: &Actor,
         provider: &str,
@@ -50,7 +49,7 @@ impl Operator {
     }
 
     /// Pauses or resumes a lane in all processes. Fails if the chain has no lane and is in no process's settings.
-    pub(crate) async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
+    pub async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
         let LaneName { chain, priority, client } = lane;
         let outbox = &self.store.outbox;
         if chain.contains('\0') || !outbox.knows_chain(&chain).await? {

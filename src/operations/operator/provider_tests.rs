@@ -2,19 +2,17 @@
 //! run the test.
 
 use futures_util::future::try_join_all;
+use postrider_email::{
+    delivery::{CheckStep, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind},
+    message::MessageId,
+    policy::Violations,
+};
+use postrider_store::{Actor, AuditAction, AuditTarget};
 
 use super::{Error, Operator, audit::target, input};
 use crate::{
-    email::{
-        delivery::{CheckStep, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind},
-        message::MessageId,
-        policy::Violations,
-    },
-    operations::{
-        checks::{ask_another_process, test_message},
-        status::NotFound,
-    },
-    store::{Actor, AuditAction, AuditTarget},
+    checks::{ask_another_process, test_message},
+    status::NotFound,
 };
 
 const NO_EVENT_YET: &str =
@@ -23,7 +21,7 @@ const EMAIL_NEEDED: &str = "not sent; it has failed with an email, so test it wi
 const NO_EVENT_EXPECTED: &str = "the provider is not set up to report deliveries, or has reported none yet";
 
 /// The result of testing one provider.
-pub(crate) struct ProviderTest {
+pub struct ProviderTest {
     pub provider: String,
     pub steps: Vec<CheckStep>,
     /// The ID of the email of a full test, if the provider has accepted it.
@@ -31,7 +29,7 @@ pub(crate) struct ProviderTest {
 }
 
 /// What the provider has reported about a test email.
-pub(crate) struct TestDelivery {
+pub struct TestDelivery {
     pub step: CheckStep,
     /// Whether an event is still expected.
     pub is_awaited: bool,
@@ -53,7 +51,7 @@ impl ProviderTest {
         Self { provider, steps, full_email_id }
     }
 
-    pub(crate) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         self.steps.iter().any(|step| step.result == StepResult::Failed)
     }
 }
@@ -61,7 +59,7 @@ impl ProviderTest {
 impl Operator {
     /// Tests one provider, or all providers if `provider` is empty. If `from` and `to` are given, a test email is also
     /// sent through each tested provider.
-    pub(crate) async fn test_providers(
+    pub async fn test_providers(
         &self,
         actor: &Actor,
         provider: &str,
@@ -83,7 +81,7 @@ impl Operator {
     }
 
     /// Tests one provider with an email that has every field. Without addresses, those of the regular test email apply.
-    pub(crate) async fn test_provider_in_full(
+    pub async fn test_provider_in_full(
         &self,
         actor: &Actor,
         provider: &str,
@@ -108,7 +106,7 @@ impl Operator {
     }
 
     /// Looks up the delivery of a test email that its provider has accepted.
-    pub(crate) async fn test_delivery(&self, id: MessageId) -> Result<TestDelivery, Error> {
+    pub async fn test_delivery(&self, id: MessageId) -> Result<TestDelivery, Error> {
         let email = self.store.checks.test_email_delivery(id).await?;
         let email = email.ok_or(NotFound::Unknown { id, owner: "a provider test" })?;
         let now = self.store.outbox.clock().now();

@@ -1,20 +1,18 @@
 //! Labels each provider for people. A label is derived from the provider's
-//! [`Availability`](crate::provider::health::Availability).
+//! [`Availability`](postrider_health::Availability).
 
+use postrider_config as config;
+use postrider_email::delivery::{HealthCause, StepResult};
+use postrider_health::{
+    CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
+    UnavailableReason,
+};
 use time::OffsetDateTime;
 
 use super::{Error, Operator, ProviderSummary};
-use crate::{
-    config,
-    email::delivery::{HealthCause, StepResult},
-    provider::health::{
-        CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
-        UnavailableReason,
-    },
-};
 
 /// A provider's summary together with its label.
-pub(crate) struct ProviderView {
+pub struct ProviderView {
     pub provider: ProviderSummary,
     pub label: ProviderLabel,
     /// When the provider stopped being fully available, if that is known.
@@ -23,7 +21,7 @@ pub(crate) struct ProviderView {
 
 /// The state of a provider as the inbox, the console and the commands name it, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ProviderLabel {
+pub enum ProviderLabel {
     Available,
     /// The provider gets messages, but no check or email has shown yet that it works.
     Untested,
@@ -48,7 +46,7 @@ pub(crate) enum ProviderLabel {
 }
 
 impl ProviderLabel {
-    pub(crate) fn new(provider: &ProviderSummary) -> Self {
+    pub fn new(provider: &ProviderSummary) -> Self {
         let is_half_open = provider.circuit == CircuitState::HalfOpen;
         // The first label that applies wins, so the order of the arms matters.
         match (provider.availability.reason(), provider.availability.rank) {
@@ -70,7 +68,7 @@ impl ProviderLabel {
     }
 
     /// Returns the words that complete the sentence "the provider is …".
-    pub(crate) fn text(self) -> &'static str {
+    pub fn text(self) -> &'static str {
         match self {
             Self::Available => "working",
             Self::Untested => "not known to work",
@@ -147,7 +145,7 @@ impl ProviderView {
 
 impl Operator {
     /// All providers, in the order of their chains.
-    pub(crate) async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
+    pub async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
         let providers = self.providers().await?;
         let times = self.store.cluster.provider_times().await?;
         let mut views = Vec::new();

@@ -3,19 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use postrider_email::delivery::{HealthCause, StepResult};
+use postrider_health::{
+    Assessment, Availability, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin,
+    ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
+};
+use postrider_monitoring::problem::{Problem, ProblemCode};
+use postrider_primitives::rfc3339;
+use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 
 use super::{Error, Operator, delivery_watch::DeliveryWatch};
-use crate::{
-    email::delivery::{HealthCause, StepResult},
-    monitoring::problem::{Problem, ProblemCode},
-    primitives::rfc3339,
-    provider::health::{
-        Assessment, Availability, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin,
-        ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
-    },
-    store::ProviderRecord,
-};
 
 /// A provider that one process shows as failing still serves the others if it has accepted an email this recently.
 const RECENT_ACCEPTANCE: time::Duration = time::Duration::MINUTE;
@@ -28,31 +26,31 @@ pub struct ProviderSummary {
     pub circuit: CircuitState,
     pub availability: Availability,
     /// Whether it fails for emails in general, and not only for a sender.
-    pub has_fault: bool,
+    pub(crate) has_fault: bool,
     /// The domains of the sender addresses that it has refused.
-    pub refused_domains: Vec<String>,
+    pub(crate) refused_domains: Vec<String>,
     /// The error that has made it unavailable or misconfigured, if one is recorded.
     pub(super) unavailable_cause: Option<HealthCause>,
     /// All reasons why the provider is not used, joined by semicolons; empty if there is no reason.
     pub reason: String,
     /// Whether it has refused our credentials or settings.
-    pub is_misconfigured: bool,
+    pub(crate) is_misconfigured: bool,
     /// Its current demotions. `reason` leaves them out.
     pub demotions: Vec<Demotion>,
     /// Whether it is known to work, judged by its checks, test emails and real emails, and its problem if it has one.
     pub assessment: Assessment,
     /// The fault that a check has found in its account, if it accepts emails despite that.
-    pub finding: Option<HealthCause>,
+    pub(crate) finding: Option<HealthCause>,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
     /// Why and when an email last failed through its fault, even if that is over.
-    pub failed_email: Option<(FailureKind, OffsetDateTime)>,
+    pub(crate) failed_email: Option<(FailureKind, OffsetDateTime)>,
     /// Whether that failure is a slow call, and the first since an accepted email. The email itself may be the cause.
-    pub has_one_slow_call: bool,
+    pub(crate) has_one_slow_call: bool,
     /// When its last delivery event arrived.
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether a failure to deliver would be noticed.
-    pub(crate) watch: DeliveryWatch,
+    pub watch: DeliveryWatch,
     /// How much of its daily limit is used today, if it has one.
     pub daily_usage: Option<DailyUsage>,
     /// The start time and the result of the provider's last check.
@@ -65,13 +63,13 @@ pub struct ProviderSummary {
 
 impl Operator {
     /// The providers of all processes.
-    pub(crate) async fn providers(&self) -> Result<Vec<ProviderSummary>, Error> {
+    pub async fn providers(&self) -> Result<Vec<ProviderSummary>, Error> {
         self.summaries(&self.store.cluster.provider_states().await?).await
     }
 
     /// Returns, for each chain in the settings, which of its providers are working, failing, untested or off. If this
     /// process has no chains, it uses the chains that the dispatchers have stored.
-    pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
+    pub fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
         let settings = self.settings();
         let providers: Vec<_> = providers.into_iter().collect();
         let mut chains: BTreeMap<&str, Vec<&str>> =
@@ -225,13 +223,11 @@ fn describe_reason(
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::delivery::{HealthCause, ProviderName};
+    use postrider_health::{Cooldown, Evidence, Failure, OpenCircuit, ProviderHealth};
     use time::{Duration, macros::datetime};
 
     use super::*;
-    use crate::{
-        email::delivery::{HealthCause, ProviderName},
-        provider::health::{Cooldown, Evidence, Failure, OpenCircuit, ProviderHealth},
-    };
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 

@@ -2,15 +2,13 @@
 
 use std::{fmt, time::Duration};
 
+use postrider_config::{Settings, WhenBusy};
+use postrider_monitoring::wording;
+use postrider_store::{Backlog, LaneDue, Statistics};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{Error, Operator, ProviderLabel, ProviderView, chain_effects};
-use crate::{
-    config::{Settings, WhenBusy},
-    monitoring::wording,
-    store::{Backlog, LaneDue, Statistics},
-};
 
 /// A queue is shown once it takes this long.
 const LONG: Duration = Duration::from_mins(2);
@@ -24,7 +22,7 @@ const MIN_MEASURED: time::Duration = time::Duration::seconds(15);
 const IDLE_SHARE: f64 = 0.1;
 
 /// The emails that wait for their turn in one chain.
-pub(crate) struct Queue {
+pub struct Queue {
     pub chain: String,
     pub waiting: u64,
     /// The providers that they wait for.
@@ -51,7 +49,7 @@ pub(super) struct QueueFacts<'a> {
 impl Operator {
     /// The queues that will take some minutes. Runs no statement unless several messages wait. Returns none if the
     /// database is slow, so that an operator can still see and pause the lanes.
-    pub(crate) async fn long_queues(&self, backlog: &Backlog) -> Vec<Queue> {
+    pub async fn long_queues(&self, backlog: &Backlog) -> Vec<Queue> {
         if backlog.waiting() < 2 {
             return Vec::new();
         }
@@ -83,7 +81,7 @@ impl Queue {
     }
 
     /// How long they will take, rounded up to minutes.
-    pub(crate) fn remaining(&self) -> Duration {
+    pub fn remaining(&self) -> Duration {
         Duration::from_mins((self.waiting as f64 / self.rate / 60.0).ceil() as u64)
     }
 }

@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use crate::{
-    email::{
-        delivery::SuppressionEntry,
-        message::{ClientId, MessageId},
-        policy::Violations,
-    },
-    primitives::plural::counted,
+use postrider_email::{
+    delivery::SuppressionEntry,
+    message::{ClientId, MessageId},
+    policy::Violations,
 };
+use postrider_primitives::plural::counted;
 
 /// Why no copy is sent. Only the text of `Suppressed` contains an address. That refusal happens before an audit entry
 /// is written, so the address does not reach the audit log.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ResendRefusal {
+pub enum ResendRefusal {
     #[error("another recipient, or a removal from the suppression list, needs the scope operate")]
     NeedsOperate,
     #[error("the content of the message is not stored: it was erased or removed, or its request was invalid")]

@@ -1,18 +1,17 @@
 //! Finds and removes the suppression entries that would block a retry or a copy.
 
-use super::{AddressRemoval, EntryRemoval, Error, MAX_PAGE_SIZE, Operator, suppressions::RemovedAddress};
-use crate::{
-    email::{
-        delivery::SuppressionEntry,
-        message::{ClientId, EmailAddress},
-    },
-    operations::status::{self, Recipient},
-    store::{Actor, MessageStatus, SuppressionCursor, SuppressionFilter},
+use postrider_email::{
+    delivery::SuppressionEntry,
+    message::{ClientId, EmailAddress},
 };
+use postrider_store::{Actor, MessageStatus, SuppressionCursor, SuppressionFilter};
+
+use super::{AddressRemoval, EntryRemoval, Error, MAX_PAGE_SIZE, Operator, suppressions::RemovedAddress};
+use crate::status::{self, Recipient};
 
 /// The recipients of a retry that are suppressed for the message's client.
 #[derive(Default)]
-pub(crate) struct SuppressedOnRetry {
+pub struct SuppressedOnRetry {
     /// Each address with its suppression entries: the client's own entry, the entry for all clients, or both.
     pub recipients: Vec<(EmailAddress, Vec<SuppressionEntry>)>,
     /// Whether the retry also has recipients that are not suppressed.
@@ -21,7 +20,7 @@ pub(crate) struct SuppressedOnRetry {
 
 impl Operator {
     /// Finds the suppressed recipients that a retry would skip. The result is empty unless the message has failed.
-    pub(crate) async fn suppressed_on_retry(&self, message: &MessageStatus) -> Result<SuppressedOnRetry, Error> {
+    pub async fn suppressed_on_retry(&self, message: &MessageStatus) -> Result<SuppressedOnRetry, Error> {
         let all = status::recipients(message);
         let addresses: Vec<EmailAddress> =
             status::retried_recipients(message).iter().map(|(_, recipient)| recipient.address.clone()).collect();
@@ -53,7 +52,7 @@ impl Operator {
     }
 
     /// Returns the suppression entries that block this client's emails to these addresses.
-    pub(crate) async fn find_suppressions(
+    pub async fn find_suppressions(
         &self,
         client: &ClientId,
         addresses: &[EmailAddress],
@@ -66,7 +65,7 @@ impl Operator {
     /// Lets a client send to an address again, by removing the client's own entry and the entry for all clients. If
     /// other clients have entries, those entries stay, and the address also stays on the providers' lists. With
     /// `local_only`, the providers' own suppression lists are never changed.
-    pub(crate) async fn unsuppress_for_client(
+    pub async fn unsuppress_for_client(
         &self,
         actor: &Actor,
         client: &ClientId,

@@ -2,30 +2,28 @@
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use bytes::Bytes;
+use postrider_email::{
+    delivery::{ProviderName, SuppressionEntry, SuppressionReason, Verdict},
+    message::{ClientId, EmailAddress},
+    policy::Violations,
+};
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::plural::counted;
+use postrider_provider::Removal;
+use postrider_store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter};
 
 use super::{
     Error, ListPage, MAX_PAGE_SIZE, Operator,
     audit::{counts, target},
     input, page_limit,
 };
-use crate::{
-    email::{
-        delivery::{ProviderName, SuppressionEntry, SuppressionReason, Verdict},
-        message::{ClientId, EmailAddress},
-        policy::Violations,
-    },
-    monitoring::telemetry::log,
-    operations::suppression_csv::{CSV_HEADER, Import, ImportOptions, csv_rows, import_id},
-    primitives::plural::counted,
-    provider::Removal,
-    store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter},
-};
+use crate::suppression_csv::{CSV_HEADER, Import, ImportOptions, csv_rows, import_id};
 
 /// The maximum size of a CSV file in one call. It limits the memory that the parsed entries take.
 const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
 
 /// A request to remove one address.
-pub(crate) struct AddressRemoval {
+pub struct AddressRemoval {
     pub address: EmailAddress,
     /// If set, only this client's entry is removed. `None` removes all entries of the address.
     pub client: Option<ClientId>,
@@ -36,7 +34,7 @@ pub(crate) struct AddressRemoval {
 }
 
 /// The result of removing an address from the suppression list.
-pub(crate) struct RemovedAddress {
+pub struct RemovedAddress {
     pub count: u64,
     /// Whether the address is still on the list, for other clients.
     pub has_other_entries: bool,
@@ -44,7 +42,7 @@ pub(crate) struct RemovedAddress {
 }
 
 /// A request to remove the entries that match a filter.
-pub(crate) struct EntryRemoval {
+pub struct EntryRemoval {
     /// With a client, only the entries of that client match.
     pub filter: SuppressionFilter,
     /// Whether to remove only the entries that apply to all clients, and keep those of single clients.
@@ -53,7 +51,7 @@ pub(crate) struct EntryRemoval {
 }
 
 /// A request to add the addresses of a CSV file.
-pub(crate) struct ImportRequest {
+pub struct ImportRequest {
     pub csv: Bytes,
     pub options: ImportOptions,
     /// The ID that the added entries are tagged with. If it is empty, it is derived from the file.
@@ -63,7 +61,7 @@ pub(crate) struct ImportRequest {
 }
 
 /// The result of an import: the parsed file, and how many addresses were added.
-pub(crate) struct ImportResult {
+pub struct ImportResult {
     pub file: Import,
     /// How many addresses were not on the list before.
     pub added: u64,
@@ -72,7 +70,7 @@ pub(crate) struct ImportResult {
 
 impl Operator {
     /// Returns a page of the entries that match. An empty token requests the first page.
-    pub(crate) async fn list_suppressions(
+    pub async fn list_suppressions(
         &self,
         filter: &SuppressionFilter,
         token: &str,
@@ -85,7 +83,7 @@ impl Operator {
 
     /// Returns a page as CSV, and the token for the next page. The first page has the header, and is recorded in the
     /// audit log.
-    pub(crate) async fn export_suppressions(
+    pub async fn export_suppressions(
         &self,
         actor: &Actor,
         filter: &SuppressionFilter,
@@ -100,7 +98,7 @@ impl Operator {
     }
 
     /// Suppresses an address for one client, or for all. Returns `false` if it was on the list before.
-    pub(crate) async fn add_suppression(
+    pub async fn add_suppression(
         &self,
         actor: &Actor,
         address: &EmailAddress,
@@ -128,11 +126,7 @@ impl Operator {
 
     /// Removes an address from Postrider's suppression list. If it has no entry left, also removes it from the
     /// providers' own lists.
-    pub(crate) async fn unsuppress_address(
-        &self,
-        actor: &Actor,
-        request: AddressRemoval,
-    ) -> Result<RemovedAddress, Error> {
+    pub async fn unsuppress_address(&self, actor: &Actor, request: AddressRemoval) -> Result<RemovedAddress, Error> {
         let AddressRemoval { address, client, local_only, sender_domain } = request;
         let mut target = target::suppression(&address, client.as_ref());
         if local_only {
@@ -157,7 +151,7 @@ impl Operator {
     }
 
     /// Removes a page of the entries that match. Returns how many were removed, and the page.
-    pub(crate) async fn remove_matching_entries(
+    pub async fn remove_matching_entries(
         &self,
         actor: &Actor,
         request: EntryRemoval,
@@ -192,11 +186,7 @@ impl Operator {
     }
 
     /// Adds the addresses of a file. If any row is invalid, nothing is added, unless `skip_invalid` is set.
-    pub(crate) async fn import_suppressions(
-        &self,
-        actor: &Actor,
-        request: ImportRequest,
-    ) -> Result<ImportResult, Error> {
+    pub async fn import_suppressions(&self, actor: &Actor, request: ImportRequest) -> Result<ImportResult, Error> {
         let (csv, options) = (request.csv, request.options);
         let now = self.store.outbox.clock().now();
         if csv.len() > MAX_FILE_BYTES {
@@ -242,7 +232,7 @@ impl Operator {
 
 impl RemovedAddress {
     /// The providers that may still have the address, each with the cause.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = (&ProviderName, &str)> {
+    pub fn failures(&self) -> impl Iterator<Item = (&ProviderName, &str)> {
         self.providers.iter().filter_map(|(provider, removal)| match removal {
             Removal::Failed(cause) => Some((provider, cause.as_str())),
             Removal::Removed | Removal::NotListed => None,

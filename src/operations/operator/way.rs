@@ -1,14 +1,12 @@
 //! Describes the way of a message through the providers in a few words, such as "primary: 503, then backup".
 
-use crate::{
-    email::delivery::{OutcomeClass, Status},
-    monitoring::wording::label,
-    store::{HistoryEntry, HistoryKind, MessageStatus},
-};
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_monitoring::wording::label;
+use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 /// The providers that were asked or skipped; empty if there were none. Each step is named once, so that the retries of
 /// a long outage do not make it longer. If the message is the copy of one that has `bounced`, it begins with that one.
-pub(crate) fn way(message: &MessageStatus, bounced: Option<&MessageStatus>) -> String {
+pub fn way(message: &MessageStatus, bounced: Option<&MessageStatus>) -> String {
     let earlier = bounced.map_or(&[][..], |first| &first.events);
     let entries = Vec::from_iter(earlier.iter().chain(&message.events));
     let mut steps = Vec::new();

@@ -1,16 +1,15 @@
 //! Lists and retries failed webhooks.
 
+use postrider_config::is_client_name;
+use postrider_email::message::{ClientId, MessageId};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Actor, AuditAction, EventId, FailedWebhook};
+
 use super::{Error, ListPage, Operator, audit::target, page_limit};
-use crate::{
-    config::is_client_name,
-    email::message::{ClientId, MessageId},
-    monitoring::telemetry::log,
-    store::{Actor, AuditAction, EventId, FailedWebhook},
-};
 
 impl Operator {
     /// Returns a page of the failed webhooks of one client, or of all clients. An empty token requests the first page.
-    pub(crate) async fn failed_webhooks(
+    pub async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
         token: &str,
@@ -23,7 +22,7 @@ impl Operator {
 
     /// Queues a client's failed webhook for `event` again, or all its failed webhooks if `event` is `None`. Returns how
     /// many were queued.
-    pub(crate) async fn retry_webhooks(
+    pub async fn retry_webhooks(
         &self,
         actor: &Actor,
         client: &ClientId,

@@ -1,22 +1,20 @@
 //! The history and the recipients of a message, as callers and operators see them.
 
-use crate::{
-    email::{
-        delivery::{
-            DeliveryEvent, DeliveryEventKind, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED,
-            Verdict, latest_event, latest_verdicts,
-        },
-        message::{EmailAddress, RecipientIndex},
+use postrider_email::{
+    delivery::{
+        DeliveryEvent, DeliveryEventKind, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED,
+        Verdict, latest_event, latest_verdicts,
     },
-    store::{HistoryEntry, HistoryKind, MessageStatus},
+    message::{EmailAddress, RecipientIndex},
 };
+use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 /// This many entries at each end of a history are always shown. A message that probes a provider through an outage of
 /// days has thousands, which would not fit into an answer.
 const WHOLE_ENDS: usize = 100;
 
 /// One item in the history of a message.
-pub(crate) enum HistoryItem {
+pub enum HistoryItem {
     /// An action of Postrider or an operator.
     Entry(HistoryEntry),
     /// A delivery event that a provider reported.
@@ -24,7 +22,7 @@ pub(crate) enum HistoryItem {
 }
 
 /// A recipient with its state, latest verdict and latest delivery event.
-pub(crate) struct Recipient<'a> {
+pub struct Recipient<'a> {
     pub address: &'a EmailAddress,
     pub state: RecipientState,
     /// The verdict that determines `state`.
@@ -37,13 +35,13 @@ pub(crate) struct Recipient<'a> {
 
 impl Recipient<'_> {
     /// Whether the recipient was skipped because it was on Postrider's suppression list.
-    pub(crate) fn is_suppressed(&self) -> bool {
+    pub fn is_suppressed(&self) -> bool {
         self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
     }
 }
 
 /// Returns the worst kind among the recipients' latest delivery events.
-pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
+pub fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let worst_first = [Bounced, Complained, Delayed, Unsubscribed, Delivered];
     let events = recipients.iter().filter_map(|recipient| recipient.delivery);
@@ -52,7 +50,7 @@ pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEve
 
 /// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left
 /// out.
-pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
+pub fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
     let mut delivery_events = delivery_events.into_iter().peekable();
     let mut history = Vec::new();
     let middle = WHOLE_ENDS..entries.len().saturating_sub(WHOLE_ENDS);
@@ -71,7 +69,7 @@ pub(crate) fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedE
 }
 
 /// The recipients in the order to, cc, bcc.
-pub(crate) fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
+pub fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
     let verdicts = message.events.iter().flat_map(|entry| {
         entry.verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
             recipient: *recipient,

@@ -1,14 +1,13 @@
 //! Finds the recipients of a message that a filter selects. `store/outbox/manage/list/summaries.sql` has the same
 //! conditions, and also leaves out unsent recipients that have a copy.
 
-use super::{Recipient, is_unsent, recipients};
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, RecipientState},
-        message::{EmailAddress, address_key},
-    },
-    store::{DeliveryFilter, Filter, LastProvider, MessageStatus},
+use postrider_email::{
+    delivery::{DeliveryEventKind, RecipientState},
+    message::{EmailAddress, address_key},
 };
+use postrider_store::{DeliveryFilter, Filter, LastProvider, MessageStatus};
+
+use super::{Recipient, is_unsent, recipients};
 
 /// Returns the recipients that meet all of the filter's recipient conditions, in the order to, cc, bcc. Without such
 /// conditions, it returns all recipients. Conditions on the message itself are not checked.

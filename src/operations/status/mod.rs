@@ -9,20 +9,19 @@ mod unsent;
 
 use std::{collections::HashMap, time::Duration};
 
+use postrider_config::Retention;
+use postrider_email::message::{ClientId, MessageId};
+use postrider_health::registry::ProviderRegistry;
+use postrider_monitoring::wording;
+use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 
-use crate::{
-    config::Retention,
-    email::message::{ClientId, MessageId},
-    monitoring::wording,
-    provider::health::registry::ProviderRegistry,
-    store::{MessageStatus, Outbox, StoreError},
-};
-pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
+pub use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
 pub use matching::matching_recipients;
-pub(crate) use pending_reason::is_scheduled;
-pub(crate) use summary::Disclosure;
-pub(crate) use unsent::{has_expired, is_partly_sent, is_unsent, retried_recipients, was_canceled};
+pub use pending_reason::is_scheduled;
+pub use summary::Disclosure;
+pub(crate) use unsent::retried_recipients;
+pub use unsent::{has_expired, is_partly_sent, is_unsent, was_canceled};
 
 /// Looks up the status of messages.
 #[derive(Clone)]
@@ -34,7 +33,7 @@ pub struct StatusLookup {
 
 /// Why there is no message with an ID.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-pub(crate) enum NotFound {
+pub enum NotFound {
     #[error("there is no message {id} of {owner}")]
     Unknown { id: MessageId, owner: &'static str },
     #[error(
@@ -45,7 +44,7 @@ pub(crate) enum NotFound {
 }
 
 /// For each message that was found, its status or the error from reading it.
-type FoundMessages = HashMap<MessageId, Result<MessageStatus, StoreError>>;
+pub type FoundMessages = HashMap<MessageId, Result<MessageStatus, StoreError>>;
 
 impl StatusLookup {
     /// `registry` is used to explain which providers a message waits for, and `retention` to explain why an old message
@@ -56,11 +55,7 @@ impl StatusLookup {
 
     /// Finds messages by ID or alias, keyed by the ID that was asked for. If `client` is given, only its messages are
     /// found. Aliases are looked up only for IDs that match no message.
-    pub(crate) async fn find_all(
-        &self,
-        ids: &[MessageId],
-        client: Option<&ClientId>,
-    ) -> Result<FoundMessages, StoreError> {
+    pub async fn find_all(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<FoundMessages, StoreError> {
         let mut found = self.read(ids, client).await?;
         let unknown: Vec<MessageId> = ids.iter().copied().filter(|id| !found.contains_key(id)).collect();
         let aliases = self.outbox.originals_of(&unknown).await?;
@@ -81,11 +76,7 @@ impl StatusLookup {
     }
 
     /// Like `find_all`, for one ID.
-    pub(crate) async fn find(
-        &self,
-        id: MessageId,
-        client: Option<&ClientId>,
-    ) -> Result<Option<MessageStatus>, StoreError> {
+    pub async fn find(&self, id: MessageId, client: Option<&ClientId>) -> Result<Option<MessageStatus>, StoreError> {
         self.find_all(&[id], client).await?.remove(&id).transpose()
     }
 
@@ -95,18 +86,18 @@ impl StatusLookup {
     }
 
     /// Describes what the message is waiting for; `None` once it is finished.
-    pub(crate) fn waiting_for(&self, message: &MessageStatus, now: OffsetDateTime) -> Option<String> {
+    pub fn waiting_for(&self, message: &MessageStatus, now: OffsetDateTime) -> Option<String> {
         pending_reason::pending_reason(message, &self.registry, now)
     }
 
     /// Summarizes the status of the message in one sentence.
-    pub(crate) fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
+    pub fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
         let waiting_for = self.waiting_for(message, now).unwrap_or_default();
         summary::summary(message, &waiting_for, disclosure)
     }
 
     /// Explains why a message was not found. `owner` says whose messages were searched: "this client" or "any client".
-    pub(crate) fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
+    pub fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
         if self.outbox.is_past_retention(id, &self.retention) {
             NotFound::RetentionPassed { id, kept: self.retention.finished }
         } else {

@@ -3,19 +3,17 @@
 //! A process sees a provider's limits only by its own calls. For a claimed message without a call in this process, the
 //! reason therefore names both the provider's answer and its limits. After a kill, it stays so until the lease expires.
 
+use postrider_email::{
+    delivery::{self, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+    message::Priority,
+};
+use postrider_health::{registry::ProviderRegistry, skip_text};
+use postrider_intake::RefusalCode;
+use postrider_primitives::rfc3339;
+use postrider_store::MessageStatus;
 use time::OffsetDateTime;
 
 use super::{Recipient, has_expired, recipients};
-use crate::{
-    email::{
-        delivery::{self, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
-        message::Priority,
-    },
-    intake::RefusalCode,
-    primitives::rfc3339,
-    provider::health::{registry::ProviderRegistry, skip_text},
-    store::MessageStatus,
-};
 
 /// Describes what the message is waiting for; `None` once it is finished.
 pub(super) fn pending_reason(
@@ -122,7 +120,7 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
 }
 
 /// Whether the message waits for its `send_at`.
-pub(crate) fn is_scheduled(message: &MessageStatus, now: OffsetDateTime) -> bool {
+pub fn is_scheduled(message: &MessageStatus, now: OffsetDateTime) -> bool {
     let is_untried = message.status == Status::NotYetSent && message.skipped.is_empty();
     is_untried && message.content_fault.is_none() && message.due_at.is_some_and(|due_at| due_at > now)
 }
@@ -196,13 +194,12 @@ fn skips_text(message: &MessageStatus) -> String {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use postrider_email::message::{ClientId, EmailAddress, MessageId};
+    use postrider_health::{OpenCircuit, ProviderHealth, registry::ProviderState};
+    use postrider_store::Metadata;
     use time::macros::datetime;
 
     use super::*;
-    use crate::{
-        provider::health::{OpenCircuit, ProviderHealth, registry::ProviderState},
-        server::contract::to_proto,
-    };
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
     const OPEN: &str = "provider primary is failing";
@@ -211,13 +208,34 @@ pub(super) mod tests {
     const LATER: OffsetDateTime = datetime!(2026-12-01 12:05:00.4 UTC);
 
     pub(crate) fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
+        let accepted_at = datetime!(2026-12-01 12:00:00.25 UTC);
+        let recipients = ["ada@example.com", "bob@example.com"];
         MessageStatus {
+            id: MessageId::new_at(accepted_at),
+            client: ClientId::new("orders"),
+            status,
+            accepted_at,
             due_at: Some(due_at),
+            finished_at: None,
             rounds: 1,
             priority: Some(Priority::Normal),
             skipped: Vec::new(),
             provider: provider.map(ProviderName::new),
-            ..to_proto::tests::message(status, Vec::new())
+            chain: "default".into(),
+            is_paused: false,
+            lacks_dispatcher: false,
+            content_fault: None,
+            bound_to: None,
+            forbids_retry: false,
+            correlation_id: "c-1".into(),
+            document_type: Some("INVOICE".into()),
+            recipients: recipients.map(|address| EmailAddress::parse(address).expect("an address")).to_vec(),
+            tags: Vec::new(),
+            metadata: Metadata::default(),
+            copy_of: None,
+            copies: Vec::new(),
+            events: Vec::new(),
+            delivery_events: Vec::new(),
         }
     }
 

@@ -2,22 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::{Recipient, recipients};
-use crate::{
-    email::delivery::{
-        BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code,
-    },
-    monitoring::wording,
-    primitives::rfc3339,
-    store::MessageStatus,
+use postrider_email::delivery::{
+    BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code,
 };
+use postrider_monitoring::wording;
+use postrider_primitives::rfc3339;
+use postrider_store::MessageStatus;
+
+use super::{Recipient, recipients};
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
 const MAX_REPLY_CHARS: usize = 200;
 
 /// Whether the sentence may contain personal data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Disclosure {
+pub enum Disclosure {
     /// The sentence may include addresses and the replies of providers.
     Full,
     /// The sentence includes neither addresses nor replies. This is for clients that have only the scope (permission)

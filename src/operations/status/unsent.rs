@@ -1,35 +1,34 @@
 //! Says which recipients of a message got nothing. Its status does not tell: one accepted recipient makes it sent.
 
-use super::{Recipient, recipients};
-use crate::{
-    email::{
-        delivery::{RecipientState, Status},
-        message::RecipientIndex,
-    },
-    store::{HistoryKind, MessageStatus},
+use postrider_email::{
+    delivery::{RecipientState, Status},
+    message::RecipientIndex,
 };
+use postrider_store::{HistoryKind, MessageStatus};
+
+use super::{Recipient, recipients};
 
 /// Whether the recipient gets nothing unless an operator acts.
-pub(crate) fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
+pub fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
     recipient.state != RecipientState::Accepted
         && !message.status.is_queued()
         && message.status != Status::FailedOutcomeUnknown
 }
 
 /// Whether a provider has accepted some recipients, and others are [unsent](is_unsent).
-pub(crate) fn is_partly_sent(message: &MessageStatus) -> bool {
+pub fn is_partly_sent(message: &MessageStatus) -> bool {
     let all = recipients(message);
     all.iter().any(|recipient| recipient.state == RecipientState::Accepted)
         && all.iter().any(|recipient| is_unsent(message, recipient))
 }
 
 /// Whether the message was canceled, for all recipients or for those that were still open.
-pub(crate) fn was_canceled(message: &MessageStatus) -> bool {
+pub fn was_canceled(message: &MessageStatus) -> bool {
     message.events.iter().any(|entry| entry.kind == HistoryKind::Canceled)
 }
 
 /// Whether its `expire_at` has ended the message, for all recipients or for those that were still open.
-pub(crate) fn has_expired(message: &MessageStatus) -> bool {
+pub fn has_expired(message: &MessageStatus) -> bool {
     message.events.iter().any(|entry| entry.kind == HistoryKind::Expired)
 }
 

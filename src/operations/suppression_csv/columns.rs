@@ -1,6 +1,6 @@
 //! Recognizes the column names in providers' exports, and the words that providers use for suppression reasons.
 
-use crate::email::delivery::SuppressionReason;
+use postrider_email::delivery::SuppressionReason;
 
 /// What a column contains.
 #[derive(Clone, Copy, PartialEq, Eq)]

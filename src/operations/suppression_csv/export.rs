@@ -2,13 +2,11 @@
 
 use std::borrow::Cow;
 
-use crate::{
-    email::{
-        delivery::{ProviderName, SuppressionEntry},
-        message::ClientId,
-    },
-    primitives::rfc3339,
+use postrider_email::{
+    delivery::{ProviderName, SuppressionEntry},
+    message::ClientId,
 };
+use postrider_primitives::rfc3339;
 
 /// The first line of an export.
 pub(crate) const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_id,code,detail\n";
@@ -22,7 +20,7 @@ const MAX_ENTRIES_PER_FILE: usize = 1_000;
 
 /// Collects entries as CSV files that each fit into one API call. The files take less memory than the entries would.
 #[derive(Default)]
-pub(crate) struct CsvParts {
+pub struct CsvParts {
     parts: Vec<Vec<u8>>,
     pending: Vec<SuppressionEntry>,
 }
@@ -40,7 +38,7 @@ impl Extend<SuppressionEntry> for CsvParts {
 
 impl CsvParts {
     /// The files, each with a header.
-    pub(crate) fn into_files(mut self) -> Vec<Vec<u8>> {
+    pub fn into_files(mut self) -> Vec<Vec<u8>> {
         if !self.pending.is_empty() {
             self.end_part();
         }

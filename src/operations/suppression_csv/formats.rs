@@ -4,12 +4,13 @@
 //! counts as an export only if it has all required columns of the format, no column that the format rules out, and
 //! values as the provider writes them.
 
+use postrider_email::delivery::SuppressionReason::{self, Manual, Unsubscribe};
+
 use super::{
     columns::{Column, RowAction},
     table::{CsvTable, Row},
     times,
 };
-use crate::email::delivery::SuppressionReason::{self, Manual, Unsubscribe};
 
 /// How many rows are checked against a format. More than half of them must match it.
 const SAMPLE_ROWS: usize = 100;

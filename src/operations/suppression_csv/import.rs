@@ -2,6 +2,12 @@
 
 use std::{borrow::Cow, cell::OnceCell, fmt::Display};
 
+use postrider_config::is_client_name;
+use postrider_email::{
+    delivery::{BounceReason, ProviderName, SuppressionEntry, SuppressionReason, Verdict, one_line},
+    message::{ClientId, EmailAddress},
+};
+use postrider_primitives::sha256;
 use time::OffsetDateTime;
 
 use super::{
@@ -12,14 +18,6 @@ use super::{
     table::{CsvTable, Row},
     times::{self, DateOrder},
 };
-use crate::{
-    config::is_client_name,
-    email::{
-        delivery::{BounceReason, ProviderName, SuppressionEntry, SuppressionReason, Verdict, one_line},
-        message::{ClientId, EmailAddress},
-    },
-    primitives::sha256,
-};
 
 /// How many invalid rows are described.
 const MAX_LISTED_ERRORS: usize = 20;
@@ -29,7 +27,7 @@ const MAX_NAME_CHARS: usize = 100;
 
 /// The defaults for values that are missing from the file.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ImportOptions {
+pub struct ImportOptions {
     /// The client of the entries; `None` for all clients.
     pub client: Option<ClientId>,
     /// The reason of rows that have no known one.
@@ -40,7 +38,7 @@ pub(crate) struct ImportOptions {
 
 /// The result of reading a file. `Entries` is the collection that receives its entries.
 #[derive(Debug, Default)]
-pub(crate) struct Import<Entries = Vec<SuppressionEntry>> {
+pub struct Import<Entries = Vec<SuppressionEntry>> {
     /// The format that was recognized, such as "Mailgun's bounces".
     pub format: &'static str,
     /// The addresses to suppress.
@@ -58,7 +56,7 @@ pub(crate) struct Import<Entries = Vec<SuppressionEntry>> {
 impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     /// Reads a file. Rows without a time get `now`. Fails if it is not a table of addresses; the error completes the
     /// sentence "the file …".
-    pub(crate) fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
+    pub fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
         let table = CsvTable::read(bytes)?;
         let format = ExportFormat::detect(&table);
         let mut reader = RowReader::new(&table, format.kind, options, now);
@@ -84,13 +82,13 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
 }
 
 /// The id of an import, which its entries keep so that it can be undone: the first half of the file's SHA-256, in hex.
-pub(crate) fn import_id(file: &[u8]) -> String {
+pub fn import_id(file: &[u8]) -> String {
     hex::encode(&sha256::hash(file)[..16])
 }
 
 /// Selects the entries of the suppression list that one row of a file refers to.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct NamedEntry {
+pub struct NamedEntry {
     /// Their address, as [`EmailAddress::key`] returns it.
     pub address: String,
     /// In an export of Postrider, a row selects one entry, and this is that entry's client. It is empty if the entry
@@ -99,7 +97,7 @@ pub(crate) struct NamedEntry {
 }
 
 /// Reads the addresses of a file, whatever else it says about them. The error completes the sentence "the file …".
-pub(crate) fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
+pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let table = CsvTable::read(bytes)?;
     let kind = ExportFormat::detect(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);

@@ -1,6 +1,6 @@
 //! Imports and exports the suppression list as CSV.
 //!
-//! The list itself is in [`crate::store`]; [`crate::dispatch::dispatcher`] checks recipients against it.
+//! The list itself is in [`postrider_store`]; [`postrider_dispatch::dispatcher`] checks recipients against it.
 
 mod columns;
 mod export;
@@ -12,6 +12,7 @@ mod table;
 mod tests;
 mod times;
 
-pub(crate) use export::{CSV_HEADER, CsvParts, csv_rows};
-pub(crate) use import::{Import, ImportOptions, NamedEntry, import_id, named_entries};
-pub(crate) use times::DateOrder;
+pub use export::CsvParts;
+pub(crate) use export::{CSV_HEADER, csv_rows};
+pub use import::{Import, ImportOptions, NamedEntry, import_id, named_entries};
+pub use times::DateOrder;

@@ -4,10 +4,8 @@
 
 use std::collections::HashMap;
 
-use crate::{
-    email::{delivery::Bounce, message::EmailAddress},
-    provider::events::{bounce_of_reply, contradicts_unknown_address},
-};
+use postrider_email::{delivery::Bounce, message::EmailAddress};
+use postrider_provider::events::{bounce_of_reply, contradicts_unknown_address};
 
 /// The maximum number of cached replies. A full cache is cleared.
 const MAX_CACHED_REPLIES: usize = 50_000;

@@ -2,14 +2,12 @@
 
 use csv::{ReaderBuilder, StringRecord};
 use encoding_rs::WINDOWS_1252;
+use postrider_config::{self as config, EncodingError};
+use postrider_email::message::EmailAddress;
 
 use super::{
     columns::{Column, Columns},
     export::unescape_start,
-};
-use crate::{
-    config::{self, EncodingError},
-    email::message::EmailAddress,
 };
 
 const SEPARATORS: [u8; 4] = *b",;\t|";

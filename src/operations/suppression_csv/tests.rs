@@ -1,14 +1,12 @@
+use postrider_email::{
+    delivery::{ProviderName, SuppressionEntry, SuppressionReason},
+    message::{ClientId, EmailAddress, MessageId},
+};
+use postrider_test_base::generated;
 use proptest::{collection::vec, option, prelude::*, sample::select};
 use time::{OffsetDateTime, macros::datetime};
 
 use super::*;
-use crate::{
-    email::{
-        delivery::{ProviderName, SuppressionEntry, SuppressionReason},
-        message::{ClientId, EmailAddress, MessageId},
-    },
-    generated,
-};
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const THEN: OffsetDateTime = datetime!(2026-03-14 21:30 UTC);
@@ -312,7 +310,7 @@ fn any_generated_file_is_read_or_refused() {
 }
 
 fn entries() -> impl Strategy<Value = Vec<SuppressionEntry>> {
-    let line = || text(10).prop_map(|text| crate::email::delivery::one_line(&text, 100).trim().to_owned());
+    let line = || text(10).prop_map(|text| postrider_email::delivery::one_line(&text, 100).trim().to_owned());
     let address = text(4).prop_map(|local| {
         let forms = [format!("{local}@x.example"), format!("\"{local}\"@x.example"), "a@x.example".to_owned()];
         forms.iter().find_map(|form| EmailAddress::parse(form).ok()).unwrap()

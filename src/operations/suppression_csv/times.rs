@@ -4,7 +4,7 @@ use time::{Date, Duration, Month, OffsetDateTime, Time, UtcOffset, format_descri
 
 /// How to read a date such as 01/02/2026.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DateOrder {
+pub enum DateOrder {
     /// The day comes first: 01/02/2026 is 1 February.
     DayFirst,
     /// The month comes first: 01/02/2026 is January 2.

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use postrider_config as config;
+use postrider_primitives::backoff::doubled;
 use tokio::time::Instant;
 
 use super::endpoint::PostFailureKind;
-use crate::{config, primitives::backoff::doubled};
 
 /// After this many failures in a row, an endpoint counts as failing.
 const FAILURE_THRESHOLD: u32 = 5;

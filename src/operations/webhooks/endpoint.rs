@@ -2,6 +2,10 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use postrider_config::{self as config, EventFormat};
+use postrider_email::message::Clock;
+use postrider_net::outbound::{ApiResponse, RequestFailure, http_client_builder};
+use postrider_primitives::webhook_secret::WebhookSecret;
 use reqwest::{
     StatusCode, Url,
     dns::{Addrs, Name, Resolve, Resolving},
@@ -11,12 +15,6 @@ use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, timeout_at};
 
 use super::explanation::explanation;
-use crate::{
-    config::{self, EventFormat},
-    email::message::Clock,
-    net::outbound::{ApiResponse, RequestFailure, http_client_builder},
-    primitives::webhook_secret::WebhookSecret,
-};
 
 /// `Retry-After` is capped at this, so that one wrong response cannot stop a webhook for days.
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);

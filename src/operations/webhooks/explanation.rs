@@ -3,9 +3,8 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use percent_encoding::percent_decode_str;
+use postrider_net::outbound::ApiResponse;
 use reqwest::Url;
-
-use crate::net::outbound::ApiResponse;
 
 /// A run that shares this many consecutive characters with the URL is masked. A shorter one must occur in it whole.
 const SHARED_CHARS: usize = 8;

@@ -14,15 +14,13 @@ mod worker;
 use std::{iter::zip, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use postrider_config::{Changes, Reloadable, Settings};
+use postrider_email::message::ClientId;
+use postrider_monitoring::telemetry::{self, WebhookGauges, log};
+use postrider_store::{Outbox, StoreError, WebhookQueue};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::{
-    config::{Changes, Reloadable, Settings},
-    email::message::ClientId,
-    monitoring::telemetry::{self, WebhookGauges, log},
-    store::{Outbox, StoreError, WebhookQueue},
-};
 use endpoint::WebhookEndpoint;
 pub(crate) use endpoint::post_once;
 use worker::Worker;
@@ -46,7 +44,7 @@ pub struct WebhookSettingsError {
 
 /// The webhooks that this process posts. Clones share them.
 #[derive(Clone)]
-pub(crate) struct Webhooks {
+pub struct Webhooks {
     queue: WebhookQueue,
     outbox: Outbox,
     workers: Reloadable<WebhookWorkers>,
@@ -56,7 +54,7 @@ pub(crate) struct Webhooks {
 
 /// A worker for each client that has a webhook.
 #[derive(Default)]
-pub(crate) struct WebhookWorkers(Vec<Arc<Worker>>);
+pub struct WebhookWorkers(Vec<Arc<Worker>>);
 
 impl WebhookWorkers {
     fn has(&self, worker: &Arc<Worker>) -> bool {
@@ -70,7 +68,7 @@ impl WebhookWorkers {
 
 impl Webhooks {
     /// Starts without any webhook.
-    pub(crate) fn new(settings: &Settings, queue: &WebhookQueue, outbox: &Outbox) -> Self {
+    pub fn new(settings: &Settings, queue: &WebhookQueue, outbox: &Outbox) -> Self {
         Self {
             queue: queue.clone(),
             outbox: outbox.clone(),
@@ -83,7 +81,7 @@ impl Webhooks {
     /// Builds the workers for these settings. `changes` says which settings differ from those in use; a webhook whose
     /// settings are unchanged keeps its worker. The webhook in the setting `events.webhook` belongs to
     /// `default_client`.
-    pub(crate) fn build(
+    pub fn build(
         &self,
         settings: &Settings,
         changes: &Changes,
@@ -117,7 +115,7 @@ impl Webhooks {
     ///
     /// A webhook that has never run gets only the events that are stored after this call. If the database is
     /// unavailable, it gets the events that are stored after its first successful poll.
-    pub(crate) async fn open(&self, workers: &WebhookWorkers) {
+    pub async fn open(&self, workers: &WebhookWorkers) {
         let in_use = self.workers.get();
         let added = WebhookWorkers(workers.0.iter().filter(|worker| !in_use.has(worker)).cloned().collect());
         if let Err(error) = self.poll(Arc::new(added)).await {
@@ -126,7 +124,7 @@ impl Webhooks {
     }
 
     /// Switches to these workers. Replaced workers first finish their requests in flight.
-    pub(crate) fn replace(&self, workers: WebhookWorkers) {
+    pub fn replace(&self, workers: WebhookWorkers) {
         let in_use = self.workers.get();
         if workers.0.len() != in_use.0.len() || !workers.0.iter().all(|worker| in_use.has(worker)) {
             self.workers.set(workers);
@@ -134,7 +132,7 @@ impl Webhooks {
     }
 
     /// Posts webhooks until `stop` is canceled. Requests in flight then have `dispatch.drain_limit` to finish.
-    pub(crate) async fn run(self, stop: CancellationToken) {
+    pub async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_cutoff = async {
             let polling = self.poll_when_needed();

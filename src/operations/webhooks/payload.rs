@@ -1,16 +1,13 @@
 //! Builds the JSON body of a webhook request. `docs/events.md` describes the format.
 
+use postrider_email::{
+    delivery::{DeliveryEvent, EventCause, ProviderName, RecipientResult, StatusEvent},
+    message::EmailAddress,
+};
+use postrider_primitives::rfc3339;
+use postrider_store::{ClientEvent, EventBody};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
-
-use crate::{
-    email::{
-        delivery::{DeliveryEvent, EventCause, ProviderName, RecipientResult, StatusEvent},
-        message::EmailAddress,
-    },
-    primitives::rfc3339,
-    store::{ClientEvent, EventBody},
-};
 
 pub(super) fn payload(stored: &ClientEvent) -> Value {
     let (kind, at, mut data) = match &stored.event {

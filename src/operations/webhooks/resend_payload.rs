@@ -3,20 +3,17 @@
 //! `email.suppressed` is made from status events, so one is queued for every email, and only what `kinds` asks for is
 //! posted. If one request for an event fails, all of them are retried, each with its earlier `svix-id`.
 
-use serde_json::{Value, json};
-
-use crate::{
-    config,
-    email::{
-        delivery::{
-            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, RecipientResult, RecipientState, SUPPRESSED,
-            StatusEvent, StatusEventKind, SuppressionReason,
-        },
-        message::{Mailbox, Message, MessageId, header_section, mime, quoted},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{
+        Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, RecipientResult, RecipientState, SUPPRESSED,
+        StatusEvent, StatusEventKind, SuppressionReason,
     },
-    primitives::rfc3339,
-    store::{ClientEvent, EventBody},
+    message::{Mailbox, Message, MessageId, header_section, mime, quoted},
 };
+use postrider_primitives::rfc3339;
+use postrider_store::{ClientEvent, EventBody};
+use serde_json::{Value, json};
 
 /// What one request reports of an event.
 #[derive(Clone, Copy)]

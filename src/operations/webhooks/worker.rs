@@ -2,6 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{self as config, EventFormat};
+use postrider_email::message::{ClientId, MessageId};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_store::{
+    ClaimedWebhook, ClientEvent, Outbox, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection,
+};
 use serde_json::Value;
 use tokio::{
     sync::Notify,
@@ -15,14 +21,6 @@ use super::{
     backoff::{Throttle, retry_delay},
     endpoint::{PostFailure, PostFailureKind, WebhookEndpoint},
     log_failure, payload, resend_payload,
-};
-use crate::{
-    config::{self, EventFormat},
-    email::message::{ClientId, MessageId},
-    monitoring::telemetry::{self, log},
-    store::{
-        ClaimedWebhook, ClientEvent, Outbox, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection,
-    },
 };
 
 /// A lease lasts for the request timeout plus this margin. Leases are not renewed.

@@ -19,7 +19,7 @@ const ADD_LINE: &str = r#"def _add_line($line): error(if type == "array" then . 
 
 impl Program<'_> {
     /// Compiles a copy of the function whose errors are for [`CallError::line`].
-    pub(crate) fn locator(&self, name: &'static str) -> Result<Option<Function>, SyntaxError> {
+    pub fn locator(&self, name: &'static str) -> Result<Option<Function>, SyntaxError> {
         let numbers: Vec<String> = (0..=self.source.lines().count()).map(|line| line.to_string()).collect();
         let mut copy = Program { source: self.source, ..Program::parse(ADD_LINE)? };
         for mut definition in self.definitions.clone() {
@@ -32,7 +32,7 @@ impl Program<'_> {
 
 impl CallError {
     /// The line of this error, from the locator's error for the same input. `None` if the locator failed differently.
-    pub(crate) fn line(&self, of_locator: &Self) -> Option<usize> {
+    pub fn line(&self, of_locator: &Self) -> Option<usize> {
         let (line, text): (usize, String) = serde_json::from_str(&of_locator.to_string()).ok()?;
         (text == self.to_string()).then_some(line)
     }

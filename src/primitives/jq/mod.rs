@@ -34,7 +34,7 @@ const MAX_STACK_BYTES: usize = 768 * 1024;
 /// A mistake in the text of a program.
 #[derive(Debug, thiserror::Error)]
 #[error("line {line}: {reason}")]
-pub(crate) struct SyntaxError {
+pub struct SyntaxError {
     line: usize,
     reason: String,
 }
@@ -58,7 +58,7 @@ impl SyntaxError {
 
 /// Why a call gave no result.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CallError {
+pub enum CallError {
     /// The function has called `error`. The text may quote any value.
     #[error("{0}")]
     Raised(String),
@@ -73,7 +73,7 @@ pub(crate) enum CallError {
 
 impl CallError {
     /// What went wrong, in words that quote no value and so may be logged.
-    pub(crate) fn without_values(&self) -> String {
+    pub fn without_values(&self) -> String {
         let text = match self {
             Self::Raised(_) => return "a function has refused its input".to_owned(),
             Self::Stopped | Self::NotJson => return self.to_string(),
@@ -89,13 +89,13 @@ impl CallError {
 }
 
 /// A parsed program that consists of definitions only.
-pub(crate) struct Program<'s> {
+pub struct Program<'s> {
     source: &'s str,
     definitions: Vec<Def<&'s str>>,
 }
 
 impl<'s> Program<'s> {
-    pub(crate) fn parse(source: &'s str) -> Result<Self, SyntaxError> {
+    pub fn parse(source: &'s str) -> Result<Self, SyntaxError> {
         let tokens = Lexer::new(source).lex().map_err(|errors| match &errors[0] {
             (load::lex::Expect::Delim(open), "") => SyntaxError::at(source, open, format!("`{open}` is not closed")),
             (expected, found) => SyntaxError::expected(source, expected.as_str(), found),
@@ -109,23 +109,23 @@ impl<'s> Program<'s> {
     }
 
     /// The line in which the function without arguments is defined, if it is.
-    pub(crate) fn line_of(&self, name: &str) -> Option<usize> {
+    pub fn line_of(&self, name: &str) -> Option<usize> {
         let definition = self.definitions.iter().rfind(|def| def.name == name && def.args.is_empty())?;
         Some(line_of(self.source, definition.name))
     }
 
     /// Checks that every function and variable that the program uses exists.
-    pub(crate) fn check(&self) -> Result<(), SyntaxError> {
+    pub fn check(&self) -> Result<(), SyntaxError> {
         self.compile(".", &["$token"]).map(drop)
     }
 
     /// Whether a program that has passed [`check`](Self::check) uses `$token`.
-    pub(crate) fn uses_token(&self) -> bool {
+    pub fn uses_token(&self) -> bool {
         self.compile(".", &[]).is_err()
     }
 
     /// Compiles the function without arguments that has this name, if there is one.
-    pub(crate) fn function(&self, name: &'static str) -> Result<Option<Function>, SyntaxError> {
+    pub fn function(&self, name: &'static str) -> Result<Option<Function>, SyntaxError> {
         let Some(line) = self.line_of(name) else { return Ok(None) };
         Ok(Some(Function { name, line, filter: self.compile(name, &["$token"])? }))
     }
@@ -163,16 +163,16 @@ fn line_of(source: &str, place: &str) -> usize {
 }
 
 /// A compiled function.
-pub(crate) struct Function {
-    pub(crate) name: &'static str,
+pub struct Function {
+    pub name: &'static str,
     /// The line in which its definition begins.
-    pub(crate) line: usize,
+    pub line: usize,
     filter: Filter<Limited>,
 }
 
 impl Function {
     /// Runs the function to its end, and returns all its results.
-    pub(crate) fn call(&self, input: Value, token: Option<&str>) -> Result<Vec<Value>, CallError> {
+    pub fn call(&self, input: Value, token: Option<&str>) -> Result<Vec<Value>, CallError> {
         let mut size = 0;
         let input = to_val(input, &mut size);
         let steps = Cell::new(BASE_STEPS + STEPS_PER_INPUT_UNIT * size);

@@ -3,26 +3,24 @@
 
 use futures_util::future::BoxFuture;
 use http::StatusCode;
+use postrider_config::ProviderEvents;
+use postrider_email::delivery::BounceReason;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use crate::{
-    config::ProviderEvents,
-    email::delivery::BounceReason,
-    provider::{
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::Passwords,
-            batch::{CauseSource, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time},
-        },
-        http_api::fields::MESSAGE_ID_FIELD,
+    events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        authentication::Passwords,
+        batch::{CauseSource, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time},
     },
+    http_api::fields::MESSAGE_ID_FIELD,
 };
 
-pub(in crate::provider) struct BrevoEvents(Passwords);
+pub(crate) struct BrevoEvents(Passwords);
 
 impl BrevoEvents {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
+    pub(crate) fn new(settings: &ProviderEvents) -> Self {
         Self(Passwords::new(settings))
     }
 }

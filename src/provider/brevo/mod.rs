@@ -7,6 +7,12 @@ use std::time::Duration;
 
 use deunicode::deunicode_with_tofu;
 use http::header::HeaderName;
+use postrider_config::ApiProvider;
+use postrider_email::{
+    delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
+    message::{Attachment, Email, EmailAddress, Mailbox, Message},
+};
+use postrider_net::outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header};
 use serde_json::Value;
 
 use super::{
@@ -18,14 +24,6 @@ use super::{
         fields::{self, MESSAGE_ID_FIELD},
     },
     template_tags,
-};
-use crate::{
-    config::ApiProvider,
-    email::{
-        delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
-        message::{Attachment, Email, EmailAddress, Mailbox, Message},
-    },
-    net::outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
 };
 
 /// How long Brevo remembers an idempotency key.
@@ -78,7 +76,7 @@ impl Api for Brevo {
 
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let attachments: Vec<Value> =
             email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let json = fields::object([

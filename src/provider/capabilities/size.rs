@@ -1,9 +1,9 @@
 //! Decides whether an email is too large for a provider. The exact size is computed only near the limit.
 
+use postrider_email::message::{ClientId, Email, Message, RecipientIndex, mime};
 use time::OffsetDateTime;
 
 use super::{Capabilities, Encoding};
-use crate::email::message::{ClientId, Email, Message, RecipientIndex, mime};
 
 /// The largest factor by which encoding can grow a text: JSON writes a control character as `\u0001`.
 const MAX_TEXT_GROWTH: usize = 6;

@@ -1,7 +1,7 @@
 use bytes::Bytes;
+use postrider_email::message::{Attachment, EmailAddress, EmailHeader, Mailbox};
 
 use super::{MissingCapability::*, *};
-use crate::email::message::{Attachment, EmailAddress, EmailHeader, Mailbox};
 
 fn restricted() -> Capabilities {
     Capabilities {

@@ -1,17 +1,15 @@
 //! Authentication methods for event requests that several providers share.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use postrider_config::ProviderEvents;
+use postrider_net::outbound::SettingsError;
+use postrider_primitives::{sha256, webhook_secret::WebhookSecret};
 use ring::hmac;
 use subtle::ConstantTimeEq as _;
 
 use super::{
     EventRefusal::{self, Unauthenticated},
     EventRequest,
-};
-use crate::{
-    config::ProviderEvents,
-    net::outbound::SettingsError,
-    primitives::{sha256, webhook_secret::WebhookSecret},
 };
 
 /// The largest difference between a signature's timestamp and our clock, for senders that sign each retry again.
@@ -21,13 +19,10 @@ const TOLERANCE_SECONDS: u64 = 5 * 60;
 /// signature of the first request. Providers retry for up to a day.
 const RETRY_TOLERANCE_SECONDS: u64 = 48 * 3600;
 
-pub(in crate::provider) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
+pub(crate) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
 
 /// Checks the timestamp of a signature that retries may reuse.
-pub(in crate::provider) fn verify_signature_age(
-    request: &EventRequest<'_>,
-    signed_at: Option<i64>,
-) -> Result<(), EventRefusal> {
+pub(crate) fn verify_signature_age(request: &EventRequest<'_>, signed_at: Option<i64>) -> Result<(), EventRefusal> {
     match signed_at {
         Some(at) if at.abs_diff(request.received_at.unix_timestamp()) <= RETRY_TOLERANCE_SECONDS => Ok(()),
         _ => Err(Unauthenticated("timestamp: not within 48 hours of the server's time")),
@@ -35,26 +30,26 @@ pub(in crate::provider) fn verify_signature_age(
 }
 
 /// The secrets in the settings as keys for HMAC-SHA256: the current secret, and then the previous one if it is set.
-pub(in crate::provider) fn hmac_keys(settings: &ProviderEvents) -> Vec<hmac::Key> {
+pub(crate) fn hmac_keys(settings: &ProviderEvents) -> Vec<hmac::Key> {
     settings.secrets().map(|secret| hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes())).collect()
 }
 
 /// Signatures by the Standard Webhooks specification.
-pub(in crate::provider) struct StandardWebhooks(Vec<WebhookSecret>);
+pub(crate) struct StandardWebhooks(Vec<WebhookSecret>);
 
 impl StandardWebhooks {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Result<Self, SettingsError> {
+    pub(crate) fn new(settings: &ProviderEvents) -> Result<Self, SettingsError> {
         let secrets: Result<_, _> = settings.secrets().map(WebhookSecret::parse).collect();
         secrets.map(Self).map_err(|reason| SettingsError::new("events.secret", reason))
     }
 
     /// For secrets that are passwords. Those that have the form of a key can also sign.
-    pub(in crate::provider) fn from_passwords(settings: &ProviderEvents) -> Self {
+    pub(crate) fn from_passwords(settings: &ProviderEvents) -> Self {
         Self(settings.secrets().filter_map(|secret| WebhookSecret::parse(secret).ok()).collect())
     }
 
     /// Verifies the request, and returns its ID.
-    pub(in crate::provider) fn verify<'a>(&self, request: &EventRequest<'a>) -> Result<&'a str, EventRefusal> {
+    pub(crate) fn verify<'a>(&self, request: &EventRequest<'a>) -> Result<&'a str, EventRefusal> {
         let id = webhook_header(request, "webhook-id", "svix-id").ok_or(Unauthenticated("webhook-id: missing"))?;
         let timestamp = webhook_header(request, "webhook-timestamp", "svix-timestamp")
             .ok_or(Unauthenticated("webhook-timestamp: missing"))?;
@@ -79,14 +74,14 @@ fn webhook_header<'a>(request: &EventRequest<'a>, name: &str, svix_name: &str) -
 
 /// Authenticates providers that do not sign their requests. The secret is the password of Basic authentication, or a
 /// bearer token. Hashes are compared, so that timing does not reveal the length of the secret.
-pub(in crate::provider) struct Passwords(Vec<[u8; 32]>);
+pub(crate) struct Passwords(Vec<[u8; 32]>);
 
 impl Passwords {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
+    pub(crate) fn new(settings: &ProviderEvents) -> Self {
         Self(settings.secrets().map(sha256::hash).collect())
     }
 
-    pub(in crate::provider) fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
+    pub(crate) fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
         let Some(secret) = request.header("authorization").and_then(parse_password) else {
             return Err(Unauthenticated("authorization: expected Basic or Bearer"));
         };

@@ -1,5 +1,9 @@
 //! Collects the events of a request, and parses the fields that all providers have.
 
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent},
+    message::{EmailAddress, MessageId},
+};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
@@ -8,10 +12,6 @@ use super::{
     EventRequest,
     bounce_reason::{self, cause::cause_of_reply},
     reply_text::{SmtpStatus, addresses},
-};
-use crate::email::{
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent},
-    message::{EmailAddress, MessageId},
 };
 
 /// The maximum number of error texts that are kept for one request's unreadable events.
@@ -40,7 +40,7 @@ pub struct EventBatch {
 
 /// The kind of an event, as the provider gives it.
 #[derive(Clone, Copy)]
-pub(in crate::provider) enum RawEventKind {
+pub(crate) enum RawEventKind {
     Delivered,
     Delayed,
     /// A receiving server refused the email. The provider's category is only a hint: the reply may overrule it.
@@ -54,7 +54,7 @@ pub(in crate::provider) enum RawEventKind {
 /// Where to find the cause of a bounce or a delay. A cause ([`EventCause`]) is a fault on the provider's side: its IP
 /// address, the email's authentication, or our account.
 #[derive(Clone, Copy)]
-pub(in crate::provider) enum CauseSource {
+pub(crate) enum CauseSource {
     /// The event's text is the reply of a receiving server, which may reveal a cause.
     Reply,
     /// The provider's own category gives the cause.
@@ -72,13 +72,13 @@ pub(in crate::provider) enum CauseSource {
 
 impl CauseSource {
     /// Returns `Reply` if a receiving server refused or deferred the email, and `Never` otherwise.
-    pub(in crate::provider) fn for_kind(kind: RawEventKind) -> Self {
+    pub(crate) fn for_kind(kind: RawEventKind) -> Self {
         if matches!(kind, RawEventKind::Delayed | RawEventKind::BounceWithHint(_)) { Self::Reply } else { Self::Never }
     }
 
     /// Reads the provider's explanation for an email that it accepted and then did not send. The only cause that this
     /// finds is a problem with our account.
-    pub(in crate::provider) fn from_provider_error(text: &str) -> Self {
+    pub(crate) fn from_provider_error(text: &str) -> Self {
         const ABOUT_ACCOUNT: [&str; 7] = ["account", "sender", "quota", "credits", "key", "verified", "verification"];
         let text = text.to_ascii_lowercase();
         let without_addresses = text.split_whitespace().filter(|word| !word.contains('@'));
@@ -94,41 +94,41 @@ impl CauseSource {
     }
 }
 
-pub(in crate::provider) fn permanent(reason: BounceReason) -> Bounce {
+pub(crate) fn permanent(reason: BounceReason) -> Bounce {
     Bounce { permanent: true, reason }
 }
 
-pub(in crate::provider) fn temporary(reason: BounceReason) -> Bounce {
+pub(crate) fn temporary(reason: BounceReason) -> Bounce {
     Bounce { permanent: false, reason }
 }
 
 /// An event with its fields as the provider wrote them.
 #[derive(Clone)]
-pub(in crate::provider) struct RawEvent {
-    pub(in crate::provider) kind: RawEventKind,
-    pub(in crate::provider) cause: CauseSource,
-    pub(in crate::provider) deduplication_key: String,
-    pub(in crate::provider) message_id: Option<String>,
-    pub(in crate::provider) provider_message_id: Option<String>,
-    pub(in crate::provider) at: Option<OffsetDateTime>,
-    pub(in crate::provider) recipient: Option<String>,
+pub(crate) struct RawEvent {
+    pub(crate) kind: RawEventKind,
+    pub(crate) cause: CauseSource,
+    pub(crate) deduplication_key: String,
+    pub(crate) message_id: Option<String>,
+    pub(crate) provider_message_id: Option<String>,
+    pub(crate) at: Option<OffsetDateTime>,
+    pub(crate) recipient: Option<String>,
     /// An SMTP status, a part of one, or the provider's own code.
-    pub(in crate::provider) code: Option<String>,
-    pub(in crate::provider) detail: Option<String>,
+    pub(crate) code: Option<String>,
+    pub(crate) detail: Option<String>,
 }
 
 /// The custom fields that we attach to an email, and that the provider returns in its events.
 #[derive(Deserialize, Hash)]
-pub(in crate::provider) struct CustomFields {
+pub(crate) struct CustomFields {
     // Some providers write `[]` for an empty object. Serde accepts that only if the field has a default.
     #[serde(default)]
-    pub(in crate::provider) postrider_id: Option<String>,
+    pub(crate) postrider_id: Option<String>,
 }
 
 impl EventBatch {
     /// Parses each item separately, so that a malformed item does not affect the others. `convert` returns no event for
     /// a kind that we ignore.
-    pub(in crate::provider) fn from_items<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
+    pub(crate) fn from_items<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
         request: &EventRequest<'_>,
         items: &[&RawValue],
         convert: impl Fn(T) -> E,
@@ -144,17 +144,12 @@ impl EventBatch {
     }
 
     /// The batch of a request whose only item is ignored.
-    pub(in crate::provider) fn ignored() -> Self {
+    pub(crate) fn ignored() -> Self {
         Self { ignored: 1, ..Self::default() }
     }
 
     /// Adds the events of the request's item at `index`.
-    pub(in crate::provider) fn add(
-        &mut self,
-        request: &EventRequest<'_>,
-        index: usize,
-        events: impl IntoIterator<Item = RawEvent>,
-    ) {
+    pub(crate) fn add(&mut self, request: &EventRequest<'_>, index: usize, events: impl IntoIterator<Item = RawEvent>) {
         let mut events = events.into_iter().peekable();
         if events.peek().is_none() {
             self.ignored += 1;
@@ -176,7 +171,7 @@ impl EventBatch {
         }
     }
 
-    pub(in crate::provider) fn add_unreadable(&mut self, index: usize, error: &str) {
+    pub(crate) fn add_unreadable(&mut self, index: usize, error: &str) {
         self.unreadable += 1;
         if self.errors.len() < MAX_ERRORS {
             self.errors.push(format!("events[{index}]: {error:.200}"));
@@ -238,43 +233,43 @@ impl RawEvent {
 }
 
 /// Parses an address that may have a display name or angle brackets.
-pub(in crate::provider) fn address(text: &str) -> Result<EmailAddress, String> {
+pub(crate) fn address(text: &str) -> Result<EmailAddress, String> {
     let bracketed = text.trim_end().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
     EmailAddress::parse(bracketed.map_or(text, |(_, address)| address)).map_err(|error| format!("recipient: {error}"))
 }
 
 /// Whether the text names an address other than the recipient.
-pub(in crate::provider) fn names_another_address(text: &str, recipient: &EmailAddress) -> bool {
+pub(crate) fn names_another_address(text: &str, recipient: &EmailAddress) -> bool {
     let recipient = recipient.key();
     addresses(text).any(|named| named != recipient)
 }
 
 /// Whether the text has the status code of an SMTP reply.
-pub(in crate::provider) fn has_status_code(text: &str) -> bool {
+pub(crate) fn has_status_code(text: &str) -> bool {
     SmtpStatus::find("", text) != SmtpStatus::default()
 }
 
 /// Whether the provider's code or the reply has a status code of class 5.
-pub(in crate::provider) fn has_permanent_code(code: &str, reply: &str) -> bool {
+pub(crate) fn has_permanent_code(code: &str, reply: &str) -> bool {
     SmtpStatus::find(code, reply).has_class(5)
 }
 
-pub(in crate::provider) fn parse_rfc3339(text: &str) -> Option<OffsetDateTime> {
+pub(crate) fn parse_rfc3339(text: &str) -> Option<OffsetDateTime> {
     OffsetDateTime::parse(text, &Rfc3339).ok()
 }
 
 /// Converts a Unix timestamp in seconds, rounded to the millisecond.
-pub(in crate::provider) fn unix_time(seconds: f64) -> Option<OffsetDateTime> {
+pub(crate) fn unix_time(seconds: f64) -> Option<OffsetDateTime> {
     let milliseconds = (seconds * 1000.0).round() as i64;
     OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(milliseconds))
 }
 
 /// Extracts our message ID from the value of a Message-ID header.
-pub(in crate::provider) fn parse_message_id_header(header: &str) -> Option<MessageId> {
+pub(crate) fn parse_message_id_header(header: &str) -> Option<MessageId> {
     header.trim_start_matches('<').split_once('@')?.0.parse().ok()
 }
 
 /// A Message-ID with its angle brackets, as Mailgun and Brevo give it when they accept an email.
-pub(in crate::provider) fn in_angle_brackets(id: String) -> String {
+pub(crate) fn in_angle_brackets(id: String) -> String {
     if id.is_empty() || id.starts_with('<') { id } else { format!("<{id}>") }
 }

@@ -14,6 +14,15 @@ pub(super) mod cause;
 mod names;
 mod phrases;
 
+use postrider_email::{
+    delivery::{
+        Bounce,
+        BounceReason::{self, Blocked, Content, MailboxFull, NoSuchAddress, Other},
+    },
+    message::EmailAddress,
+};
+use postrider_primitives::phrase::Fit;
+
 use self::{
     names::{NamedAddress, is_host, mailboxes, names_another_domain},
     phrases::{
@@ -22,27 +31,17 @@ use self::{
     },
 };
 use super::reply_text::{RefusedStep, SmtpStatus, beginning, quoted_reply, without_introduction, words};
-use crate::{
-    email::{
-        delivery::{
-            Bounce,
-            BounceReason::{self, Blocked, Content, MailboxFull, NoSuchAddress, Other},
-        },
-        message::EmailAddress,
-    },
-    primitives::phrase::Fit,
-    provider::smtp::{refusal_reason::RefusalReason, reply::Reply},
-};
+use crate::smtp::{refusal_reason::RefusalReason, reply::Reply};
 
 /// Classifies a bounce for which the provider gives no category.
-pub(crate) fn bounce_of_reply(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
+pub fn bounce_of_reply(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
     classify(Bounce { permanent: true, reason: Other }, SmtpStatus::find(code, reply), reply, recipient)
 }
 
 /// Whether a refusal that our provider gave while we were sending says that the mailbox does not exist. The rules for a
 /// bounce apply, but a domain or a route that is not found does not count: a relay with broken DNS says that about
 /// every address.
-pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
+pub fn is_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
     let is_about_mailbox =
@@ -54,7 +53,7 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
 
 /// Whether the text shows that the address is not the problem. That is so if its status code means a success or a
 /// temporary failure. It is also so if the text is a server's reply that names another address or gives another reason.
-pub(crate) fn contradicts_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
+pub fn contradicts_unknown_address(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
     let shows_another_cause = evidence.named_address == NamedAddress::Other

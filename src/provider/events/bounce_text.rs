@@ -6,12 +6,13 @@
 
 use std::collections::{HashMap, HashSet};
 
+use postrider_primitives::phrase::Fit;
+
 use super::{
     bounce_reason::gives_reason,
     reply_text::{RefusedStep, addresses, beginning, code_position, gives_advice, in_one_line},
     report_email::MAX_RECIPIENTS,
 };
-use crate::primitives::phrase::Fit;
 
 /// Phrases that mark a delay warning, which means that the server keeps trying.
 const DELAY_PHRASES: [&str; 11] = [

@@ -4,6 +4,10 @@
 use std::collections::{HashMap, HashSet};
 
 use mail_parser::DateTime;
+use postrider_email::{
+    delivery::{Bounce, BounceReason},
+    message::{EmailAddress, MessageId},
+};
 use time::OffsetDateTime;
 
 use super::{
@@ -13,10 +17,6 @@ use super::{
     bounce_text::{BounceText, Explanation},
     reply_text::{SmtpStatus, addresses},
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
-};
-use crate::email::{
-    delivery::{Bounce, BounceReason},
-    message::{EmailAddress, MessageId},
 };
 
 /// Substrings of a From header that identify an email as written by a mail server.
@@ -29,7 +29,7 @@ const REPLY_SUBJECTS: [&str; 9] =
 
 impl EventBatch {
     /// The events in a bounce or a complaint about the message `id`.
-    pub(in crate::provider) fn from_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
+    pub(crate) fn from_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
         let mut batch = Self::default();
         batch.add(request, 0, events(email, id));
         batch

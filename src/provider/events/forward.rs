@@ -4,25 +4,23 @@
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderValue};
+use postrider_config::Pem;
+use postrider_net::outbound::{
+    Client, ClientOptions, Request, SettingsError,
+    body::{Piece, RequestBody},
+};
+use postrider_primitives::webhook_secret::WebhookSecret;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use url::Url;
 
 use super::report_email::{EMAIL_TYPE, MAX_EMAIL_BYTES};
-use crate::{
-    config::Pem,
-    net::outbound::{
-        Client, ClientOptions, Request, SettingsError,
-        body::{Piece, RequestBody},
-    },
-    primitives::webhook_secret::WebhookSecret,
-};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client for the events endpoint of an SMTP provider.
-pub(crate) struct BounceForwarder {
+pub struct BounceForwarder {
     client: Client,
     url: Url,
     secret: WebhookSecret,
@@ -31,14 +29,14 @@ pub(crate) struct BounceForwarder {
 /// Why a bounce could not be posted to the service.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct ForwardError(String);
+pub struct ForwardError(String);
 
 impl BounceForwarder {
     /// How many bytes of an email the service reads.
-    pub(crate) const MAX_EMAIL_BYTES: usize = MAX_EMAIL_BYTES;
+    pub const MAX_EMAIL_BYTES: usize = MAX_EMAIL_BYTES;
 
     /// Reads the trusted certificates; opens no connection.
-    pub(crate) fn new(url: Url, secret: WebhookSecret, ca_file: Option<&Pem>) -> Result<Self, SettingsError> {
+    pub fn new(url: Url, secret: WebhookSecret, ca_file: Option<&Pem>) -> Result<Self, SettingsError> {
         let client = Client::new(&ClientOptions {
             connect_timeout: CONNECT_TIMEOUT,
             timeout: TIMEOUT,
@@ -50,7 +48,7 @@ impl BounceForwarder {
     }
 
     /// Posts the email, and returns how many of its events the service accepted.
-    pub(crate) async fn forward(&self, email: Vec<u8>) -> Result<u64, ForwardError> {
+    pub async fn forward(&self, email: Vec<u8>) -> Result<u64, ForwardError> {
         let headers = self.headers(&email);
         let request = Request::post(self.url.clone(), headers, RequestBody::new(vec![Piece::Plain(email.into())]));
         let response = self.client.exchange(request, Instant::now() + TIMEOUT).await.map_err(|failure| {

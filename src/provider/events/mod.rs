@@ -15,13 +15,13 @@ pub(super) mod report_email;
 
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, StatusCode};
+use postrider_email::delivery::ProviderName;
 use serde::Deserialize;
 use time::OffsetDateTime;
 
-use crate::email::delivery::ProviderName;
-pub(crate) use batch::EventBatch;
-pub(crate) use bounce_reason::{bounce_of_reply, contradicts_unknown_address, is_unknown_address};
-pub(crate) use forward::BounceForwarder;
+pub use batch::EventBatch;
+pub use bounce_reason::{bounce_of_reply, contradicts_unknown_address, is_unknown_address};
+pub use forward::BounceForwarder;
 
 /// Reads the requests of one provider account.
 pub trait EventSource: Send + Sync {

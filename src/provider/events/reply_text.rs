@@ -2,8 +2,7 @@
 //! receiving server's reply in their own words, each in a different way.
 
 use memchr::memmem;
-
-use crate::email::message::EmailAddress;
+use postrider_email::message::EmailAddress;
 
 /// How many bytes of a reply are examined.
 const MAX_REPLY_BYTES: usize = 2000;

@@ -13,7 +13,7 @@ use mail_parser::{
 };
 
 /// The media type of a request whose body is such an email.
-pub(in crate::provider) const EMAIL_TYPE: &str = "message/rfc822";
+pub(crate) const EMAIL_TYPE: &str = "message/rfc822";
 
 /// How many bytes of an email are read. Cutting off the rest does no harm, because the report comes before the returned
 /// message.
@@ -58,24 +58,24 @@ const RETURNED_MESSAGE_HEADINGS: [&str; 12] = [
 ];
 
 #[derive(Default)]
-pub(in crate::provider) struct ReportEmail {
-    pub(in crate::provider) headers: Fields,
+pub(crate) struct ReportEmail {
+    pub(crate) headers: Fields,
     /// The human-readable text, without the returned message.
     pub(super) text: String,
     /// The groups of fields of a delivery status notification (RFC 3464, section 2.1).
     pub(super) delivery_status: Vec<Fields>,
     /// The fields of a feedback report (RFC 5965, section 3).
-    pub(in crate::provider) feedback: Fields,
+    pub(crate) feedback: Fields,
     /// The headers of the email that the report is about.
-    pub(in crate::provider) returned: Fields,
+    pub(crate) returned: Fields,
 }
 
 /// A group of unfolded header fields.
 #[derive(Default)]
-pub(in crate::provider) struct Fields(Vec<(String, String)>);
+pub(crate) struct Fields(Vec<(String, String)>);
 
 impl ReportEmail {
-    pub(in crate::provider) fn parse(email: &[u8]) -> Self {
+    pub(crate) fn parse(email: &[u8]) -> Self {
         let text = with_line_feeds(&email[..email.len().min(MAX_EMAIL_BYTES)]);
         let mut report = Self { headers: Fields::parse(&text), ..Self::default() };
         report.read_part(text.trim_start(), 0);
@@ -211,11 +211,11 @@ impl Fields {
     }
 
     /// The values of the fields with this lowercase name.
-    pub(in crate::provider) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
+    pub(crate) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
         self.0.iter().filter(move |(field_name, _)| field_name == name).map(|(_, value)| value.trim())
     }
 
-    pub(in crate::provider) fn get(&self, name: &'static str) -> Option<&str> {
+    pub(crate) fn get(&self, name: &'static str) -> Option<&str> {
         self.all(name).next()
     }
 

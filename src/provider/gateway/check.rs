@@ -8,6 +8,11 @@
 //! An API behind a mapping gets the request of the mapping's `check` instead, or else a GET.
 
 use http::{Method, header::HeaderMap};
+use postrider_email::delivery::{OutcomeClass, ProviderSignal, StepResult};
+use postrider_net::outbound::{
+    ApiResponse, Request,
+    body::{Piece, RequestBody},
+};
 use url::Url;
 
 use super::{
@@ -16,15 +21,8 @@ use super::{
     response::GatewayResponse,
 };
 use crate::{
-    email::delivery::{OutcomeClass, ProviderSignal, StepResult},
-    net::outbound::{
-        ApiResponse, Request,
-        body::{Piece, RequestBody},
-    },
-    provider::{
-        check::CheckFinding,
-        http_api::{RequestContext, fields},
-    },
+    check::CheckFinding,
+    http_api::{RequestContext, fields},
 };
 
 /// The request of a check, with every field that an email must have.

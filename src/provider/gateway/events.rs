@@ -3,34 +3,29 @@
 //! password. An SMTP relay can have such a mapping too.
 
 use futures_util::future::BoxFuture;
+use postrider_config::{HttpProvider, ProviderEvents};
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
+    message::MessageId,
+};
+use postrider_net::outbound::SettingsError;
+use postrider_primitives::{
+    jq::{CallError, Function},
+    sha256,
+};
 use secrecy::SecretString;
 use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
 use url::form_urlencoded;
 
 use super::mapping::Mapping;
-use crate::{
-    config::{HttpProvider, ProviderEvents},
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
-        message::MessageId,
-    },
-    net::outbound::SettingsError,
-    primitives::{
-        jq::{CallError, Function},
-        sha256,
-    },
-    provider::events::{
-        EventBatch, EventRefusal, EventRequest, EventSource,
-        authentication::{Passwords, StandardWebhooks},
-        batch::{CauseSource, RawEvent, RawEventKind, has_permanent_code, parse_rfc3339},
-    },
+use crate::events::{
+    EventBatch, EventRefusal, EventRequest, EventSource,
+    authentication::{Passwords, StandardWebhooks},
+    batch::{CauseSource, RawEvent, RawEventKind, has_permanent_code, parse_rfc3339},
 };
 
-pub(in crate::provider) fn source(
-    gateway: &HttpProvider,
-    settings: &ProviderEvents,
-) -> Result<Box<dyn EventSource>, SettingsError> {
+pub(crate) fn source(gateway: &HttpProvider, settings: &ProviderEvents) -> Result<Box<dyn EventSource>, SettingsError> {
     Ok(match MappedEvents::new(gateway.mapping.as_ref(), gateway.token.as_ref(), settings)? {
         Some(mapped) => Box::new(mapped),
         None => Box::new(GatewayEvents(StandardWebhooks::new(settings)?)),
@@ -46,7 +41,7 @@ impl EventSource for GatewayEvents {
 }
 
 /// Reads a vendor's webhook with the function `events` of a mapping.
-pub(in crate::provider) struct MappedEvents {
+pub(crate) struct MappedEvents {
     passwords: Passwords,
     mapping: Mapping,
     function: Function,
@@ -54,7 +49,7 @@ pub(in crate::provider) struct MappedEvents {
 
 impl MappedEvents {
     /// Returns `None` if there is no mapping, or it has no `events`.
-    pub(in crate::provider) fn new(
+    pub(crate) fn new(
         source: Option<&SecretString>,
         token: Option<&SecretString>,
         settings: &ProviderEvents,
@@ -121,7 +116,7 @@ fn with_id(mut event: Value) -> Value {
 }
 
 /// Reads the body of a request that is already verified.
-pub(in crate::provider) fn read_json(request: &EventRequest<'_>) -> Result<EventBatch, EventRefusal> {
+pub(crate) fn read_json(request: &EventRequest<'_>) -> Result<EventBatch, EventRefusal> {
     let body: Body<'_> = request.parse_json_expecting("a JSON object with the array \"events\"")?;
     Ok(read_events(request, body.events.iter().map(|item| serde_json::from_str(item.get()))))
 }

@@ -4,17 +4,15 @@ use std::sync::Arc;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http::header::{HeaderName, HeaderValue};
+use postrider_config::HttpProvider;
+use postrider_email::delivery::ProviderName;
+use postrider_net::{
+    credentials::{CredentialCache, oauth::TokenServer},
+    outbound::{ClientOptions, SettingsError, authorization_header},
+};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::mapping::Mapping;
-use crate::{
-    config::HttpProvider,
-    email::delivery::ProviderName,
-    net::{
-        credentials::{CredentialCache, oauth::TokenServer},
-        outbound::{ClientOptions, SettingsError, authorization_header},
-    },
-};
 
 /// The header `Authorization`, if it is the same for all requests.
 pub(super) fn fixed_header(

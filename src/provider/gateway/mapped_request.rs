@@ -2,10 +2,9 @@
 
 use http::header::HeaderMap;
 use percent_encoding::percent_decode_str;
+use postrider_primitives::jq::CallError;
 use serde_json::Value;
 use url::Url;
-
-use crate::primitives::jq::CallError;
 
 /// What `request` or `check` has returned.
 #[derive(PartialEq)]

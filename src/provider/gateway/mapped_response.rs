@@ -2,15 +2,13 @@
 //! says so.
 
 use http::header::{HeaderValue, LOCATION};
+use postrider_email::delivery::{Outcome, OutcomeClass, OutcomeScope, TEST_CLIENT, one_line};
+use postrider_net::outbound::ApiResponse;
+use postrider_primitives::jq::Function;
 use serde_json::Value;
 
 use super::{is_about, mapped_request::Mistake, mapping::Mapping, request, response::GatewayResponse};
-use crate::{
-    email::delivery::{Outcome, OutcomeClass, OutcomeScope, TEST_CLIENT, one_line},
-    net::outbound::ApiResponse,
-    primitives::jq::Function,
-    provider::http_api::{Classification, RequestContext, classify},
-};
+use crate::http_api::{Classification, RequestContext, classify};
 
 /// How many characters of an answer are shown.
 const MAX_SHOWN_CHARS: usize = 200;

@@ -3,22 +3,20 @@
 //! Nothing that a function returns is trusted. The text of a mistake may quote the email, so it is never logged.
 
 use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
+use postrider_config as config;
+use postrider_email::message::MessageId;
+use postrider_net::outbound::{ApiResponse, SettingsError, response::json_value};
+use postrider_primitives::{
+    jq::{CallError, Function, Program},
+    rfc3339,
+};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use url::Url;
 
 use super::mapped_request::{Expected, MappedRequest, Mistake, mistake};
-use crate::{
-    config,
-    email::message::MessageId,
-    net::outbound::{ApiResponse, SettingsError, response::json_value},
-    primitives::{
-        jq::{CallError, Function, Program},
-        rfc3339,
-    },
-    provider::check::without_secrets,
-};
+use crate::check::without_secrets;
 
 /// A reserved domain (RFC 2606).
 pub(super) const DOMAIN: &str = "postrider.invalid";

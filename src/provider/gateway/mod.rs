@@ -15,6 +15,15 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::header::HeaderMap;
+use postrider_config as config;
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict, one_line},
+    message::{RecipientIndex, address_key},
+};
+use postrider_net::{
+    credentials::{CredentialCache, CredentialError, oauth::TokenServer},
+    outbound::{ApiResponse, ClientOptions, Request, SettingsError, body::JsonAttachments, parse_url},
+};
 use secrecy::ExposeSecret;
 use serde_json::Value;
 use url::Url;
@@ -26,17 +35,6 @@ use super::{
         Api, Classification, HttpApiProvider, RequestContext, UnsupportedMessage,
         classify::{by_status, server_error},
         fields, secrets_in,
-    },
-};
-use crate::{
-    config,
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict, one_line},
-        message::{RecipientIndex, address_key},
-    },
-    net::{
-        credentials::{CredentialCache, CredentialError, oauth::TokenServer},
-        outbound::{ApiResponse, ClientOptions, Request, SettingsError, body::JsonAttachments, parse_url},
     },
 };
 use mapped_request::MappedRequest;
@@ -100,7 +98,7 @@ impl MailGateway {
     /// The request that the mapping's `check` gives, if it has that function.
     fn mapped_check(&self) -> Option<Request> {
         let mapped = self.mapping.map_request(self.mapping.check.as_ref()?, &self.url, Value::Null).ok()?;
-        http_request(mapped, self.headers.clone(), JsonAttachments::new()).ok()
+        http_request(mapped, self.headers.clone(), JsonAttachments::default()).ok()
     }
 }
 
@@ -126,7 +124,7 @@ impl Api for MailGateway {
         if self.capabilities.idempotency.is_some() {
             fields::insert_text(&mut headers, "idempotency-key", &context.idempotency_key(message).to_string());
         }
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let email = request::for_mapping(message, context, &mut contents)?;
         let mapped = self.mapping.map_email(function, &self.url, email).map_err(|mistake| {
             UnsupportedMessage::new("mapping", self.mapping.describe(function, &mistake, message.sensitive))

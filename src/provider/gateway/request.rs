@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use postrider_email::message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime};
+use postrider_net::outbound::body::{JsonAttachments, RequestBody};
+use postrider_primitives::rfc3339;
 use serde::{Serialize, ser::Error as _};
 use serde_json::Value;
 
-use crate::{
-    email::message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
-    net::outbound::body::{JsonAttachments, RequestBody},
-    primitives::rfc3339,
-    provider::http_api::{List, RequestContext},
-};
+use crate::http_api::{List, RequestContext};
 
 #[derive(Serialize)]
 struct Request<'a> {
@@ -45,7 +43,7 @@ struct Request<'a> {
 
 /// Renders the request that sends a message to these recipients only.
 pub(super) fn render(message: &Message, recipients: &[(RecipientIndex, &str)]) -> serde_json::Result<RequestBody> {
-    let mut contents = JsonAttachments::new();
+    let mut contents = JsonAttachments::default();
     let request = contract_request(message, recipients, &mut contents)?;
     contents.into_body(&request)
 }
@@ -61,7 +59,7 @@ pub(super) fn for_mapping(
 
 /// The same without text, HTML and the content of files, for a mapping's `response`.
 pub(super) fn without_content(message: &Message, context: &RequestContext<'_>) -> serde_json::Result<Value> {
-    let mut request = narrowed_request(message, context, &mut JsonAttachments::new())?;
+    let mut request = narrowed_request(message, context, &mut JsonAttachments::default())?;
     request.attachments.iter_mut().for_each(|file| file.content.clear());
     serde_json::to_value(Request { text: None, html: None, ..request })
 }

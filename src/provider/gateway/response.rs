@@ -3,13 +3,11 @@
 //! That OpenAPI file is called the contract here. Common error formats that it does not define are understood too. A
 //! field of an unexpected type counts as missing.
 
+use postrider_email::delivery::OutcomeClass;
+use postrider_net::outbound::response::json_object;
 use serde_json::Value;
 
-use crate::{
-    email::delivery::OutcomeClass,
-    net::outbound::response::json_object,
-    provider::http_api::fields::{plain_code, provider_id},
-};
+use crate::http_api::fields::{plain_code, provider_id};
 
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct GatewayResponse {

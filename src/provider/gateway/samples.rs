@@ -1,15 +1,13 @@
 //! Tries a mapping on sample emails, to find its mistakes before a real email meets them.
 
+use postrider_net::outbound::SettingsError;
+use postrider_primitives::jq::{CallError, Function};
 use serde_json::{Value, json};
 use url::Url;
 
 use super::{
     mapped_request::{MappedRequest, Mistake},
     mapping::{Mapping, email_without_recipients},
-};
-use crate::{
-    net::outbound::SettingsError,
-    primitives::jq::{CallError, Function},
 };
 
 const SUBJECT: &str = "Your sample";

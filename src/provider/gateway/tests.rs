@@ -1,5 +1,6 @@
+use postrider_email::{delivery::ProviderSignal, message::UnknownOutcome};
+
 use super::*;
-use crate::email::{delivery::ProviderSignal, message::UnknownOutcome};
 
 const ADDRESSES: [&str; 3] = ["anna@example.com", "boris@example.com", "vera@example.com"];
 

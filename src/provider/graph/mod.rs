@@ -11,6 +11,19 @@ use std::sync::Arc;
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use futures_util::future::BoxFuture;
 use http::header::{CONTENT_TYPE, HeaderValue};
+use postrider_config::{ApiProvider, GraphAccount, OAuth};
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName},
+    message::mime,
+};
+use postrider_net::{
+    credentials::{CredentialCache, CredentialError, oauth::TokenServer},
+    outbound::{
+        ApiResponse, Request, SettingsError,
+        body::{Piece, RequestBody},
+        parse_url,
+    },
+};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use url::{Url, form_urlencoded};
@@ -20,21 +33,6 @@ use super::{
     Capabilities, Encoding, SendRequest,
     check::CheckFinding,
     http_api::{Api, Classification, RequestContext, UnsupportedMessage, fields},
-};
-use crate::{
-    config::{ApiProvider, GraphAccount, OAuth},
-    email::{
-        delivery::{OutcomeClass, ProviderName},
-        message::mime,
-    },
-    net::{
-        credentials::{CredentialCache, CredentialError, oauth::TokenServer},
-        outbound::{
-            ApiResponse, Request, SettingsError,
-            body::{Piece, RequestBody},
-            parse_url,
-        },
-    },
 };
 
 const GLOBAL_CLOUD_URL: &str = "https://graph.microsoft.com";

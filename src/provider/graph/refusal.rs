@@ -3,13 +3,12 @@
 //!
 //! A problem with one sender's mailbox does not count against the provider, so other senders can continue.
 
+use postrider_email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal};
+use postrider_net::outbound::ApiResponse;
+
 use crate::{
-    email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
-    net::outbound::ApiResponse,
-    provider::{
-        check::CheckFinding,
-        http_api::{Classification, RequestContext, classify, fields},
-    },
+    check::CheckFinding,
+    http_api::{Classification, RequestContext, classify, fields},
 };
 
 pub(super) const TOKEN_ACCEPTED: &str = "the token is accepted";

@@ -3,8 +3,9 @@
 //! Most providers have a code for this, which their adapters know. Many also report it with a plain 400, which
 //! otherwise means a problem of the message.
 
+use postrider_primitives::phrase::Fit;
+
 use super::request_context::RequestContext;
-use crate::primitives::phrase::Fit;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AccountFault {
@@ -96,8 +97,9 @@ fn mentions(context: &RequestContext<'_>, text: &str, phrases: &[&str]) -> bool 
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::UnknownOutcome;
+
     use super::*;
-    use crate::email::message::UnknownOutcome;
 
     #[test]
     fn refusals_about_our_account_are_distinguished_from_those_about_a_message() {

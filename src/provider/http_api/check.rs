@@ -4,17 +4,15 @@ use std::time::Duration;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http::header::{HeaderMap, HeaderValue};
+use postrider_email::{
+    delivery::{Check, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
+    message::RecipientIndex,
+};
+use postrider_net::outbound::{ApiResponse, CallProgress, Request, RequestFailure, body::BodyProgress};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Api, FurtherRequestError, HttpApiProvider, RequestContext};
-use crate::{
-    email::{
-        delivery::{Check, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
-        message::RecipientIndex,
-    },
-    net::outbound::{ApiResponse, CallProgress, Request, RequestFailure, body::BodyProgress},
-    provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line, without_secrets},
-};
+use crate::check::{CHECK_TIMEOUT, CheckFinding, reply_line, without_secrets};
 
 /// The header by which a server can tell a check from other requests.
 const CHECK_HEADER: &str = "postrider-check";
@@ -168,7 +166,7 @@ fn classify_failure(failure: RequestFailure) -> CheckFinding {
 }
 
 /// The credentials in the headers of a request, in each form in which a response may echo them.
-pub(in crate::provider) fn secrets_in(headers: &HeaderMap) -> Vec<String> {
+pub(crate) fn secrets_in(headers: &HeaderMap) -> Vec<String> {
     let mut secrets = Vec::new();
     for value in headers.values().filter(|value| value.is_sensitive()) {
         let value = String::from_utf8_lossy(value.as_bytes());

@@ -6,24 +6,23 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    message::{RecipientIndex, UnknownOutcome},
+};
+use postrider_net::outbound::ApiResponse;
+
 use super::{
     account::{AccountFault, account_fault},
     fields,
     request_context::{List, RequestContext},
 };
-use crate::{
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-        message::{RecipientIndex, UnknownOutcome},
-    },
-    net::outbound::ApiResponse,
-};
 
 /// The meaning of a response for the message as a whole and for individual recipients.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::provider) struct Classification {
-    pub(in crate::provider) class: OutcomeClass,
-    pub(in crate::provider) scope: OutcomeScope,
+pub(crate) struct Classification {
+    pub(crate) class: OutcomeClass,
+    pub(crate) scope: OutcomeScope,
     code: Option<String>,
     detail: Option<String>,
     id: Option<String>,
@@ -40,7 +39,7 @@ pub(in crate::provider) struct Classification {
 impl Classification {
     /// A classification with the default scope of the class. The scope is what the outcome applies to: a recipient, the
     /// message, our account or the whole provider, for example.
-    pub(in crate::provider) fn new(class: OutcomeClass) -> Self {
+    pub(crate) fn new(class: OutcomeClass) -> Self {
         Self {
             class,
             scope: default_scope(class),
@@ -57,27 +56,27 @@ impl Classification {
     }
 
     /// A class that the response names, or that follows from a reason that it names.
-    pub(in crate::provider) fn named(class: OutcomeClass) -> Self {
+    pub(crate) fn named(class: OutcomeClass) -> Self {
         Self { is_named: true, ..Self::new(class) }
     }
 
     /// An acceptance, with the provider's id of the message.
-    pub(in crate::provider) fn accepted(id: Option<String>) -> Self {
+    pub(crate) fn accepted(id: Option<String>) -> Self {
         Self { id, ..Self::new(OutcomeClass::Accepted) }
     }
 
     /// Our account is misconfigured, for the given cause.
-    pub(in crate::provider) fn misconfigured(cause: HealthCause) -> Self {
+    pub(crate) fn misconfigured(cause: HealthCause) -> Self {
         Self { cause: Some(cause), ..Self::new(OutcomeClass::Misconfigured) }
     }
 
     /// Our account may not send for the sender's domain.
-    pub(in crate::provider) fn sender_not_verified() -> Self {
+    pub(crate) fn sender_not_verified() -> Self {
         Self::new(OutcomeClass::Misconfigured).with_scope(OutcomeScope::SenderDomain)
     }
 
     /// The provider refuses only this email. Its text is not searched for problems with our account.
-    pub(in crate::provider) fn declined_for_this_email() -> Self {
+    pub(crate) fn declined_for_this_email() -> Self {
         Self::new(OutcomeClass::Declined).with_signal(ProviderSignal::Healthy)
     }
 
@@ -87,17 +86,14 @@ impl Classification {
     }
 
     /// The provider has seen the idempotency key before. It is healthy, but we cannot tell whether it has the message.
-    pub(in crate::provider) fn idempotency_key_reused() -> Self {
+    pub(crate) fn idempotency_key_reused() -> Self {
         Self { signal: Some(ProviderSignal::Healthy), ..Self::new(OutcomeClass::OutcomeUnknown) }
     }
 
     /// The provider refused the request because of recipients. The recipients in `named` are rejected. The others did
     /// not get the email either, and can be offered to the same provider again. If there are several recipients and the
     /// provider names none, the message goes to another provider, which may name the faulty address.
-    pub(in crate::provider) fn recipients_refused(
-        context: &RequestContext<'_>,
-        mut named: Vec<RecipientIndex>,
-    ) -> Self {
+    pub(crate) fn recipients_refused(context: &RequestContext<'_>, mut named: Vec<RecipientIndex>) -> Self {
         // Several errors may name the same recipient.
         named.sort_unstable();
         named.dedup();
@@ -114,7 +110,7 @@ impl Classification {
 
     /// Classifies a refusal whose text names recipient lists; `is_named` tells whether it names `to`, `cc` or `bcc`.
     /// Returns `None` if it names no list, or is about a provider limit rather than an address.
-    pub(in crate::provider) fn recipient_lists_refused(
+    pub(crate) fn recipient_lists_refused(
         context: &RequestContext<'_>,
         text: &str,
         is_named: impl Fn(&str) -> bool,
@@ -135,31 +131,27 @@ impl Classification {
         Some(Self::recipients_refused(context, context.refused_recipients(&lists, text)))
     }
 
-    pub(in crate::provider) fn with_scope(self, scope: OutcomeScope) -> Self {
+    pub(crate) fn with_scope(self, scope: OutcomeScope) -> Self {
         Self { scope, ..self }
     }
 
     /// Overrides the provider signal that the class implies.
-    pub(in crate::provider) fn with_signal(self, signal: ProviderSignal) -> Self {
+    pub(crate) fn with_signal(self, signal: ProviderSignal) -> Self {
         Self { signal: Some(signal), ..self }
     }
 
     /// Sets the delay that the provider asks for, for providers that use something other than Retry-After.
-    pub(in crate::provider) fn with_retry_after(self, retry_after: Option<Duration>) -> Self {
+    pub(crate) fn with_retry_after(self, retry_after: Option<Duration>) -> Self {
         Self { retry_after, ..self }
     }
 
     /// Sets another class for some recipients.
-    pub(in crate::provider) fn with_recipient_class(
-        self,
-        recipients: Vec<RecipientIndex>,
-        class: OutcomeClass,
-    ) -> Self {
+    pub(crate) fn with_recipient_class(self, recipients: Vec<RecipientIndex>, class: OutcomeClass) -> Self {
         Self { recipient_classes: recipients.into_iter().map(|index| (index, class)).collect(), ..self }
     }
 
     /// Adds the provider's code and text.
-    pub(in crate::provider) fn with_text(self, code: Option<String>, text: impl Into<String>) -> Self {
+    pub(crate) fn with_text(self, code: Option<String>, text: impl Into<String>) -> Self {
         Self { code, detail: Some(text.into()), ..self }
     }
 
@@ -198,7 +190,7 @@ impl Classification {
         self
     }
 
-    pub(in crate::provider) fn verdict(&self, response: &ApiResponse) -> Verdict {
+    pub(crate) fn verdict(&self, response: &ApiResponse) -> Verdict {
         let code = match &self.code {
             Some(code) => format!("{} {code}", response.status),
             None => response.status.to_string(),
@@ -220,7 +212,7 @@ impl Classification {
     }
 
     /// The signal about the provider's health that the response gives.
-    pub(in crate::provider) fn signal(&self, response: &ApiResponse) -> ProviderSignal {
+    pub(crate) fn signal(&self, response: &ApiResponse) -> ProviderSignal {
         if let Some(signal) = self.signal {
             return signal;
         }
@@ -243,7 +235,7 @@ impl Classification {
     }
 
     /// Why the provider does not work; `None` if the response code is all that we know.
-    pub(in crate::provider) fn cause(&self, response: &ApiResponse) -> Option<HealthCause> {
+    pub(crate) fn cause(&self, response: &ApiResponse) -> Option<HealthCause> {
         if self.cause.is_some() || self.class != OutcomeClass::Misconfigured {
             return self.cause.clone();
         }
@@ -256,7 +248,7 @@ impl Classification {
         }
     }
 
-    pub(in crate::provider) fn outcome(self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
+    pub(crate) fn outcome(self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
         let general = self.verdict(response);
         let mut verdicts = Vec::with_capacity(context.recipients.len());
         for &(index, _) in &context.recipients {
@@ -287,7 +279,7 @@ fn default_scope(class: OutcomeClass) -> OutcomeScope {
 
 /// The outcome of a response. `by_adapter` is the classification by the provider's error codes, and is ignored if
 /// the response does not come from the provider. Without it, the HTTP status decides.
-pub(in crate::provider) fn outcome(
+pub(crate) fn outcome(
     context: &RequestContext<'_>,
     response: &ApiResponse,
     by_adapter: Option<Classification>,
@@ -310,7 +302,7 @@ fn not_the_provider(response: &ApiResponse) -> Option<Classification> {
 /// Classifies a response by its status alone.
 ///
 /// A refusal for an unknown reason declines the message for this provider only: each provider has its own limits.
-pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResponse) -> Classification {
+pub(crate) fn by_status(unknown: UnknownOutcome, response: &ApiResponse) -> Classification {
     if let Some(classification) = not_the_provider(response) {
         return classification;
     }
@@ -341,7 +333,7 @@ pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResp
 /// Classifies an internal error of the provider. It has probably not sent the message, but this is not certain, so the
 /// client's choice for unknown outcomes decides: `Resend` accepts the risk of a duplicate, and `Hold` leaves the
 /// message to an operator.
-pub(in crate::provider) fn server_error(unknown: UnknownOutcome) -> Classification {
+pub(crate) fn server_error(unknown: UnknownOutcome) -> Classification {
     match unknown {
         UnknownOutcome::Resend => Classification::new(OutcomeClass::Unavailable),
         UnknownOutcome::Hold => Classification::new(OutcomeClass::OutcomeUnknown),

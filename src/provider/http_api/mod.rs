@@ -17,10 +17,24 @@ use http::{
     Method,
     header::{HeaderMap, HeaderName, HeaderValue},
 };
+use postrider_config::ApiProvider;
+use postrider_email::{
+    delivery::{Check, HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    message::{EmailAddress, RecipientIndex, Repair},
+};
+use postrider_monitoring::telemetry;
+use postrider_net::{
+    credentials::CredentialError,
+    outbound::{
+        ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError, append_path,
+        body::{BodyProgress, RequestBody},
+        parse_url,
+    },
+};
 use tokio::time::{Instant, timeout_at};
 use url::Url;
 
-pub(crate) use self::removal::Removal;
+pub use self::removal::Removal;
 pub(super) use self::{
     check::secrets_in,
     classify::Classification,
@@ -28,22 +42,6 @@ pub(super) use self::{
     request_context::{List, RequestContext},
 };
 use super::{Capabilities, MissingCapability, Provider, SendRequest, check::CheckFinding, form::with_repairs};
-use crate::{
-    config::ApiProvider,
-    email::{
-        delivery::{Check, HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-        message::{EmailAddress, RecipientIndex, Repair},
-    },
-    monitoring::telemetry,
-    net::{
-        credentials::CredentialError,
-        outbound::{
-            ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError, append_path,
-            body::{BodyProgress, RequestBody},
-            parse_url,
-        },
-    },
-};
 
 /// Why one of [`Api::further_check_requests`] has brought no JSON.
 pub(super) enum FurtherRequestError {
@@ -193,8 +191,8 @@ impl From<serde_json::Error> for UnsupportedMessage {
     }
 }
 
-impl From<crate::email::message::mime::MimeError> for UnsupportedMessage {
-    fn from(error: crate::email::message::mime::MimeError) -> Self {
+impl From<postrider_email::message::mime::MimeError> for UnsupportedMessage {
+    fn from(error: postrider_email::message::mime::MimeError) -> Self {
         Self::new("encoding", error.to_string())
     }
 }

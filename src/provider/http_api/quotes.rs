@@ -1,13 +1,11 @@
 //! Keeps what an API's refusal quotes, from the email or from a receiver, from counting against the provider.
 
+use postrider_email::delivery::{HealthCause, Outcome};
+use postrider_net::outbound::ApiResponse;
 use serde_json::Value;
 
 use super::{Api, RequestContext};
-use crate::{
-    email::delivery::{HealthCause, Outcome},
-    net::outbound::ApiResponse,
-    provider::wording::{Blame, receiver_reply, with_address_parts, without_quotes},
-};
+use crate::wording::{Blame, receiver_reply, with_address_parts, without_quotes};
 
 /// The outcome of a response. If it blames the provider more than the same response without its quotations would, the
 /// latter decides.

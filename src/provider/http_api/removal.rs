@@ -3,13 +3,11 @@
 use futures_util::future::join_all;
 use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use postrider_email::message::EmailAddress;
+use postrider_net::outbound::{ApiResponse, Request, RequestFailure};
 use tokio::time::{Instant, timeout_at};
 
 use super::{ApiEndpoint, HttpApiProvider};
-use crate::{
-    email::message::EmailAddress,
-    net::outbound::{ApiResponse, Request, RequestFailure},
-};
 
 /// The characters to percent-encode: all except the unreserved ones (RFC 3986, section 2.3). Some servers read a "+" in
 /// a path as a space.
@@ -28,10 +26,10 @@ pub enum Removal {
 }
 
 /// One request for each of the provider's suppression lists, or the reason why the requests cannot be built.
-pub(in crate::provider) type RemovalRequests = Result<Vec<Request>, &'static str>;
+pub(crate) type RemovalRequests = Result<Vec<Request>, &'static str>;
 
 impl Removal {
-    pub(in crate::provider) fn by_status(response: &ApiResponse) -> Self {
+    pub(crate) fn by_status(response: &ApiResponse) -> Self {
         match response.status {
             200..300 => Self::Removed,
             404 => Self::NotListed,
@@ -48,7 +46,7 @@ impl Removal {
 
 impl ApiEndpoint {
     /// A DELETE request for `path`, with the address appended as the last segment.
-    pub(in crate::provider) fn delete(&self, path: &[&str], address: &EmailAddress) -> Request {
+    pub(crate) fn delete(&self, path: &[&str], address: &EmailAddress) -> Request {
         let mut request = Request { method: Method::DELETE, ..self.get(path) };
         let path = format!("{}/{}", request.url.path(), utf8_percent_encode(address.as_str(), RESERVED));
         request.url.set_path(&path);

@@ -1,22 +1,20 @@
 //! Keeps the details of a request to a provider, so that the response can be classified recipient by recipient.
 
+use postrider_email::message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome};
+use postrider_primitives::sha256;
 use uuid::Uuid;
 
 use super::fields;
-use crate::{
-    email::message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome},
-    primitives::sha256,
-};
 
 /// The details of a request that are needed to classify its response.
 pub(crate) struct RequestContext<'a> {
     /// `None` for a check.
-    pub(in crate::provider) message: Option<&'a Message>,
+    pub(crate) message: Option<&'a Message>,
     /// The recipients in the envelope, with their addresses.
-    pub(in crate::provider) recipients: Vec<(RecipientIndex, &'a str)>,
+    pub(crate) recipients: Vec<(RecipientIndex, &'a str)>,
     /// The client's choice for a message that may or may not have been sent: send it again, or hold it.
-    pub(in crate::provider) unknown_outcome: UnknownOutcome,
-    pub(in crate::provider) sender: &'a str,
+    pub(crate) unknown_outcome: UnknownOutcome,
+    pub(crate) sender: &'a str,
     /// The single-line texts of the email, which a refusal may quote.
     pub(super) lines: Vec<&'a str>,
     /// How many recipients are in To. They have the lowest indexes, followed by those in Cc.
@@ -26,7 +24,7 @@ pub(crate) struct RequestContext<'a> {
 
 /// The recipient list that an address is in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::provider) enum List {
+pub(crate) enum List {
     To,
     Cc,
     /// These recipients appear in no header.
@@ -54,7 +52,7 @@ impl<'a> RequestContext<'a> {
     }
 
     /// The context for the response to a check. It has no sender, and one placeholder recipient that no response names.
-    pub(in crate::provider) fn for_check() -> Self {
+    pub(crate) fn for_check() -> Self {
         let recipients = vec![(RecipientIndex(0), "nobody@postrider.invalid")];
         Self {
             message: None,
@@ -73,13 +71,13 @@ impl<'a> RequestContext<'a> {
     }
 
     /// The recipients of this request that are in the given list.
-    pub(in crate::provider) fn recipients_in(&self, list: List) -> Vec<RecipientIndex> {
+    pub(crate) fn recipients_in(&self, list: List) -> Vec<RecipientIndex> {
         let indexes = self.recipients.iter().map(|(index, _)| *index);
         indexes.filter(|index| self.list_of(*index) == list).collect()
     }
 
     /// The mailboxes of the recipients of this request that are in the given list.
-    pub(in crate::provider) fn mailboxes<'e>(&self, list: List, email: &'e Email) -> Vec<&'e Mailbox> {
+    pub(crate) fn mailboxes<'e>(&self, list: List, email: &'e Email) -> Vec<&'e Mailbox> {
         self.recipients_in(list).into_iter().filter_map(|index| email.recipient(index)).collect()
     }
 
@@ -87,7 +85,7 @@ impl<'a> RequestContext<'a> {
     /// request to all recipients uses the message ID. A request to only some of them uses a UUID derived from that ID
     /// and those recipients. Such a request needs its own key: under the message ID, the provider would treat it as a
     /// duplicate of the full request or refuse it.
-    pub(in crate::provider) fn idempotency_key(&self, message: &Message) -> Uuid {
+    pub(crate) fn idempotency_key(&self, message: &Message) -> Uuid {
         let id = message.id.as_uuid();
         if self.recipients.len() == message.email.recipient_count() {
             return id;
@@ -104,14 +102,14 @@ impl<'a> RequestContext<'a> {
 
     /// Returns the recipients whose addresses the refusal's text names. If it names none, and `lists` contain exactly
     /// one recipient, returns that recipient.
-    pub(in crate::provider) fn refused_recipients(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
+    pub(crate) fn refused_recipients(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
         let named = self.named_in(text);
         let in_lists: Vec<RecipientIndex> = lists.iter().flat_map(|&list| self.recipients_in(list)).collect();
         if named.is_empty() && in_lists.len() == 1 { in_lists } else { named }
     }
 
     /// The recipients whose address is in a text.
-    pub(in crate::provider) fn named_in(&self, text: &str) -> Vec<RecipientIndex> {
+    pub(crate) fn named_in(&self, text: &str) -> Vec<RecipientIndex> {
         self.recipients.iter().filter(|(_, address)| contains_address(text, address)).map(|(index, _)| *index).collect()
     }
 
@@ -125,7 +123,7 @@ impl<'a> RequestContext<'a> {
 
     /// Recipients without a message, for tests.
     #[cfg(test)]
-    pub(in crate::provider) fn example(addresses: &[&'a str], unknown_outcome: UnknownOutcome) -> Self {
+    pub(crate) fn example(addresses: &[&'a str], unknown_outcome: UnknownOutcome) -> Self {
         let recipients =
             addresses.iter().enumerate().map(|(n, address)| (RecipientIndex(n as u16), *address)).collect();
         Self { recipients, unknown_outcome, to_count: addresses.len(), ..Self::for_check() }
@@ -133,7 +131,7 @@ impl<'a> RequestContext<'a> {
 }
 
 /// Whether a text contains an address as a whole, not as part of a longer one.
-pub(in crate::provider) fn contains_address(text: &str, address: &str) -> bool {
+pub(crate) fn contains_address(text: &str, address: &str) -> bool {
     let (text, address) = (text.to_lowercase(), address.to_lowercase());
     text.match_indices(&address).any(|(start, found)| {
         let before = text[..start].chars().next_back();

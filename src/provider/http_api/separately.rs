@@ -1,11 +1,10 @@
 //! Sends a message with one request for each recipient. This is needed if the provider requires a recipient in To, and
 //! the recipients must not see each other.
 
+use postrider_email::delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict};
+
 use super::HttpApiProvider;
-use crate::{
-    email::delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-    provider::SendRequest,
-};
+use crate::SendRequest;
 
 impl HttpApiProvider {
     /// Sends one request for each recipient, and stops at the first failure that is not specific to its recipient. The

@@ -11,36 +11,34 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use postrider_config::ProviderEvents;
+use postrider_email::delivery::BounceReason;
 use ring::hmac;
 use serde::Deserialize;
 use serde_json::{Number, Value, value::RawValue};
 
 use crate::{
-    config::ProviderEvents,
-    email::delivery::BounceReason,
-    provider::{
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::{WRONG_SIGNATURE, hmac_keys, verify_signature_age},
-            batch::{
-                CauseSource, CustomFields, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time,
-            },
+    events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        authentication::{WRONG_SIGNATURE, hmac_keys, verify_signature_age},
+        batch::{
+            CauseSource, CustomFields, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time,
         },
-        http_api::fields,
     },
+    http_api::fields,
 };
 
 /// The number of tokens in each of the two maps of [`RecentTokens`]. At least this many recent tokens are remembered.
 const REMEMBERED_TOKENS: usize = 200_000;
 
-pub(in crate::provider) struct MailgunEvents {
+pub(crate) struct MailgunEvents {
     keys: Vec<hmac::Key>,
     hasher: RandomState,
     tokens: Mutex<RecentTokens>,
 }
 
 impl MailgunEvents {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
+    pub(crate) fn new(settings: &ProviderEvents) -> Self {
         Self { keys: hmac_keys(settings), hasher: RandomState::new(), tokens: Mutex::default() }
     }
 

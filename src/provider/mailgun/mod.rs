@@ -15,6 +15,14 @@ use std::time::Duration;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use http::header::CONTENT_TYPE;
+use postrider_config::{ApiProvider, MailgunRegion};
+use postrider_email::{
+    delivery::{DomainCoverage, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
+    message::{EmailAddress, Requirement},
+};
+use postrider_net::outbound::{
+    ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm,
+};
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
@@ -24,16 +32,6 @@ use super::{
         Api, ApiEndpoint, Classification, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, MESSAGE_ID_FIELD},
     },
-};
-use crate::{
-    config::{ApiProvider, MailgunRegion},
-    email::{
-        delivery::{
-            DomainCoverage, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult,
-        },
-        message::{EmailAddress, Requirement},
-    },
-    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
 };
 
 /// The `url` of the settings has a wrong path.

@@ -1,22 +1,20 @@
 //! Reads Postmark's webhooks. Each request has one event, and uses Basic authentication.
 
 use futures_util::future::BoxFuture;
+use postrider_config::ProviderEvents;
+use postrider_email::delivery::{BounceReason, EventCause};
 use serde::Deserialize;
 
-use crate::{
-    config::ProviderEvents,
-    email::delivery::{BounceReason, EventCause},
-    provider::events::{
-        EventBatch, EventRefusal, EventRequest, EventSource,
-        authentication::Passwords,
-        batch::{CauseSource, CustomFields, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
-    },
+use crate::events::{
+    EventBatch, EventRefusal, EventRequest, EventSource,
+    authentication::Passwords,
+    batch::{CauseSource, CustomFields, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
 };
 
-pub(in crate::provider) struct PostmarkEvents(Passwords);
+pub(crate) struct PostmarkEvents(Passwords);
 
 impl PostmarkEvents {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
+    pub(crate) fn new(settings: &ProviderEvents) -> Self {
         Self(Passwords::new(settings))
     }
 }

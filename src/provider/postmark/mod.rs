@@ -4,6 +4,16 @@
 pub(super) mod events;
 
 use http::header::HeaderName;
+use postrider_config::ApiProvider;
+use postrider_email::{
+    delivery::{HealthCause, OutcomeClass},
+    message::{Attachment, EmailAddress, Message, mime},
+};
+use postrider_net::outbound::{
+    ApiResponse, Request, SettingsError, api_key,
+    body::{JsonAttachments, Piece, RequestBody},
+    secret_header,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -12,18 +22,6 @@ use super::{
     http_api::{
         Api, ApiEndpoint, Classification, List, Removal, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, MESSAGE_ID_FIELD},
-    },
-};
-use crate::{
-    config::ApiProvider,
-    email::{
-        delivery::{HealthCause, OutcomeClass},
-        message::{Attachment, EmailAddress, Message, mime},
-    },
-    net::outbound::{
-        ApiResponse, Request, SettingsError, api_key,
-        body::{JsonAttachments, Piece, RequestBody},
-        secret_header,
     },
 };
 
@@ -64,7 +62,7 @@ impl Api for Postmark {
 
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let attachments: Vec<Value> =
             email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let json = fields::object([

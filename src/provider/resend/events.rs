@@ -4,32 +4,30 @@
 //! (<https://resend.com/changelog/webhook-event-visibility>). We have not verified what `to` holds for a Bcc recipient.
 
 use futures_util::future::BoxFuture;
+use postrider_config::ProviderEvents;
+use postrider_email::delivery::BounceReason;
+use postrider_net::outbound::SettingsError;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::HAS_CC_OR_BCC;
 use crate::{
-    config::ProviderEvents,
-    email::delivery::BounceReason,
-    net::outbound::SettingsError,
-    provider::{
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::StandardWebhooks,
-            batch::{
-                CauseSource, RawEvent, RawEventKind, address, has_status_code, names_another_address, parse_rfc3339,
-                permanent, temporary,
-            },
+    events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        authentication::StandardWebhooks,
+        batch::{
+            CauseSource, RawEvent, RawEventKind, address, has_status_code, names_another_address, parse_rfc3339,
+            permanent, temporary,
         },
-        http_api::fields::MESSAGE_ID_FIELD,
-        ses,
     },
+    http_api::fields::MESSAGE_ID_FIELD,
+    ses,
 };
 
-pub(in crate::provider) struct ResendEvents(StandardWebhooks);
+pub(crate) struct ResendEvents(StandardWebhooks);
 
 impl ResendEvents {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Result<Self, SettingsError> {
+    pub(crate) fn new(settings: &ProviderEvents) -> Result<Self, SettingsError> {
         StandardWebhooks::new(settings).map(Self)
     }
 }

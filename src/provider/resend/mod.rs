@@ -5,6 +5,14 @@ pub(super) mod events;
 
 use std::time::Duration;
 
+use postrider_config::ApiProvider;
+use postrider_email::{
+    delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
+    message::{Attachment, EmailAddress, Mailbox},
+};
+use postrider_net::outbound::{
+    ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -14,14 +22,6 @@ use super::{
         Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify, fields,
     },
     ses,
-};
-use crate::{
-    config::ApiProvider,
-    email::{
-        delivery::{DomainCoverage, HealthCause, OutcomeClass, SenderDomains},
-        message::{Attachment, EmailAddress, Mailbox},
-    },
-    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).
@@ -65,7 +65,7 @@ impl Api for Resend {
 
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let attachments: Vec<Value> =
             email.attachments.iter().map(|each| attachment_json(each, &mut contents)).collect();
         let mut labels = fields::labels(message);

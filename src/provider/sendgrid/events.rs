@@ -2,25 +2,23 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use futures_util::future::BoxFuture;
+use postrider_config::ProviderEvents;
+use postrider_email::delivery::{Bounce, BounceReason};
 use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use crate::{
-    config::ProviderEvents,
-    email::delivery::{Bounce, BounceReason},
-    provider::events::{
-        EventBatch, EventRefusal, EventRequest, EventSource,
-        authentication::{WRONG_SIGNATURE, verify_signature_age},
-        batch::{CauseSource, RawEvent, RawEventKind, parse_message_id_header, permanent, temporary, unix_time},
-    },
+use crate::events::{
+    EventBatch, EventRefusal, EventRequest, EventSource,
+    authentication::{WRONG_SIGNATURE, verify_signature_age},
+    batch::{CauseSource, RawEvent, RawEventKind, parse_message_id_header, permanent, temporary, unix_time},
 };
 
 /// Reads SendGrid's events. Holds the public keys; a request must be signed with one of them.
-pub(in crate::provider) struct SendgridEvents(Vec<UnparsedPublicKey<Vec<u8>>>);
+pub(crate) struct SendgridEvents(Vec<UnparsedPublicKey<Vec<u8>>>);
 
 impl SendgridEvents {
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
+    pub(crate) fn new(settings: &ProviderEvents) -> Self {
         let public_keys = settings.public_points().into_iter();
         Self(public_keys.map(|point| UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, point)).collect())
     }

@@ -6,6 +6,14 @@ pub(super) mod events;
 use std::collections::HashSet;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
+use postrider_config::{ApiProvider, SendgridRegion};
+use postrider_email::{
+    delivery::{HealthCause, OutcomeClass, StepResult},
+    message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
+};
+use postrider_net::outbound::{
+    ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -16,14 +24,6 @@ use super::{
         UnsupportedMessage, classify,
         fields::{self, MESSAGE_ID_FIELD},
     },
-};
-use crate::{
-    config::{ApiProvider, SendgridRegion},
-    email::{
-        delivery::{HealthCause, OutcomeClass, StepResult},
-        message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
-    },
-    net::outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 pub(super) struct Sendgrid(ApiEndpoint);
@@ -57,7 +57,7 @@ impl Api for Sendgrid {
 
     fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&request.message, &request.message.email);
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let attachments: Result<Vec<Value>, UnsupportedMessage> =
             email.attachments.iter().map(|attachment| attachment_json(attachment, &mut contents)).collect();
         let personalization = fields::object([

@@ -4,23 +4,21 @@
 //! options), and the notifications of an identity (a verified address or domain).
 
 use futures_util::future::BoxFuture;
+use postrider_config::{ApiProvider, ProviderEvents};
+use postrider_email::delivery::{Bounce, BounceReason, EventCause};
+use postrider_net::outbound::SettingsError;
 use serde::Deserialize;
 
 use super::sns::SnsEndpoint;
-use crate::{
-    config::{ApiProvider, ProviderEvents},
-    email::delivery::{Bounce, BounceReason, EventCause},
-    net::outbound::SettingsError,
-    provider::events::{
-        EventBatch, EventRefusal, EventRequest, EventSource,
-        batch::{CauseSource, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
-    },
+use crate::events::{
+    EventBatch, EventRefusal, EventRequest, EventSource,
+    batch::{CauseSource, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
 };
 
-pub(in crate::provider) struct SesEvents(SnsEndpoint);
+pub(crate) struct SesEvents(SnsEndpoint);
 
 impl SesEvents {
-    pub(in crate::provider) fn new(account: &ApiProvider, settings: &ProviderEvents) -> Result<Self, SettingsError> {
+    pub(crate) fn new(account: &ApiProvider, settings: &ProviderEvents) -> Result<Self, SettingsError> {
         SnsEndpoint::new(account, settings).map(Self)
     }
 }
@@ -164,11 +162,11 @@ impl AffectedRecipient {
 
 /// Whether the bounce has the type that SES also uses for automatic replies. An automatic reply, such as an
 /// out-of-office message, has no status code and no server reply.
-pub(in crate::provider) fn may_be_automatic_reply(bounce_type: &str, sub_type: &str) -> bool {
+pub(crate) fn may_be_automatic_reply(bounce_type: &str, sub_type: &str) -> bool {
     (bounce_type, sub_type) == ("Transient", "General")
 }
 
-pub(in crate::provider) fn bounce_kind(bounce_type: &str, sub_type: &str) -> RawEventKind {
+pub(crate) fn bounce_kind(bounce_type: &str, sub_type: &str) -> RawEventKind {
     let permanent = bounce_type == "Permanent";
     let reason = match sub_type {
         "General" | "NoEmail" if permanent => BounceReason::NoSuchAddress,

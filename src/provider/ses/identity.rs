@@ -6,7 +6,7 @@
 //! (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>). AWS IAM also uses a single error text for any
 //! identity that the access policy does not allow.
 
-use crate::provider::http_api::request_context::contains_address;
+use crate::http_api::request_context::contains_address;
 
 /// The text that precedes the unverified identities in a refusal.
 const BEFORE_UNVERIFIED_IDENTITIES: &str = "identities failed the check";
@@ -16,7 +16,7 @@ const BEFORE_IDENTITY_IN_ARN: &str = ":identity/";
 
 /// The identity that a refusal names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::provider) enum RefusedIdentity {
+pub(crate) enum RefusedIdentity {
     /// The sender's address or domain.
     Sender,
     /// A recipient that is not verified: the account is in the sandbox.
@@ -27,7 +27,7 @@ pub(in crate::provider) enum RefusedIdentity {
 
 impl RefusedIdentity {
     /// `None` if the refusal names no identity.
-    pub(in crate::provider) fn find<'a>(
+    pub(crate) fn find<'a>(
         refusal: &str,
         senders: &[&str],
         mut recipients: impl Iterator<Item = &'a str>,

@@ -20,6 +20,19 @@ use aws_sigv4::{
 };
 use futures_util::future::BoxFuture;
 use http::header::{HeaderName, HeaderValue};
+use postrider_config::{ApiProvider, SesAccount};
+use postrider_email::{
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
+    message::{EmailAddress, RecipientIndex, Requirement},
+};
+use postrider_monitoring::telemetry::log;
+use postrider_net::{
+    credentials::{
+        AwsKeys, CredentialError,
+        aws_endpoint::{AwsService, environment},
+    },
+    outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
+};
 use serde_json::{Value, json};
 
 use self::identity::RefusedIdentity;
@@ -28,21 +41,6 @@ use super::{
     check::CheckFinding,
     http_api::{
         Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify, fields,
-    },
-};
-use crate::{
-    config::{ApiProvider, SesAccount},
-    email::{
-        delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
-        message::{EmailAddress, RecipientIndex, Requirement},
-    },
-    monitoring::telemetry::log,
-    net::{
-        credentials::{
-            AwsKeys, CredentialError,
-            aws_endpoint::{AwsService, environment},
-        },
-        outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
     },
 };
 
@@ -234,7 +232,7 @@ impl Api for Ses {
         let message = &request.message;
         let content = request.mime.get_or_render(message)?;
         let size = content.len() as u64;
-        let mut contents = JsonAttachments::new();
+        let mut contents = JsonAttachments::default();
         let tags = fields::labels(message).into_iter().map(|(name, value)| json!({"Name": name, "Value": value}));
         // Tracking would rewrite and store the email's links.
         let overrides = (message.is_untracked() && self.may_turn_off_tracking.load(Ordering::Relaxed))

@@ -12,6 +12,9 @@ use std::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::HeaderMap;
 use parking_lot::Mutex;
+use postrider_config::{ApiProvider, ProviderEvents};
+use postrider_monitoring::telemetry::log;
+use postrider_net::outbound::{ApiResponse, Client, Request, SettingsError};
 use ring::signature::{self, RsaParameters, UnparsedPublicKey};
 use rustls_pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm, alg_id, pem::PemObject as _,
@@ -22,16 +25,11 @@ use tokio::time::Instant;
 use url::{Origin, Url};
 use webpki::EndEntityCert;
 
-use crate::{
-    config::{ApiProvider, ProviderEvents},
-    monitoring::telemetry::log,
-    net::outbound::{ApiResponse, Client, Request, SettingsError},
-    provider::events::{
-        EventRefusal::{self, Unauthenticated, Unavailable},
-        EventRequest,
-        authentication::{WRONG_SIGNATURE, verify_signature_age},
-        batch::parse_rfc3339,
-    },
+use crate::events::{
+    EventRefusal::{self, Unauthenticated, Unavailable},
+    EventRequest,
+    authentication::{WRONG_SIGNATURE, verify_signature_age},
+    batch::parse_rfc3339,
 };
 
 /// The timeout of a request to SNS. SNS itself waits 15 s for our answer.

@@ -3,6 +3,8 @@
 //! If the provider has the setting `from`, the check offers an envelope from that address to itself, and fails if the
 //! server refuses the sender. A VERP address, which takes its place in the envelope of an email, is not checked.
 
+use postrider_email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal, StepResult};
+use postrider_net::credentials::CredentialError;
 use tokio::time::Instant;
 
 use super::{
@@ -14,12 +16,8 @@ use super::{
     timeouts::StageTimeouts,
 };
 use crate::{
-    email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal, StepResult},
-    net::credentials::CredentialError,
-    provider::{
-        Patience,
-        check::{CHECK_TIMEOUT, CheckFinding, reply_line},
-    },
+    Patience,
+    check::{CHECK_TIMEOUT, CheckFinding, reply_line},
 };
 
 impl SmtpProvider {

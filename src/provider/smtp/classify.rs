@@ -7,17 +7,16 @@
 
 use std::time::Duration;
 
+use postrider_email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict};
+
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     refusal_reason::{RefusalReason, normalized_text},
     reply::{ADDRESS_SUBJECT, Reply},
 };
 use crate::{
-    email::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-    provider::{
-        ses::identity::RefusedIdentity,
-        wording::{Blame, receiver_reply, with_address_parts, without_quotes},
-    },
+    ses::identity::RefusedIdentity,
+    wording::{Blame, receiver_reply, with_address_parts, without_quotes},
 };
 
 /// The cooldown at a limit on the rate of connections. Debian's Sendmail allows 10 in 10 minutes and counts refused

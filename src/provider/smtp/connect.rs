@@ -3,6 +3,12 @@
 use std::{net::IpAddr, pin::pin, sync::Arc};
 
 use lettre::transport::smtp::extension::ClientId;
+use postrider_config::{self as config, SmtpAuth, SmtpTls};
+use postrider_email::delivery::ProviderName;
+use postrider_net::{
+    credentials::{CredentialCache, CredentialError, oauth::TokenServer},
+    outbound::{ClientOptions, SettingsError, tls},
+};
 use rustls_pki_types::ServerName;
 use secrecy::SecretString;
 use tokio::time::{timeout, timeout_at};
@@ -17,15 +23,7 @@ use super::{
     stream::ClientStream,
     timeouts::{SILENCE, StageTimeouts},
 };
-use crate::{
-    config::{self, SmtpAuth, SmtpTls},
-    email::delivery::ProviderName,
-    net::{
-        credentials::{CredentialCache, CredentialError, oauth::TokenServer},
-        outbound::{ClientOptions, SettingsError, tls},
-    },
-    provider::{LoginGate, login_gate::LoginAttempt},
-};
+use crate::{LoginGate, login_gate::LoginAttempt};
 
 pub(super) struct SmtpServer {
     pub(super) host: String,

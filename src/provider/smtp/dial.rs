@@ -12,6 +12,12 @@ use std::{
 
 use httparse::{EMPTY_HEADER, Response, Status};
 use parking_lot::Mutex;
+use postrider_config as config;
+use postrider_net::outbound::{
+    SettingsError,
+    proxy::{Proxy, ProxyFailure},
+    tls,
+};
 use rustls_pki_types::ServerName;
 use tokio::{
     net::{TcpStream, lookup_host},
@@ -23,14 +29,6 @@ use super::{
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     stream::ClientStream,
     timeouts::StageTimeouts,
-};
-use crate::{
-    config,
-    net::outbound::{
-        SettingsError,
-        proxy::{Proxy, ProxyFailure},
-        tls,
-    },
 };
 
 /// The longest response of a proxy, in bytes.

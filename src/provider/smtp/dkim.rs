@@ -11,19 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use memchr::{memchr, memchr2, memmem};
+use postrider_config as config;
+use postrider_email::message::{EmailAddress, header_section};
+use postrider_net::outbound::{SettingsError, tls::bad_pem};
+use postrider_primitives::sha256;
 use rustls::{
     SignatureAlgorithm, SignatureScheme,
     crypto::ring::sign::any_supported_type,
     sign::{Signer, SigningKey},
 };
 use time::OffsetDateTime;
-
-use crate::{
-    config,
-    email::message::{EmailAddress, header_section},
-    net::outbound::{SettingsError, tls::bad_pem},
-    primitives::sha256,
-};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Field<'a> {

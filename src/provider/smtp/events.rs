@@ -6,35 +6,30 @@
 //! Other events are passed on as unverified, to be compared with the recipients of the stored message.
 
 use futures_util::future::BoxFuture;
+use postrider_config::ProviderEvents;
+use postrider_email::{delivery::IncomingEvent, message::MessageId};
+use postrider_net::outbound::SettingsError;
 use secrecy::SecretString;
 
 use super::verp::{ReturnPath, Verp};
 use crate::{
-    config::ProviderEvents,
-    email::{delivery::IncomingEvent, message::MessageId},
-    net::outbound::SettingsError,
-    provider::{
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::StandardWebhooks,
-            batch::parse_message_id_header,
-            report_email::{EMAIL_TYPE, ReportEmail},
-        },
-        gateway::{self, events::MappedEvents},
+    events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        authentication::StandardWebhooks,
+        batch::parse_message_id_header,
+        report_email::{EMAIL_TYPE, ReportEmail},
     },
+    gateway::{self, events::MappedEvents},
 };
 
-pub(in crate::provider) struct SmtpEvents {
+pub(crate) struct SmtpEvents {
     signatures: StandardWebhooks,
     verp: Option<Verp>,
     mapped: Option<MappedEvents>,
 }
 
 impl SmtpEvents {
-    pub(in crate::provider) fn new(
-        settings: &ProviderEvents,
-        mapping: Option<&SecretString>,
-    ) -> Result<Self, SettingsError> {
+    pub(crate) fn new(settings: &ProviderEvents, mapping: Option<&SecretString>) -> Result<Self, SettingsError> {
         let mapped = MappedEvents::new(mapping, None, settings)?;
         let signatures = if mapped.is_some() {
             StandardWebhooks::from_passwords(settings)

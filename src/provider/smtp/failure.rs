@@ -3,14 +3,13 @@
 
 use std::io;
 
-use super::reply::Reply;
-use crate::{
-    email::{delivery::HealthCause, message::ConversionError},
-    net::{
-        credentials::CredentialError,
-        outbound::{proxy::ProxyFailure, tls},
-    },
+use postrider_email::{delivery::HealthCause, message::ConversionError};
+use postrider_net::{
+    credentials::CredentialError,
+    outbound::{proxy::ProxyFailure, tls},
 };
+
+use super::reply::Reply;
 
 /// The stages of a session, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,7 @@ use lettre::transport::smtp::{
     authentication::{Credentials, Mechanism},
     commands::Auth,
 };
+use postrider_config::SmtpAuth;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
     session::ClientSession,
     timeouts::StageTimeouts,
 };
-use crate::{config::SmtpAuth, provider::check::without_secrets};
+use crate::check::without_secrets;
 
 /// The longest command line, in bytes (RFC 5321, section 4.5.3.1.4). A longer response to AUTH goes on a line of its
 /// own (RFC 4954, section 4).

@@ -6,19 +6,17 @@ use bytes::{Buf, Bytes};
 use lettre::Address;
 use mail_parser::MessageParser;
 use memchr::memmem;
+use postrider_email::{
+    message::{Email, EmailAddress, Message, RecipientIndex, Repairs, Requirement},
+    policy::tracking,
+};
 
 use super::{
     classify::{ClassifiedReply, classify_with_quotes},
     dkim::Keys,
     failure::{LocalRefusal, SmtpFailure},
 };
-use crate::{
-    email::{
-        message::{Email, EmailAddress, Message, RecipientIndex, Repairs, Requirement},
-        policy::tracking,
-    },
-    provider::{SendRequest, http_api::fields, ses::identity::RefusedIdentity, wording::without_quotes},
-};
+use crate::{SendRequest, http_api::fields, ses::identity::RefusedIdentity, wording::without_quotes};
 
 /// The characters that end an address in MAIL or RCPT, unless they are quoted.
 const PATH_DELIMITERS: [char; 3] = [' ', '<', '>'];
@@ -182,10 +180,10 @@ fn has_bare_line_end(content: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::{ClientId, Mailbox};
     use time::OffsetDateTime;
 
     use super::*;
-    use crate::email::message::{ClientId, Mailbox};
 
     fn data_of(content: &[u8]) -> Result<MessageData, LocalRefusal> {
         let mailbox = |address| Mailbox { name: None, address: EmailAddress::parse(address).expect("an address") };

@@ -33,6 +33,13 @@ pub(super) mod verp;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Check, Outcome, OutcomeClass, ProviderName, ProviderSignal},
+    message::{EmailAddress, RecipientIndex, Requirement},
+};
+use postrider_monitoring::telemetry;
+use postrider_net::outbound::SettingsError;
 use tokio::time::Instant;
 
 use self::{
@@ -53,15 +60,6 @@ use self::{
     verp::Verp,
 };
 use super::{Capabilities, LoginGate, Provider, SendRequest, form::with_repairs};
-use crate::{
-    config,
-    email::{
-        delivery::{Check, Outcome, OutcomeClass, ProviderName, ProviderSignal},
-        message::{EmailAddress, RecipientIndex, Requirement},
-    },
-    monitoring::telemetry,
-    net::outbound::SettingsError,
-};
 
 /// An account at an SMTP server.
 pub struct SmtpProvider {

@@ -12,6 +12,11 @@
 
 use std::{future::pending, time::Duration};
 
+use postrider_email::{
+    delivery::{ProviderSignal, Verdict},
+    message::RecipientIndex,
+};
+use postrider_monitoring::telemetry::log;
 use tokio::time::sleep;
 
 use super::{
@@ -24,14 +29,7 @@ use super::{
     timeouts::{SILENCE, StageTimeouts},
     transaction::Offered,
 };
-use crate::{
-    email::{
-        delivery::{ProviderSignal, Verdict},
-        message::RecipientIndex,
-    },
-    monitoring::telemetry::log,
-    provider::{Capabilities, SendRequest, form::may_need_conversion},
-};
+use crate::{Capabilities, SendRequest, form::may_need_conversion};
 
 /// How long a second connection has before another takes its place. The first one stays for as long as its timeouts
 /// allow.

@@ -6,6 +6,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::delivery::{HealthCause, Outcome, ProviderSignal};
 use tokio::{
     sync::watch,
     time::{Instant, sleep_until, timeout_at},
@@ -16,7 +17,6 @@ use super::{
     connection_count::{ConnectionCounts, ConnectionGuard, RunningCheck},
     session::{ClientSession, QUIT_TIMEOUT},
 };
-use crate::email::delivery::{HealthCause, Outcome, ProviderSignal};
 
 /// How many messages a session sends, unless `messages_per_connection` is set.
 const MAX_MESSAGES: u32 = 100;

@@ -1,6 +1,10 @@
 //! Tracks the recipients of one envelope (one SMTP transaction), and the result for each of them.
 
 use lettre::transport::smtp::commands::Rcpt;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
+    message::RecipientIndex,
+};
 
 use super::{
     classify::{ClassifiedReply, classify, is_envelope_full, signal_priority},
@@ -8,10 +12,6 @@ use super::{
     message_data::MessageData,
     reply::Reply,
     session::Extensions,
-};
-use crate::email::{
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
-    message::RecipientIndex,
 };
 
 /// The maximum number of recipients in one envelope. Every server must accept at least this many (RFC 5321, section

@@ -6,13 +6,15 @@
 
 mod rules;
 
+use postrider_email::delivery::HealthCause;
+use postrider_primitives::phrase::Fit;
+
 use self::rules::{ACCOUNT_MAY_NOT_SEND, KNOWN_NAMES, PREFIXES, RULES, Rule};
 use super::reply::{Reply, SYSTEM_SUBJECT};
-use crate::{email::delivery::HealthCause, primitives::phrase::Fit};
 
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::provider) enum RefusalReason {
+pub(crate) enum RefusalReason {
     /// We have too many concurrent connections.
     Connections,
     /// We send too many messages per second or minute.
@@ -47,7 +49,7 @@ pub(in crate::provider) enum RefusalReason {
 
 impl RefusalReason {
     /// Finds the reason, if the reply has a known one.
-    pub(in crate::provider) fn find(reply: &Reply) -> Option<Self> {
+    pub(crate) fn find(reply: &Reply) -> Option<Self> {
         let text = normalized_text(reply);
         // Postfix begins a refusal with a prefix such as "Recipient address rejected". The prefix suggests a reason,
         // but the rest of the text may overrule it.
@@ -133,7 +135,7 @@ const TEXT_OF_550: &str = "requested action not taken: mailbox unavailable";
 
 /// Returns the reply's text in lowercase, for matching phrases. Removes addresses, links and host names, since they may
 /// contain any words. Also removes [`TEXT_OF_550`] if a more specific reason follows it.
-pub(in crate::provider) fn normalized_text(reply: &Reply) -> String {
+pub(crate) fn normalized_text(reply: &Reply) -> String {
     let text = reply.text().to_ascii_lowercase();
     let mut plain = String::with_capacity(text.len());
     let mut rest = text.as_str();

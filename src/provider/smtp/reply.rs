@@ -8,14 +8,14 @@ pub(super) const SYSTEM_SUBJECT: u16 = 3;
 
 /// A complete reply (RFC 5321, section 4.2).
 #[derive(Clone, PartialEq, Eq)]
-pub(in crate::provider) struct Reply {
-    pub(in crate::provider) code: u16,
+pub(crate) struct Reply {
+    pub(crate) code: u16,
     /// The last two numbers of the enhanced status code `class.subject.detail` (RFC 2034, RFC 3463). `None` if the
     /// reply has no such code, or its class differs from the first digit of `code`. Subjects: 1 address, 2 mailbox, 3
     /// system, 4 network, 5 protocol, 6 content, 7 policy.
-    pub(in crate::provider) enhanced: Option<(u16, u16)>,
+    pub(crate) enhanced: Option<(u16, u16)>,
     /// The text of each line, without the codes.
-    pub(in crate::provider) lines: Vec<String>,
+    pub(crate) lines: Vec<String>,
 }
 
 /// The received bytes are not a reply, and more bytes cannot make them one.

@@ -9,6 +9,9 @@ use lettre::transport::smtp::{
     commands::{Ehlo, Quit, Starttls},
     extension::ClientId,
 };
+use postrider_config::SmtpAuth;
+use postrider_email::message::Requirement;
+use postrider_monitoring::telemetry;
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -18,7 +21,6 @@ use super::{
     stream::ClientStream,
     timeouts::StageTimeouts,
 };
-use crate::{config::SmtpAuth, email::message::Requirement, monitoring::telemetry};
 
 /// How long to wait for the reply to QUIT.
 pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -305,16 +307,14 @@ impl Extensions {
 mod tests {
     use super::*;
     use crate::{
-        config::SmtpProvider,
-        provider::{
-            Patience,
-            smtp::{
-                failure::Cause,
-                login::{ClientLogin, LoginSecret},
-                timeouts::SmtpTimeouts,
-            },
+        Patience,
+        smtp::{
+            failure::Cause,
+            login::{ClientLogin, LoginSecret},
+            timeouts::SmtpTimeouts,
         },
     };
+    use postrider_config::SmtpProvider;
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
         net::{TcpListener, TcpStream},

@@ -8,6 +8,7 @@ use std::{
 
 use bytes::{Buf, BytesMut};
 use futures_util::FutureExt;
+use postrider_net::outbound::{CallProgress, Socket, Stream};
 use rustls_pki_types::ServerName;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -16,7 +17,6 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::{failure::ConnectionLoss, reply::Reply};
-use crate::net::outbound::{CallProgress, Socket, Stream};
 
 /// The longest reply, in bytes, so that a server that never ends a line cannot use up memory.
 const MAX_REPLY_BYTES: usize = 64 * 1024;

@@ -3,14 +3,12 @@
 use std::{future::pending, net::SocketAddr, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_config as config;
+use postrider_net::outbound::DEAD_AFTER;
 use tokio::time::{Instant, error::Elapsed, sleep, sleep_until, timeout_at};
 
 use super::failure::Stage;
-use crate::{
-    config,
-    net::outbound::DEAD_AFTER,
-    provider::{CallProgress, Patience},
-};
+use crate::{CallProgress, Patience};
 
 /// After this long without a reply, a server counts as silent.
 pub(super) const SILENCE: Duration = Duration::from_secs(5);

@@ -12,6 +12,7 @@ use lettre::transport::smtp::{
     extension::{MailBodyParameter, MailParameter},
 };
 use parking_lot::Mutex;
+use postrider_email::message::RecipientIndex;
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -23,7 +24,6 @@ use super::{
     session::ClientSession,
     timeouts::StageTimeouts,
 };
-use crate::email::message::RecipientIndex;
 
 /// How many bytes of the content are written at a time. Between blocks, an early reply is noticed.
 const BLOCK_BYTES: usize = 64 * 1024;

@@ -6,19 +6,17 @@
 //! for any address.
 
 use lettre::Address;
+use postrider_config::ProviderEvents;
+use postrider_email::message::{EmailAddress, Message, MessageId};
 use ring::hmac;
 use subtle::ConstantTimeEq as _;
 
-use crate::{
-    config::ProviderEvents,
-    email::message::{EmailAddress, Message, MessageId},
-    provider::events::authentication::hmac_keys,
-};
+use crate::events::authentication::hmac_keys;
 
 type Mac = [u8; 8];
 
 /// Writes and verifies the return paths of one provider.
-pub(in crate::provider) struct Verp {
+pub(crate) struct Verp {
     mailbox: String,
     domain: String,
     keys: Vec<hmac::Key>,
@@ -32,13 +30,13 @@ pub(super) struct ReturnPath {
 
 impl Verp {
     /// `None` if the settings have no bounce address.
-    pub(in crate::provider) fn new(settings: &ProviderEvents) -> Option<Self> {
+    pub(crate) fn new(settings: &ProviderEvents) -> Option<Self> {
         let (mailbox, domain) = settings.bounce_address.as_ref()?.split_once('@')?;
         Some(Self { mailbox: mailbox.to_owned(), domain: domain.to_owned(), keys: hmac_keys(settings) })
     }
 
     /// The envelope sender of the message.
-    pub(in crate::provider) fn sender(&self, message: &Message) -> Option<Address> {
+    pub(crate) fn sender(&self, message: &Message) -> Option<Address> {
         let (_, first) = message.email.recipients().next()?;
         let mac = hex::encode(mac(self.keys.first()?, message.id, &first.address));
         Address::new(format!("{}+{}{mac}", self.mailbox, message.id.as_uuid().simple()), &self.domain).ok()

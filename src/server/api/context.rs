@@ -4,24 +4,22 @@
 //! to the name of the authenticated client. Otherwise callers set that header themselves.
 
 use http::HeaderMap;
+use postrider_config::is_client_name;
+use postrider_email::{
+    message::{ClientId, MessageId, TraceContext},
+    policy::request::is_correlation_id,
+};
+use postrider_intake::{Caller, Intake};
+use postrider_monitoring::telemetry;
+use postrider_net::{AnswerMemory, MemoryBudget};
+use postrider_operations::{operator::Operator, status::StatusLookup};
+use postrider_proto::v1 as pb;
+use postrider_store::{MessageStatus, Store};
 use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 
-use super::errors;
-use crate::{
-    config::is_client_name,
-    email::{
-        message::{ClientId, MessageId, TraceContext},
-        policy::request::is_correlation_id,
-    },
-    intake::{Caller, Intake},
-    monitoring::telemetry,
-    net::{AnswerMemory, MemoryBudget},
-    operations::{operator::Operator, status::StatusLookup},
-    proto::v1 as pb,
-    server::{clients::DEFAULT_CLIENT, contract::to_proto},
-    store::{MessageStatus, Store},
-};
+use super::errors::{self, IntoStatus as _};
+use crate::{clients::DEFAULT_CLIENT, contract::to_proto};
 
 /// The metadata key for the name of the client.
 pub const CLIENT_ID: &str = "x-client-id";
@@ -148,7 +146,7 @@ impl ApiContext {
         if self.intake.may_still_arrive(client, id) {
             errors::message_not_yet_read(id)
         } else {
-            self.statuses.not_found(id, "this client").into()
+            self.statuses.not_found(id, "this client").into_status()
         }
     }
 }

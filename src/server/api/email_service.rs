@@ -4,32 +4,30 @@ use std::{collections::HashSet, slice, sync::Arc};
 
 use futures_util::{StreamExt as _, stream::BoxStream};
 use http::Extensions;
+use postrider_email::{
+    delivery,
+    message::MessageId,
+    policy::{EmailRequest, request::truncate_with_ellipsis},
+};
+use postrider_intake::{self as intake, Caller, IntakeResult, Protocol, RefusedCall};
+use postrider_monitoring::telemetry::log;
+use postrider_operations::status::is_scheduled;
+use postrider_proto::{v1 as pb, v1::email_service_server::EmailService};
 use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
 use super::{
-    connect::Scheduled,
-    connect::{ConnectCall, ResendCall},
+    connect::{ConnectCall, ResendCall, Scheduled},
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, parse_id, read_id, split_client},
-    errors, idempotency_header,
+    errors::{self, IntoStatus as _, OrStatus as _},
+    idempotency_header,
     layers::refusals::caller_ip,
     send_call::SendCall,
     stream_events::{EventStreams, StreamItem},
     watch_status::{StatusPoller, StatusUpdate, watch},
 };
-use crate::{
-    email::{
-        delivery,
-        message::MessageId,
-        policy::{EmailRequest, request::truncate_with_ellipsis},
-    },
-    intake::{self, Caller, IntakeResult, Protocol, RefusedCall},
-    monitoring::telemetry::log,
-    operations::status::is_scheduled,
-    proto::{v1 as pb, v1::email_service_server::EmailService},
-    server::contract::{from_proto, to_proto},
-};
+use crate::contract::{from_proto, to_proto};
 
 /// How many bytes of an invalid message ID are quoted in the response.
 const QUOTED_ID_BYTES: usize = 255;
@@ -55,7 +53,7 @@ impl EmailService for EmailApi {
         let size_bytes = request.encoded_len();
         let has_key = !request.idempotency_key.is_empty();
         let requests = email_requests(vec![request], &extensions);
-        let mut answers = self.context.intake.accept(caller?, requests, size_bytes).await?;
+        let mut answers = self.context.intake.accept(caller?, requests, size_bytes).await.or_status()?;
         let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
         let result = answer.map_err(|error| send_error(error, has_key))?;
         Ok(Response::new(to_proto::intake_result(result)))
@@ -64,7 +62,7 @@ impl EmailService for EmailApi {
     async fn get_status(&self, request: Request<pb::GetStatusRequest>) -> Reply<pb::GetStatusResponse> {
         let (client, request) = split_client(request)?;
         let id = read_id(&request.message_id)?;
-        let message = self.context.statuses.find(id, Some(&client)).await?;
+        let message = self.context.statuses.find(id, Some(&client)).await.or_status()?;
         let message = message.ok_or_else(|| self.context.not_found(&client, id))?;
         let now = self.context.store.outbox.clock().now();
         tracing::Span::current().record("postrider.correlation_id", message.correlation_id.as_str());
@@ -91,15 +89,15 @@ impl EmailService for EmailApi {
         let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
         let requests = email_requests(request.requests, &extensions);
         let answers = if extensions.get::<ResendCall>().is_some_and(|call| call.is_strict) {
-            let answers = self.context.intake.accept_if_all_valid(caller, requests, size_bytes).await?;
+            let answers = self.context.intake.accept_if_all_valid(caller, requests, size_bytes).await.or_status()?;
             check_strict_batch(&answers, &send_call)?;
             answers
         } else {
-            self.context.intake.accept(caller, requests, size_bytes).await?
+            self.context.intake.accept(caller, requests, size_bytes).await.or_status()?
         };
         let mut response = pb::SendEmailBatchResponse::default();
         for (answer, email) in answers.into_iter().zip(send_call.take()) {
-            let result = match answer.map_err(Status::from) {
+            let result = match answer.or_status() {
                 Ok(result) => ItemResult::Response(to_proto::intake_result(result)),
                 Err(error) => {
                     if let Some(email) = email {
@@ -128,12 +126,12 @@ impl EmailService for EmailApi {
         check_count("message_ids", request.message_ids.len())?;
         let requested = parse_distinct_ids(request.message_ids);
         let ids: Vec<MessageId> = requested.iter().filter_map(|(_, id)| id.as_ref().ok().copied()).collect();
-        let mut found = self.context.statuses.find_all(&ids, Some(&client)).await?;
+        let mut found = self.context.statuses.find_all(&ids, Some(&client)).await.or_status()?;
         let now = self.context.store.outbox.clock().now();
         let mut response = pb::BatchGetStatusResponse::default();
         for (message_id, id) in requested {
             let status = id.and_then(|id| match found.remove(&id) {
-                Some(message) => Ok(self.context.status_response(id, message?, now)),
+                Some(message) => Ok(self.context.status_response(id, message.or_status()?, now)),
                 None => Err(self.context.not_found(&client, id)),
             });
             match status {
@@ -166,12 +164,12 @@ impl EmailService for EmailApi {
         let (client, request) = split_client(request)?;
         let id = read_id(&request.message_id)?;
         let outbox = &self.context.store.outbox;
-        let mut status = outbox.cancel(&[id], Some(&client)).await?.pop().flatten();
+        let mut status = outbox.cancel(&[id], Some(&client)).await.or_status()?.pop().flatten();
         // The ID may belong to a duplicate request. In that case, cancel the message that it duplicates.
         if status.is_none()
-            && let Some(original) = outbox.resolve_alias(id).await?
+            && let Some(original) = outbox.resolve_alias(id).await.or_status()?
         {
-            status = outbox.cancel(&[original], Some(&client)).await?.pop().flatten();
+            status = outbox.cancel(&[original], Some(&client)).await.or_status()?.pop().flatten();
         }
         let status = status.ok_or_else(|| self.context.not_found(&client, id))?;
         log::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
@@ -183,7 +181,7 @@ impl EmailService for EmailApi {
 /// Converts the error of `SendEmail`. After UNAVAILABLE the email may be stored, so without an idempotency key a gRPC
 /// library must not retry it.
 fn send_error(error: intake::Error, has_key: bool) -> Status {
-    let mut status = Status::from(error);
+    let mut status = error.into_status();
     if status.code() == Code::Unavailable && !has_key {
         status.metadata_mut().insert(errors::PUSHBACK, errors::NO_RETRY.into());
     }
@@ -214,7 +212,7 @@ fn check_strict_batch(answers: &[intake::Answer], send_call: &SendCall) -> Resul
             accepted += 1;
         }
     }
-    Err(errors::batch_error(index, &Status::from(error.clone()), accepted))
+    Err(errors::batch_error(index, &error.clone().into_status(), accepted))
 }
 
 fn correlation_id_of(caller: &Result<Caller, Status>) -> Option<&str> {

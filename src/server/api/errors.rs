@@ -4,24 +4,22 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use postrider_config::ClientScope;
+use postrider_email::{message::MessageId, policy::Violations};
+use postrider_intake as intake;
+use postrider_operations::{
+    operator::{self, ResendRefusal},
+    status::NotFound,
+};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1 as pb;
+use postrider_store::StoreError;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, FieldViolation, StatusExt as _};
 
 use crate::{
-    config::ClientScope,
-    email::{message::MessageId, policy::Violations},
-    intake,
-    operations::{
-        operator::{self, ResendRefusal},
-        status::NotFound,
-    },
-    primitives::plural::counted,
-    proto::v1 as pb,
-    server::{
-        clients::RateLimited,
-        refusal::{Refusal, reason},
-    },
-    store::StoreError,
+    clients::RateLimited,
+    refusal::{Refusal, reason},
 };
 
 /// The domain of every [`ErrorReason`] in `google.rpc.ErrorInfo`.
@@ -125,11 +123,27 @@ impl ErrorReason {
     }
 }
 
+/// An error of another crate that a call can end with. The orphan rule forbids `From` for these.
+pub(super) trait IntoStatus {
+    fn into_status(self) -> Status;
+}
+
+/// Lets `?` end a call with such an error.
+pub(super) trait OrStatus<T> {
+    fn or_status(self) -> Result<T, Status>;
+}
+
+impl<T, E: IntoStatus> OrStatus<T> for Result<T, E> {
+    fn or_status(self) -> Result<T, Status> {
+        self.map_err(E::into_status)
+    }
+}
+
 impl From<Refusal> for Status {
     fn from(refusal: Refusal) -> Self {
         let message = refusal.to_string();
         match refusal {
-            Refusal::Invalid(violations) => violations.into(),
+            Refusal::Invalid(violations) => violations.into_status(),
             Refusal::TooLarge { limit_bytes } => {
                 let limit = Some(("limit_bytes", limit_bytes.to_string()));
                 REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), limit)
@@ -164,20 +178,20 @@ impl From<Refusal> for Status {
     }
 }
 
-impl From<Violations> for Status {
-    fn from(violations: Violations) -> Self {
-        let fields = violations
+impl IntoStatus for Violations {
+    fn into_status(self) -> Status {
+        let fields = self
             .listed()
             .iter()
             .map(|violation| FieldViolation::new(&violation.field, &violation.description))
             .collect();
-        invalid(&violations.summary(), fields, violations.count())
+        invalid(&self.summary(), fields, self.count())
     }
 }
 
 /// An invalid request with one violation.
 pub(super) fn invalid_field(field: &str, description: impl Into<String>) -> Status {
-    Violations::one(field, description).into()
+    Violations::one(field, description).into_status()
 }
 
 /// The error for a request that is not valid protobuf. It cannot name a field.
@@ -222,10 +236,10 @@ pub(super) fn client_mismatch() -> Status {
     CLIENT_MISMATCH.status("x-client-id names another client than the key or the certificate; it may be left out")
 }
 
-impl From<NotFound> for Status {
-    fn from(error: NotFound) -> Self {
-        let message = error.to_string();
-        let (reason, details) = match error {
+impl IntoStatus for NotFound {
+    fn into_status(self) -> Status {
+        let message = self.to_string();
+        let (reason, details) = match self {
             NotFound::Unknown { id, .. } => (MESSAGE_NOT_FOUND, about_message(id, &message)),
             NotFound::RetentionPassed { id, .. } => {
                 (RETENTION_PASSED, about_message(id, "older than the retention of finished messages"))
@@ -289,24 +303,24 @@ pub(super) fn origin_not_allowed() -> Status {
         .status("a server without configured clients refuses web pages: the request has the header origin")
 }
 
-impl From<operator::Error> for Status {
-    fn from(error: operator::Error) -> Self {
-        match error {
-            operator::Error::Invalid(violations) => violations.into(),
-            operator::Error::NotFound(missing) => missing.into(),
-            operator::Error::Resend(refusal) => refusal.into(),
-            operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&error.to_string()),
-            operator::Error::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&error.to_string()),
+impl IntoStatus for operator::Error {
+    fn into_status(self) -> Status {
+        match self {
+            operator::Error::Invalid(violations) => violations.into_status(),
+            operator::Error::NotFound(missing) => missing.into_status(),
+            operator::Error::Resend(refusal) => refusal.into_status(),
+            operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&self.to_string()),
+            operator::Error::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&self.to_string()),
             operator::Error::MemoryFull => Refusal::MemoryFull.into(),
             operator::Error::Internal(message) => INTERNAL_ERROR.status(&message),
         }
     }
 }
 
-impl From<ResendRefusal> for Status {
-    fn from(refusal: ResendRefusal) -> Self {
-        let message = refusal.to_string();
-        match refusal {
+impl IntoStatus for ResendRefusal {
+    fn into_status(self) -> Status {
+        let message = self.to_string();
+        match self {
             ResendRefusal::NeedsOperate => {
                 let scope = Some(("scope", ClientScope::Operate.as_str().to_owned()));
                 SCOPE_MISSING.with_details(&message, ErrorDetails::new(), scope)
@@ -329,12 +343,12 @@ impl From<ResendRefusal> for Status {
 
 /// The error for a call whose task has panicked.
 pub(super) fn panicked() -> Status {
-    operator::Error::panicked().into()
+    operator::Error::panicked().into_status()
 }
 
-impl From<StoreError> for Status {
-    fn from(error: StoreError) -> Self {
-        operator::Error::from(error).into()
+impl IntoStatus for StoreError {
+    fn into_status(self) -> Status {
+        operator::Error::from(self).into_status()
     }
 }
 
@@ -344,9 +358,9 @@ impl From<RateLimited> for Status {
     }
 }
 
-impl From<intake::Error> for Status {
-    fn from(error: intake::Error) -> Self {
-        Refusal::from(error).into()
+impl IntoStatus for intake::Error {
+    fn into_status(self) -> Status {
+        Refusal::from(self).into()
     }
 }
 

@@ -3,10 +3,12 @@
 //! another client would skip events unnoticed.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use postrider_email::message::ClientId;
+use postrider_primitives::sha256;
+use postrider_store::StreamPosition;
 use tonic::Status;
 
 use super::errors;
-use crate::{email::message::ClientId, primitives::sha256, store::StreamPosition};
 
 /// The version byte of a cursor for a stream that has only delivery events: what providers report, such as bounces.
 const DELIVERY_ONLY: u8 = 1;

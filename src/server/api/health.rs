@@ -1,5 +1,7 @@
 //! The statuses of `grpc.health.v1`: for the process, for its services, and for conditions that need attention.
 
+use postrider_monitoring::readiness::{DatabaseState, Readiness};
+use postrider_proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer};
 use tonic::server::NamedService as _;
 use tonic_health::{
     ServingStatus,
@@ -8,10 +10,6 @@ use tonic_health::{
 };
 
 use super::{email_service::EmailApi, operator_service::OperatorApi};
-use crate::{
-    monitoring::readiness::{DatabaseState, Readiness},
-    proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
-};
 
 /// The service names that a health check can ask for. The empty name stands for the whole process.
 const PROCESS: &str = "";

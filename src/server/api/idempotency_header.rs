@@ -1,13 +1,11 @@
 //! Applies the `Idempotency-Key` header to each email whose request has no idempotency key of its own.
 
 use http::HeaderMap;
+use postrider_email::policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key};
+use postrider_proto::v1 as pb;
 use tonic::Status;
 
 use super::errors;
-use crate::{
-    email::policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
-    proto::v1 as pb,
-};
 
 pub(super) const HEADER: &str = "idempotency-key";
 

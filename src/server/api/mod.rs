@@ -1,10 +1,9 @@
 //! The API, by gRPC and as JSON over HTTP: connections, authentication, the services, and their status codes.
 //!
-//! [`crate::intake`] accepts emails, and [`crate::operations::operator`] carries out the calls of operators. No call
+//! [`postrider_intake`] accepts emails, and [`postrider_operations::operator`] carries out the calls of operators. No call
 //! waits for a provider.
 
 mod body_drainer;
-mod codec;
 mod connect;
 mod connections;
 mod context;
@@ -21,9 +20,8 @@ mod server;
 mod stream_events;
 mod watch_status;
 
-pub(crate) use codec::CheckedCodec;
 pub use context::{ApiContext, CLIENT_ID};
 pub use errors::ErrorReason;
 pub use health::GrpcHealth;
-pub(crate) use layers::public_paths::PublicPaths;
+pub use layers::public_paths::PublicPaths;
 pub use server::{Api, ServeError};

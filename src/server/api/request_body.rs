@@ -18,14 +18,12 @@ use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
 use futures_util::future::BoxFuture;
 use http_body::{Body as _, Frame};
+use postrider_net::{Growth, ReservedMemory};
+use postrider_store::max_wait_for_memory;
 use tokio::{sync::Semaphore, task::spawn_blocking};
 use tonic::{Status, body::Body};
 
 use super::errors;
-use crate::{
-    net::{Growth, ReservedMemory},
-    store::max_wait_for_memory,
-};
 
 /// The size of the prefix of a gRPC message: a compression flag and the length.
 pub(super) const PREFIX_BYTES: usize = 5;

@@ -6,12 +6,15 @@ use std::sync::Arc;
 
 use http::{Extensions, HeaderMap};
 use parking_lot::Mutex;
+use postrider_email::message::TraceContext;
+use postrider_intake::EmailSummary;
+use postrider_proto::v1 as pb;
 
 use super::{
     context::{MAX_ENTRIES, correlation_id},
     idempotency_header,
 };
-use crate::{email::message::TraceContext, intake::EmailSummary, proto::v1 as pb, server::contract::email_summary};
+use crate::contract::email_summary;
 
 /// The emails of a call. It is an extension of the request, and clones share their state.
 #[derive(Clone, Default)]

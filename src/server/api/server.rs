@@ -3,6 +3,13 @@
 use std::sync::Arc;
 
 use http::Response;
+use postrider_config::{self as config, Reloadable};
+use postrider_monitoring::{problem::ProblemSources, telemetry::log};
+use postrider_net::AnswerMemory;
+use postrider_proto::{
+    self as proto,
+    v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
+};
 use prost::Message as _;
 use prost_types::FileDescriptorSet;
 use tokio::net::TcpListener;
@@ -34,16 +41,7 @@ use super::{
     stream_events::EventStreams,
     watch_status::StatusPoller,
 };
-use crate::{
-    config::{self, Reloadable},
-    monitoring::{problem::ProblemSources, telemetry::log},
-    net::AnswerMemory,
-    proto::{
-        self,
-        v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
-    },
-    server::clients::ClientDirectory,
-};
+use crate::clients::ClientDirectory;
 
 /// Why the server could not serve.
 #[derive(Debug, thiserror::Error)]
@@ -78,17 +76,17 @@ impl Api {
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
-    pub(crate) fn health_only() -> Self {
+    pub fn health_only() -> Self {
         Self { email: None, health: GrpcHealth::new(false), problems: ProblemSources::default(), public_paths: None }
     }
 
     /// Registers the server's TLS certificate with `problems`, so that its expiry is reported.
-    pub(crate) fn with_problem_sources(self, problems: ProblemSources) -> Self {
+    pub fn with_problem_sources(self, problems: ProblemSources) -> Self {
         Self { problems, ..self }
     }
 
     /// Also serves the console, providers' events and the probes.
-    pub(crate) fn with_public_paths(self, paths: Option<PublicPaths>) -> Self {
+    pub fn with_public_paths(self, paths: Option<PublicPaths>) -> Self {
         Self { public_paths: paths.map(Arc::new), ..self }
     }
 

@@ -13,6 +13,10 @@ use futures_util::{
     stream::{self, BoxStream},
 };
 use parking_lot::Mutex;
+use postrider_email::message::ClientId;
+use postrider_monitoring::telemetry::log;
+use postrider_proto::v1 as pb;
+use postrider_store::{ClientEvent, EventBody, EventLog, StoreError, StreamBounds, StreamPosition, StreamSelection};
 use tokio::{
     sync::{Notify, Semaphore, watch},
     time::sleep,
@@ -21,17 +25,11 @@ use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 use tonic::Status;
 
 use super::{
-    errors,
+    errors::{self, IntoStatus as _, OrStatus as _},
     event_cursor::{read_cursor, write_cursor},
     watch_status::{MAX_POLL_DELAY, POLL_INTERVAL, may_watch},
 };
-use crate::{
-    email::message::ClientId,
-    monitoring::telemetry::log,
-    proto::v1 as pb,
-    server::contract::to_proto,
-    store::{ClientEvent, EventBody, EventLog, StoreError, StreamBounds, StreamPosition, StreamSelection},
-};
+use crate::contract::to_proto;
 
 /// Events to send, or the error that ends the stream.
 pub(super) type StreamItem = Result<pb::StreamEventsResponse, Status>;
@@ -96,7 +94,7 @@ impl EventStreams {
         let cursor = if request.cursor.is_empty() { None } else { Some(read_cursor(&client, &request.cursor)?) };
         let selection = StreamSelection { client, includes_status_events: request.status_events };
         let polled = self.subscribe(&selection).ok_or_else(|| errors::too_many_watchers(self.limit))?;
-        let bounds = self.events.poll_streams(slice::from_ref(&selection)).await?.pop().unwrap_or_default();
+        let bounds = self.events.poll_streams(slice::from_ref(&selection)).await.or_status()?.pop().unwrap_or_default();
         // `removed` is the position up to which retention has deleted events.
         let StreamBounds { removed, newest } = bounds;
         let sent = match cursor {
@@ -223,7 +221,7 @@ impl EventStream {
         match read.await.map_err(|_| errors::panicked())? {
             Ok(events) => events.ok_or_else(errors::cursor_expired),
             Err(StoreError::Unavailable(_) | StoreError::NotSetUp(_)) if !self.until_caught_up => Ok(Vec::new()),
-            Err(error) => Err(error.into()),
+            Err(error) => Err(error.into_status()),
         }
     }
 

@@ -15,6 +15,11 @@ use futures_util::{
 };
 use http::HeaderMap;
 use parking_lot::Mutex;
+use postrider_email::message::{ClientId, MessageId};
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::backoff::doubled;
+use postrider_proto::v1 as pb;
+use postrider_store::{MessageStatus, Outbox, StatusSnapshot, StatusVersion, StoreError};
 use tokio::{
     sync::{Notify, watch},
     time::{Instant, sleep_until},
@@ -24,14 +29,7 @@ use tonic::{Code, Status};
 
 use super::{
     context::{self, ApiContext, read_id},
-    errors,
-};
-use crate::{
-    email::message::{ClientId, MessageId},
-    monitoring::telemetry::log,
-    primitives::backoff::doubled,
-    proto::v1 as pb,
-    store::{MessageStatus, Outbox, StatusSnapshot, StatusVersion, StoreError},
+    errors::{self, IntoStatus as _, OrStatus as _},
 };
 
 /// A status to send, or the error that ends the stream.
@@ -78,7 +76,7 @@ pub(super) async fn watch(
     let (first, rest) = match open(id)?.advance().await {
         Err(error) if error.code() == Code::NotFound => {
             // The ID may be an alias.
-            let original = context.store.outbox.resolve_alias(id).await?.ok_or(error)?;
+            let original = context.store.outbox.resolve_alias(id).await.or_status()?.ok_or(error)?;
             open(original)?.advance().await?
         }
         result => result?,
@@ -118,8 +116,8 @@ impl StatusStream {
                     self.last_sent = Some(version);
                     return Ok(message);
                 }
-                Some(PollResult::Unreadable(error)) => return Err(error.into()),
-                Some(PollResult::Failed(error)) if self.last_sent.is_none() => return Err(error.into()),
+                Some(PollResult::Unreadable(error)) => return Err(error.into_status()),
+                Some(PollResult::Failed(error)) if self.last_sent.is_none() => return Err(error.into_status()),
                 Some(PollResult::Message(..) | PollResult::Failed(_)) => {}
             }
         }

@@ -2,9 +2,11 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_monitoring::readiness::DatabaseState;
+use postrider_operations::operator;
+use postrider_store::StoreError;
 
 use super::{ProcessState, format, layout::Page, parameters::InvalidField, session::Access};
-use crate::{monitoring::readiness::DatabaseState, operations::operator, store::StoreError};
 
 /// Why a request was not carried out.
 #[derive(Debug)]

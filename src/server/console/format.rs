@@ -1,19 +1,17 @@
 //! Formats numbers, times, statuses and the other enum values of the API for the pages.
 
 use maud::{Markup, html};
+use postrider_email::delivery::{DeliveryEventKind, Status};
+use postrider_operations::operator::ProviderLabel;
+use postrider_primitives::rfc3339;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::parameters::link;
-pub(super) use crate::monitoring::wording::{age, capitalized, count, decimal, duration, label, number};
-use crate::{
-    email::delivery::{DeliveryEventKind, Status},
-    operations::operator::ProviderLabel,
-    primitives::rfc3339,
-};
+pub(super) use postrider_monitoring::wording::{age, capitalized, count, decimal, duration, label, number};
 
 /// How serious a state is. It decides the color. The text beside the color always gives the same information.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Severity {
+pub enum Severity {
     Bad,
     Warning,
     Neutral,
@@ -21,7 +19,7 @@ pub(crate) enum Severity {
 }
 
 impl Severity {
-    pub(crate) fn for_provider(label: ProviderLabel) -> Self {
+    pub fn for_provider(label: ProviderLabel) -> Self {
         match label {
             ProviderLabel::Available => Self::Good,
             ProviderLabel::Untested => Self::Neutral,
@@ -57,7 +55,7 @@ impl Severity {
         }
     }
 
-    pub(crate) fn badge(self, text: &str) -> Markup {
+    pub fn badge(self, text: &str) -> Markup {
         html! { span.badge.(self.class()) { (text) } }
     }
 }

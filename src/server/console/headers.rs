@@ -7,8 +7,7 @@ use http::{
     header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, ORIGIN},
 };
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-
-use crate::email::message::safe_filename;
+use postrider_email::message::safe_filename;
 
 /// Pages load only the console's own files, and nothing inline.
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
@@ -51,7 +50,7 @@ pub(super) fn protect(mut response: Response) -> Response {
 
 /// Serves an attachment as a download, never inline. The file name is given in UTF-8 (RFC 6266, section 4.3), with an
 /// ASCII fallback for older clients.
-pub(crate) fn attachment(name: &str, content: Bytes) -> Response {
+pub fn attachment(name: &str, content: Bytes) -> Response {
     let name = safe_filename(name);
     let ascii = name.replace(|c: char| !c.is_ascii_alphanumeric() && !" .-".contains(c), "_");
     let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);

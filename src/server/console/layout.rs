@@ -12,6 +12,8 @@ use http::{
     header::{REFRESH, SET_COOKIE},
 };
 use maud::{DOCTYPE, Markup, html};
+use postrider_monitoring::telemetry::version;
+use postrider_net::AnswerMemory;
 use time::OffsetDateTime;
 
 use super::{
@@ -21,7 +23,6 @@ use super::{
     parameters::{Parameters, link, page_name},
     session::{Access, Session},
 };
-use crate::{monitoring::telemetry::version, net::AnswerMemory};
 
 /// The navigation links. Each has its text, the access level needed to see it, and the pages on which it is
 /// highlighted. It leads to the first of those pages.

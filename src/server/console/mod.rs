@@ -18,13 +18,13 @@
 
 mod charts;
 mod error;
-pub(crate) mod format;
+pub mod format;
 mod forms;
-pub(crate) mod headers;
+pub mod headers;
 mod layout;
 mod pages;
 mod parameters;
-pub(crate) mod preview;
+pub mod preview;
 mod request;
 mod revocation;
 mod session;
@@ -33,21 +33,19 @@ use std::{sync::Arc, time::Duration};
 
 use axum::{extract::Request, response::Response};
 use http::Method;
+use postrider_config::{Reloadable, Settings};
+use postrider_monitoring::readiness::{DatabaseState, ProcessState};
+use postrider_net::UnauthenticatedConnection;
+use postrider_operations::operator::Operator;
+use postrider_store::{Outbox, Store};
 use tokio::{sync::Semaphore, time::timeout};
 
-use crate::{
-    config::{Reloadable, Settings},
-    monitoring::readiness::{DatabaseState, ProcessState},
-    net::UnauthenticatedConnection,
-    operations::operator::Operator,
-    store::{Outbox, Store},
-};
 use error::PageError;
 use format::Severity;
 use layout::{Layout, PageReply};
 use pages::{bulk::BulkAction, sign_in};
 use request::{PageContext, ParsedRequest};
-pub(crate) use revocation::Revocations;
+pub use revocation::Revocations;
 use session::{Access, Sessions};
 
 /// The timeout of a page or an action, counted after the session lookup. It is shorter than the 30 s or more that
@@ -64,7 +62,7 @@ const TEST_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_CONCURRENT_PAGES: usize = 2;
 
 /// The console of one process.
-pub(crate) struct Console {
+pub struct Console {
     operator: Operator,
     settings: Reloadable<Settings>,
     sessions: Sessions,
@@ -79,7 +77,7 @@ pub(crate) struct Console {
 
 impl Console {
     /// Creates the console. It does nothing until it gets a request.
-    pub(crate) fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
+    pub fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
         Self {
             sessions: Sessions::new(settings, operator.store.sessions.clone(), operator.store.audit.clone()),
             operator,

@@ -2,9 +2,8 @@
 
 use axum::extract::Request;
 use maud::{Markup, html};
+use postrider_email::message::MessageId;
 use url::form_urlencoded;
-
-use crate::email::message::MessageId;
 
 /// An invalid query or form parameter, and what is wrong with it.
 #[derive(Debug)]

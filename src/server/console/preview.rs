@@ -14,9 +14,8 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use html5gum::{StartTag, Token, Tokenizer, naive_next_state};
 use maud::Render as _;
 use percent_encoding::percent_decode_str;
+use postrider_email::message::Attachment;
 use url::Url;
-
-use crate::email::message::Attachment;
 
 /// How much of the HTML is shown.
 pub(super) const MAX_HTML_BYTES: usize = 2 * 1024 * 1024;
@@ -45,7 +44,7 @@ const DOCUMENT_START: &str =
 
 /// What becomes of the links of an email.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Links {
+pub enum Links {
     /// A link only shows its URL.
     Disabled,
     /// Links work, and so do images from the web. This is for the sandbox, whose emails are the developer's own.
@@ -53,7 +52,7 @@ pub(crate) enum Links {
 }
 
 /// The document of the preview.
-pub(crate) fn document(html: &str, attachments: &[Attachment], links: Links) -> String {
+pub fn document(html: &str, attachments: &[Attachment], links: Links) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
     let mut writer = Writer { output: DOCUMENT_START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES, links };
     let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(MAX_HTML_BYTES)]);
@@ -93,7 +92,7 @@ pub(crate) fn document(html: &str, attachments: &[Attachment], links: Links) -> 
 }
 
 /// Whether a text is an absolute URL that opens a page or an app, and runs no script.
-pub(crate) fn is_link(text: &str) -> bool {
+pub fn is_link(text: &str) -> bool {
     Url::parse(text).is_ok_and(|url| !SCRIPT_SCHEMES.contains(&url.scheme()))
 }
 

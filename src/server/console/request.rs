@@ -5,6 +5,10 @@ use std::{sync::Arc, time::Duration};
 
 use axum::{body::to_bytes, extract::Request};
 use http::{HeaderMap, Method};
+use postrider_config::Settings;
+use postrider_email::message::may_hold_address;
+use postrider_operations::operator::Operator;
+use postrider_store::{Outbox, Store};
 use subtle::ConstantTimeEq as _;
 use time::OffsetDateTime;
 use tokio::time::timeout;
@@ -14,12 +18,6 @@ use super::{
     error::PageError,
     parameters::{Parameters, page_name},
     session::{Access, Session},
-};
-use crate::{
-    config::Settings,
-    email::message::may_hold_address,
-    operations::operator::Operator,
-    store::{Outbox, Store},
 };
 
 /// The maximum size of a form. It is enough for 1,000 message IDs, the limit for one bulk action.

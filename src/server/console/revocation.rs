@@ -3,14 +3,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{Reloadable, Settings};
+use postrider_monitoring::telemetry::log;
+use postrider_store::SessionStore;
 use tokio::time::{sleep, timeout};
 
 use super::session::{KeyId, key_ids};
-use crate::{
-    config::{Reloadable, Settings},
-    monitoring::telemetry::log,
-    store::SessionStore,
-};
 
 /// How long a starting process waits for the sessions to be deleted. The wait is limited because a database may answer
 /// reads while its commits hang.
@@ -19,7 +17,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Ends sessions at the start of a process, and after each reload that removes a key.
-pub(crate) struct Revocations {
+pub struct Revocations {
     current: Reloadable<Settings>,
     store: SessionStore,
     last_settings: Arc<Settings>,
@@ -29,14 +27,14 @@ pub(crate) struct Revocations {
 
 impl Revocations {
     /// Ends the sessions of all keys that are not in the settings. If that fails, [`Self::run`] retries it.
-    pub(crate) async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
+    pub async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
         let last_settings = current.get();
         let result = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&last_settings))).await;
         Self { current: current.clone(), store, last_settings, needs_cleanup: !matches!(result, Ok(Ok(()))) }
     }
 
     /// Ends the sessions of keys that a reload removes. Never returns.
-    pub(crate) async fn run(self) {
+    pub async fn run(self) {
         let Self { current, store, mut last_settings, mut needs_cleanup } = self;
         // A key's sessions stay valid only if the key has been in the settings without interruption since sessions were
         // last deleted successfully.

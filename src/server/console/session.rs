@@ -14,18 +14,16 @@ use std::{num::NonZeroU32, time::Duration};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::HeaderMap;
+use postrider_config::{ClientScope, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings};
+use postrider_email::message::ClientId;
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::sha256;
+use postrider_store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError};
 use ring::hmac;
 use tokio::time::timeout;
 
 use super::headers::{self, Cookie};
-use crate::{
-    config::{ClientScope, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings},
-    email::message::ClientId,
-    monitoring::telemetry::log,
-    primitives::sha256,
-    server::clients::DEFAULT_CLIENT,
-    store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
-};
+use crate::clients::DEFAULT_CLIENT;
 
 /// How long a page waits for the renewal of its session. The wait is limited because a database may answer reads while
 /// its commits hang.

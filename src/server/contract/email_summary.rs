@@ -1,9 +1,10 @@
 //! Reads the addresses, subject and IDs of a request, by which an operator finds it if it is refused.
 
+use postrider_intake::EmailSummary;
+use postrider_proto::v1 as pb;
 use serde_json::Value;
 
 use super::{json_request, json_text};
-use crate::{intake::EmailSummary, proto::v1 as pb};
 
 /// The size up to which invalid JSON is read, without its long strings.
 const MAX_JSON_BYTES: usize = 2 << 20;

@@ -1,19 +1,16 @@
 //! Converts requests from protobuf to domain types. It detects only invalid protobuf values, such as unknown enum
 //! values and times out of range. The policy validates the rest.
 
+use postrider_config::is_client_name;
+use postrider_email::{
+    message::{ClientId, Priority, UnknownOutcome},
+    policy::{
+        Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations, request::check_time,
+    },
+};
+use postrider_proto::v1 as pb;
 use prost_types::Timestamp;
 use time::{Duration, OffsetDateTime};
-
-use crate::{
-    config::is_client_name,
-    email::{
-        message::{ClientId, Priority, UnknownOutcome},
-        policy::{
-            Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations, request::check_time,
-        },
-    },
-    proto::v1 as pb,
-};
 
 /// Converts a `SendEmail` request. Invalid times and enum values get their defaults, and are listed in `unreadable`.
 pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
@@ -119,7 +116,7 @@ fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {
 
 /// Whether the filter selects by recipient domain, delivery event or cause. Older versions of Postrider ignore these
 /// fields, so the response tells the caller that they were applied.
-pub(crate) fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
+pub fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
     !filter.recipient_domain.is_empty() || filter.delivery != 0 || filter.cause != 0
 }
 
@@ -134,13 +131,11 @@ fn violation(field: &str, description: &str) -> Violation {
 
 #[cfg(test)]
 mod tests {
+    use postrider_config as config;
+    use postrider_email::{message::Email, policy::Policy};
     use time::macros::datetime;
 
     use super::*;
-    use crate::{
-        config,
-        email::{message::Email, policy::Policy},
-    };
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 

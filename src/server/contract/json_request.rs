@@ -14,6 +14,12 @@ use base64::{
     },
 };
 use bytes::Bytes;
+use postrider_email::{
+    message::TraceContext,
+    policy::{EmailRequest, Violations},
+};
+use postrider_monitoring::telemetry;
+use postrider_proto::v1;
 use prost_types::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
@@ -22,14 +28,6 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use super::{
     from_proto,
     json_text::{count_values, shortened, syntax_error},
-};
-use crate::{
-    email::{
-        message::TraceContext,
-        policy::{EmailRequest, Violations},
-    },
-    monitoring::telemetry,
-    proto::v1,
 };
 
 /// The maximum number of JSON values in a request. The size limit alone is not enough, because a value of a few bytes
@@ -42,7 +40,7 @@ const MAX_QUOTED_BYTES: usize = 255;
 /// Why JSON is not a valid request. `Display` may quote the request, but the conversion to [`Violations`] quotes no
 /// value.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum JsonError {
+pub enum JsonError {
     #[error(transparent)]
     Syntax(serde_json::Error),
     #[error("{message}")]
@@ -78,7 +76,7 @@ impl From<JsonError> for Violations {
 }
 
 /// Reads a request of the SQL function. Attachments with a file `path` are refused.
-pub(crate) fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
+pub fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
     let mut request = parse(json)?;
     let trace = TraceContext {
         traceparent: request.traceparent.take().unwrap_or_default(),
@@ -88,7 +86,7 @@ pub(crate) fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
 }
 
 /// Reads a request. If `folder` is given, an attachment may name a file by `path` instead of holding its content.
-pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
+pub fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
     parse(json)?.into_proto(folder)
 }
 
@@ -125,7 +123,7 @@ fn excerpt(text: &str) -> &str {
 }
 
 /// Parses an RFC 3339 timestamp. Its zone may also be `+0100`, `+01` or `UTC`, and may follow a space.
-pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
+pub fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
     let time = OffsetDateTime::parse(&with_standard_zone(excerpt(text)), &Rfc3339).map_err(|_| {
         JsonError::invalid_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
     })?;

@@ -3,9 +3,8 @@
 
 use std::ops::Range;
 
+use postrider_email::policy::BROKEN_CHARACTER;
 use serde::de::IgnoredAny;
-
-use crate::email::policy::BROKEN_CHARACTER;
 
 /// A string above this size counts as long. No field name, time, number or enum value is that long.
 const LONG_STRING_BYTES: usize = 64 * 1024;

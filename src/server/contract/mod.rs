@@ -2,8 +2,8 @@
 //! and the command line all use these conversions.
 
 pub(crate) mod email_summary;
-pub(crate) mod from_proto;
-pub(crate) mod json_request;
+pub mod from_proto;
+pub mod json_request;
 pub(crate) mod json_text;
 pub(crate) mod resend_request;
 pub(crate) mod to_proto;

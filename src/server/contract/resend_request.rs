@@ -5,19 +5,17 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use postrider_email::{
+    eml,
+    policy::{EmailRequest, Violations, is_refused_header, own_headers, request::truncate_with_ellipsis},
+};
+use postrider_proto::v1 as pb;
 use serde_json::value::RawValue;
 use time::Duration;
 
 use super::{
     json_request::{decode_base64, timestamp},
     json_text,
-};
-use crate::{
-    email::{
-        eml,
-        policy::{EmailRequest, Violations, is_refused_header, own_headers, request::truncate_with_ellipsis},
-    },
-    proto::v1 as pb,
 };
 
 /// How much of the name of a field or a header an error quotes.

@@ -2,24 +2,20 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{
+        BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, OutcomeScope, ProviderName,
+        RecipientResult, RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind, SuppressionReason,
+    },
+    message::{Priority, UnknownOutcome},
+};
+use postrider_health::{CircuitState, ProviderMode};
+use postrider_intake::IntakeResult;
+use postrider_operations::status::{HistoryItem, Recipient, history, recipients};
+use postrider_proto::v1 as pb;
+use postrider_store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus};
 use prost_types::Timestamp;
 use time::OffsetDateTime;
-
-use crate::{
-    email::{
-        delivery::{
-            BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, OutcomeScope, ProviderName,
-            RecipientResult, RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind,
-            SuppressionReason,
-        },
-        message::{Priority, UnknownOutcome},
-    },
-    intake::IntakeResult,
-    operations::status::{HistoryItem, Recipient, history, recipients},
-    proto::v1 as pb,
-    provider::health::{CircuitState, ProviderMode},
-    store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus},
-};
 
 /// Builds the response to an accepted request.
 pub(crate) fn intake_result(result: IntakeResult) -> pb::SendEmailResponse {
@@ -245,4 +241,4 @@ pub(crate) fn timestamp(time: OffsetDateTime) -> Timestamp {
 }
 
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

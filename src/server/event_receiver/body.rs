@@ -7,12 +7,9 @@ use std::{future::poll_fn, pin::Pin, sync::Arc, time::Duration};
 
 use axum::body::Body;
 use http_body::Body as _;
-
-use crate::{
-    net::{UnauthenticatedConnection, UnauthenticatedConnections},
-    primitives::byte_budget::{ByteBudget, ReservedBytes},
-    provider::events::EventRefusal,
-};
+use postrider_net::{UnauthenticatedConnection, UnauthenticatedConnections};
+use postrider_primitives::byte_budget::{ByteBudget, ReservedBytes};
+use postrider_provider::events::EventRefusal;
 
 const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 

@@ -9,22 +9,20 @@ use http::{
     header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
 };
 use parking_lot::Mutex;
+use postrider_config::{Changes, Reloadable, Settings};
+use postrider_email::delivery::{DeliveryEventKind, IncomingEvent, ProviderName};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_net::UnauthenticatedConnection;
+use postrider_provider::{
+    events::{EventBatch, EventRefusal, EventRequest, EventSource},
+    registry::{self, BuildError},
+};
+use postrider_store::{EventLog, EventRecorder, Notifier, StoreError};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
 use super::body::BodyBudget;
-use crate::{
-    config::{Changes, Reloadable, Settings},
-    email::delivery::{DeliveryEventKind, IncomingEvent, ProviderName},
-    monitoring::telemetry::{self, log},
-    net::UnauthenticatedConnection,
-    provider::{
-        events::{EventBatch, EventRefusal, EventRequest, EventSource},
-        registry::{self, BuildError},
-    },
-    store::{EventLog, EventRecorder, Notifier, StoreError},
-};
 
 /// The shortest time between two warnings about one provider and result. Without this limit, anyone who can reach the
 /// port could flood the log.
@@ -42,7 +40,7 @@ const RESULT_LABELS: [&str; 7] =
     ["accepted", "ignored", "unreadable", "unauthenticated", "malformed", "too_large", "unavailable"];
 
 /// The endpoints of all providers that have settings for events.
-pub(crate) struct EventEndpoints {
+pub struct EventEndpoints {
     sources: Reloadable<EventSources>,
     event_log: EventLog,
     recorder: EventRecorder,
@@ -58,7 +56,7 @@ pub(crate) struct EventEndpoints {
 
 /// The adapters of all providers that have settings for events.
 #[derive(Default)]
-pub(crate) struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
+pub struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
 
 struct ProviderEndpoint {
     name: ProviderName,
@@ -70,7 +68,7 @@ struct ProviderEndpoint {
 
 impl EventSources {
     /// Builds the adapters for these settings, and reuses those of unchanged providers. Opens no connection.
-    pub(crate) fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
+    pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
             if let Some(endpoint) = self.0.get(name)
@@ -93,7 +91,7 @@ impl EventSources {
 
     /// Starts the counters of each provider at zero. Otherwise a counter would first appear with the value 1, and an
     /// alert on its increase would miss the first request.
-    pub(crate) fn with_metrics(self) -> Self {
+    pub fn with_metrics(self) -> Self {
         for name in self.0.keys() {
             for result in RESULT_LABELS {
                 telemetry::count_event_requests(name, result, 0);
@@ -104,7 +102,7 @@ impl EventSources {
 }
 
 impl EventEndpoints {
-    pub(crate) fn new(
+    pub fn new(
         settings: &Settings,
         sources: Reloadable<EventSources>,
         event_log: EventLog,

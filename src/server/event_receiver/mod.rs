@@ -11,20 +11,18 @@ use std::{io, sync::Arc};
 use axum::{body::Body, response::Response};
 use http::Request;
 use hyper::body::Incoming;
+use postrider_monitoring::telemetry::log;
+use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::{
-    monitoring::telemetry::log,
-    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
-};
-pub(crate) use endpoint::{EventEndpoints, EventSources};
+pub use endpoint::{EventEndpoints, EventSources};
 
 /// The maximum size of each connection's read buffer.
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
-pub(crate) async fn serve_events(listener: TcpListener, endpoints: Arc<EventEndpoints>, stop: CancellationToken) {
+pub async fn serve_events(listener: TcpListener, endpoints: Arc<EventEndpoints>, stop: CancellationToken) {
     let limits = HttpLimits {
         connections: endpoints.max_connections,
         buffer_bytes: BUFFER_BYTES,

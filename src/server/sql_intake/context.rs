@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use postrider_store::IntakePositions;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -12,7 +13,6 @@ use super::{
     problems::{Reporter, SourceFault, SourceHealth},
     source::{Source, SourceConnection},
 };
-use crate::store::IntakePositions;
 
 /// The state that the readers and the monitor of one source share.
 pub(super) struct ReaderContext {

@@ -1,5 +1,7 @@
 //! Reads the state of a source and of its replication slot, and decides what is wrong with them.
 
+use postrider_config::{IntakeReader, IntakeSource};
+use postrider_store::{IntakePosition, IntakePositions};
 use secrecy::SecretSlice;
 use sqlx::{Row as _, postgres::PgRow};
 
@@ -7,10 +9,6 @@ use super::{
     problems::{Reason, SourceFault},
     replication::APPLICATION_NAME,
     source::SourceConnection,
-};
-use crate::{
-    config::{IntakeReader, IntakeSource},
-    store::{IntakePosition, IntakePositions},
 };
 
 /// A snapshot of a source's installation and replication slot.

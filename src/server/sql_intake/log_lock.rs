@@ -5,11 +5,11 @@
 //! lock, the function writes requests to a table instead of the log. So they do not pile up behind a part of the log
 //! that cannot be read.
 
+use postrider_monitoring::telemetry::log;
 use sqlx::Row as _;
 use tokio::time::{Duration, Instant};
 
 use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
-use crate::monitoring::telemetry::log;
 
 /// Reads the end position of the log, and whether that position is final: no request can follow it. It is final if the
 /// server is read-only and no open transaction has written a request. Such a transaction shows up in `pg_locks`,

@@ -9,6 +9,10 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::sha256;
+use postrider_store::{IS_DIRECT, IntakePosition};
 use secrecy::{ExposeSecret as _, SecretSlice};
 use sqlx::Row as _;
 use subtle::ConstantTimeEq as _;
@@ -23,12 +27,6 @@ use super::{
     problems::{Reason, Reporter, SourceFault},
     replication::{LogEvent, LogStream},
     source::{SourceConnection, no_answer},
-};
-use crate::{
-    email::message::MessageId,
-    monitoring::telemetry::{self, log},
-    primitives::sha256,
-    store::{IS_DIRECT, IntakePosition},
 };
 
 /// A batch ends when it reaches one of these limits. A transaction with one request produces three events: begin,

@@ -18,7 +18,6 @@ mod source;
 mod table_reader;
 
 pub use accept::{Acceptor, SqlRequest};
-pub(crate) use readers::Readers;
-pub(crate) use setup::{ResumeResult, resume};
-pub use setup::{install, script};
-pub(crate) use setup_error::SetupError;
+pub use readers::Readers;
+pub use setup::{ResumeResult, install, resume, script};
+pub use setup_error::SetupError;

@@ -4,17 +4,14 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
+use postrider_intake as intake;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
+    telemetry::{self, SourceGauges, log},
+};
+use postrider_store::StoreError;
 use time::OffsetDateTime;
 use tokio::sync::watch;
-
-use crate::{
-    intake,
-    monitoring::{
-        problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
-        telemetry::{self, SourceGauges, log},
-    },
-    store::StoreError,
-};
 
 /// A kind of fault. The most serious come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

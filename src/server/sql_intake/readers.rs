@@ -3,28 +3,26 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{IntakeReader, Settings};
+use postrider_email::message::ClientId;
+use postrider_intake::Intake;
+use postrider_monitoring::{
+    problem::ProblemSource,
+    telemetry::{self, log},
+};
+use postrider_store::IntakePositions;
 use tokio::{sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     Acceptor, SetupError, context::ReaderContext, log_reader, problems::SourceHealth, source::Source, table_reader,
 };
-use crate::{
-    config::{IntakeReader, Settings},
-    email::message::ClientId,
-    intake::Intake,
-    monitoring::{
-        problem::ProblemSource,
-        telemetry::{self, log},
-    },
-    store::IntakePositions,
-};
 
 /// How long shutdown waits for batches in progress. An interrupted batch is read again later.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The readers of all sources in the settings.
-pub(crate) struct Readers {
+pub struct Readers {
     sources: Vec<ReaderContext>,
     health: SourceHealth,
     stop: CancellationToken,
@@ -33,7 +31,7 @@ pub(crate) struct Readers {
 impl Readers {
     /// Creates the readers without connecting, so that a source that is down does not keep the process from starting.
     /// `warning` receives the most serious fault of any source.
-    pub(crate) fn new(
+    pub fn new(
         settings: &Settings,
         intake: &Intake,
         positions: &IntakePositions,
@@ -56,12 +54,12 @@ impl Readers {
     }
 
     /// Returns the handle from which the list of problems gets the most serious problem of each source.
-    pub(crate) fn problem_source(&self) -> Arc<dyn ProblemSource> {
+    pub fn problem_source(&self) -> Arc<dyn ProblemSource> {
         Arc::new(self.health.clone())
     }
 
     /// Reads until `stop` is canceled or a reader panics.
-    pub(crate) async fn run(self) {
+    pub async fn run(self) {
         let mut tasks: JoinSet<()> = self.sources.into_iter().map(run_source).collect();
         tokio::select! {
             biased;

@@ -2,6 +2,8 @@
 //! log reader, which takes requests from the write-ahead log. Only an operator's command creates a slot: if the reader
 //! created a missing slot itself, nobody would notice that requests were skipped.
 
+use postrider_config::{IntakeReader, Settings};
+use postrider_store::Store;
 use time::OffsetDateTime;
 
 use super::{
@@ -9,10 +11,6 @@ use super::{
     problems::Reason,
     setup_error::SetupError,
     source::{Source, SourceConnection},
-};
-use crate::{
-    config::{IntakeReader, Settings},
-    store::Store,
 };
 
 /// Creates the slot if it is missing. Slot names must be unique in a whole server, so the name contains the OID of the
@@ -33,7 +31,7 @@ const PEEK_SLOT: &str = "select count(*) from pg_logical_slot_peek_binary_change
 
 /// Whether [`resume`] had to skip a part of the write-ahead log.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum ResumeResult {
+pub enum ResumeResult {
     /// The slot was intact, or was never read.
     NothingSkipped,
     /// A part of the log was skipped. The gap begins after the last commit that was read. The value is the time of that
@@ -66,7 +64,7 @@ pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> 
 
 /// Lets the log reader continue after its slot was lost, dropped, replaced or advanced, or cannot be decoded. Leaves
 /// an intact slot as it is.
-pub(crate) async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
+pub async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
     let source = Source::new(settings, name)?;
     let mut connection = source.connection();
     let state = SourceState::read(&mut connection).await?;

@@ -1,7 +1,8 @@
 //! Why a source could not be set up, sorted by what the operator does next.
 
+use postrider_store::StoreError;
+
 use super::problems::{Reason, SourceFault};
-use crate::store::StoreError;
 
 /// Why a source could not be set up.
 #[derive(Debug, thiserror::Error)]

@@ -9,6 +9,8 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_config::{IntakeSource, Settings};
+use postrider_store::Servers;
 use sqlx::{
     AssertSqlSafe, Executor as _, PgConnection,
     postgres::{PgConnectOptions, PgRow},
@@ -19,10 +21,6 @@ use tokio_util::sync::CancellationToken;
 use super::{
     SetupError,
     problems::{Reason, SourceFault},
-};
-use crate::{
-    config::{IntakeSource, Settings},
-    store::Servers,
 };
 
 /// The SQLSTATE of a write on a read-only server.

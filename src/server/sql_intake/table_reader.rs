@@ -6,6 +6,8 @@
 
 use std::time::Duration;
 
+use postrider_config::IntakeReader;
+use postrider_email::message::MessageId;
 use sqlx::{Row as _, postgres::PgRow};
 use tokio::time::Instant;
 
@@ -15,7 +17,6 @@ use super::{
     problems::{Reporter, SourceFault},
     source::SourceConnection,
 };
-use crate::{config::IntakeReader, email::message::MessageId};
 
 /// The delay after the first empty poll. It doubles with each further empty poll.
 const MIN_POLL_DELAY: Duration = Duration::from_millis(5);

@@ -4,17 +4,15 @@
 use std::{future::pending, io, net::SocketAddr, sync::Arc};
 
 use futures_util::future::BoxFuture;
+use postrider_config::{Role, Settings};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_net::{AcceptedConnection, OpenConnections, Protocol, listen};
 use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     SubmissionServer, reply,
     session::{Encryption, Session, SessionConnection},
-};
-use crate::{
-    config::{Role, Settings},
-    monitoring::telemetry::{self, log},
-    net::{AcceptedConnection, OpenConnections, Protocol, listen},
 };
 
 /// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
@@ -68,7 +66,7 @@ impl SubmissionPorts {
     }
 
     /// Returns the bound addresses. If the settings name port 0, these have the port that the system chose.
-    pub(crate) fn addresses(&self) -> SubmissionAddresses {
+    pub fn addresses(&self) -> SubmissionAddresses {
         SubmissionAddresses {
             plain: self.plain.as_ref().map(|port| port.address),
             tls: self.tls.as_ref().map(|port| port.address),

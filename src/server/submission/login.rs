@@ -1,14 +1,13 @@
 //! Authenticates the client of an SMTP session. The credential is looked up again for each command, so that a reload of
 //! the settings applies to open sessions.
 
+use postrider_config::{ClientScope, KeyHash};
+use postrider_email::message::ClientId;
+
 use super::reply::ErrorReply;
 use crate::{
-    config::{ClientScope, KeyHash},
-    email::message::ClientId,
-    server::{
-        clients::{ClientDirectory, Credential, DEFAULT_CLIENT, KnownClient},
-        refusal::Refusal,
-    },
+    clients::{ClientDirectory, Credential, DEFAULT_CLIENT, KnownClient},
+    refusal::Refusal,
 };
 
 /// The credential that the client of a session has presented.

@@ -1,4 +1,4 @@
-//! The SMTP server, to which applications submit emails. [`crate::intake`] accepts them.
+//! The SMTP server, to which applications submit emails. [`postrider_intake`] accepts them.
 //!
 //! It shares the clients, the memory budget, the certificates and the wording of refusals with the API server.
 //! `listener.rs` opens the ports, `session.rs` answers commands, `login.rs` authenticates the client, `transaction.rs`
@@ -16,14 +16,12 @@ mod wait;
 use std::{num::NonZeroU32, time::Duration};
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use postrider_config::{CertificateError, PlainText, Reloadable, Settings};
+use postrider_intake::Intake;
+use postrider_net::{MemoryBudget, Tls};
 
-use crate::{
-    config::{CertificateError, PlainText, Reloadable, Settings},
-    intake::Intake,
-    net::{MemoryBudget, Tls},
-    server::clients::ClientDirectory,
-};
-pub(crate) use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
+use crate::clients::ClientDirectory;
+pub use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
 
 /// The SMTP submission server, with the state and limits that its sessions share.
 pub struct SubmissionServer {

@@ -2,12 +2,9 @@
 
 use mail_parser::{Address, MessageParser};
 use memchr::memmem;
-
-use crate::{
-    email::{message::parser, policy::own_headers},
-    intake::EmailSummary,
-    net::smtp::{Path, Syntax},
-};
+use postrider_email::{message::parser, policy::own_headers};
+use postrider_intake::EmailSummary;
+use postrider_net::smtp::{Path, Syntax};
 
 /// How many bytes at the start of an email are kept to read its headers from.
 const MAX_HEAD_BYTES: usize = 16 * 1024;

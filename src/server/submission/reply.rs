@@ -6,10 +6,9 @@ use std::{
     time::Duration,
 };
 
-use crate::{
-    monitoring::telemetry,
-    server::refusal::{Refusal, reason},
-};
+use postrider_monitoring::telemetry;
+
+use crate::refusal::{Refusal, reason};
 
 /// The longest reply without its CRLF (RFC 5321, section 4.5.3.1.5).
 const MAX_REPLY_BYTES: usize = 510;
@@ -149,10 +148,11 @@ pub(super) fn init_counters() {
 
 #[cfg(test)]
 mod tests {
+    use postrider_intake as intake;
+    use postrider_test_base::generated;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{generated, intake};
 
     #[test]
     fn faults_of_the_server_ask_for_a_retry() {

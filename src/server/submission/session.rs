@@ -4,6 +4,13 @@
 use std::{io, mem, net::SocketAddr, sync::Arc, time::Duration};
 
 use http::HeaderMap;
+use postrider_email::message::MessageId;
+use postrider_intake::{self as intake, Caller, EmailSummary, IntakeResult, Protocol, RefusedCall, with_call_timeout};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_net::{
+    UnauthenticatedConnection,
+    smtp::{Command, LineError, SaslCredentials, SmtpStream, Syntax, Verb},
+};
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
@@ -16,16 +23,7 @@ use super::{
     transaction::{ReceivedEmail, Transaction},
     wait::{SessionEnd, Timer},
 };
-use crate::{
-    email::message::MessageId,
-    intake::{self, Caller, EmailSummary, IntakeResult, Protocol, RefusedCall, with_call_timeout},
-    monitoring::telemetry::{self, log},
-    net::{
-        UnauthenticatedConnection,
-        smtp::{Command, LineError, SaslCredentials, SmtpStream, Syntax, Verb},
-    },
-    server::refusal::{Refusal, reason},
-};
+use crate::refusal::{Refusal, reason};
 
 /// A session is closed after this many refused logins.
 const MAX_FAILED_LOGINS: u8 = 5;

@@ -5,19 +5,18 @@
 
 use std::sync::Arc;
 
-use super::{SubmissionServer, reply::ErrorReply};
-use crate::{
-    email::{
-        message::{ClientId, EmailAddress},
-        policy::{Policy, Violations},
-    },
-    intake::MimeRequest,
-    net::{
-        MemoryBudget, ReservedMemory,
-        smtp::{Path, Syntax},
-    },
-    server::refusal::Refusal,
+use postrider_email::{
+    message::{ClientId, EmailAddress},
+    policy::{Policy, Violations},
 };
+use postrider_intake::MimeRequest;
+use postrider_net::{
+    MemoryBudget, ReservedMemory,
+    smtp::{Path, Syntax},
+};
+
+use super::{SubmissionServer, reply::ErrorReply};
+use crate::refusal::Refusal;
 
 /// How many copies of an email are in memory until it is stored: as received, repaired, decoded, and in stored form.
 const COPIES_IN_MEMORY: usize = 4;

@@ -3,7 +3,7 @@
 //! It opens before the other parts start and closes after they have stopped. Only the console needs authentication; the
 //! other paths show no addresses and no secrets.
 //!
-//! Providers post delivery events to a separate port: see [`crate::server::event_receiver`]. With `server.public_url`,
+//! Providers post delivery events to a separate port: see [`crate::event_receiver`]. With `server.public_url`,
 //! the API's port has the paths of both, and tells a [`Stranger`] less.
 //!
 //! | path | answer |
@@ -32,19 +32,17 @@ use axum::{
 };
 use hyper::body::Incoming;
 use parking_lot::Mutex;
+use postrider_monitoring::{
+    readiness::{DatabaseState, Readiness, SharedProcessState},
+    telemetry::{self, log},
+};
+use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, listen, serve_http};
+use postrider_operations::operator::Operator;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tower::ServiceExt as _;
 
-use crate::{
-    monitoring::{
-        readiness::{DatabaseState, Readiness, SharedProcessState},
-        telemetry::{self, log},
-    },
-    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, listen, serve_http},
-    operations::operator::Operator,
-    server::console::Console,
-};
-pub(crate) use probe::{ask_readiness, on_this_machine};
+use crate::console::Console;
+pub use probe::{ask_readiness, on_this_machine};
 use problems::ProblemsEndpoint;
 
 const LIMITS: HttpLimits = HttpLimits {
@@ -57,7 +55,7 @@ const LIMITS: HttpLimits = HttpLimits {
 };
 
 /// The HTTP server. Dropping it closes the port.
-pub(crate) struct WebServer {
+pub struct WebServer {
     /// The bound address, with the actual port if the settings have port 0.
     pub address: SocketAddr,
     _stop: DropGuard,
@@ -65,7 +63,7 @@ pub(crate) struct WebServer {
 
 impl WebServer {
     /// Opens the port.
-    pub(crate) fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
+    pub fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
         let listener = listen(address)?;
         let address = listener.local_addr()?;
         log::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
@@ -198,21 +196,21 @@ struct WebState {
 
 /// Lets the process publish its state for `/readyz`, `/problems` and the console. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct LifecycleHandle(Arc<Mutex<WebState>>);
+pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 
 impl LifecycleHandle {
     /// Serves this console while the process runs.
-    pub(crate) fn set_console(&self, console: Console) {
+    pub fn set_console(&self, console: Console) {
         self.0.lock().console = Some(Arc::new(console));
     }
 
     /// The state that [`set_running`](Self::set_running) keeps up to date.
-    pub(crate) fn process_state(&self) -> SharedProcessState {
+    pub fn process_state(&self) -> SharedProcessState {
         self.0.lock().process.clone()
     }
 
     /// Answers `/problems` with the problems that this [`Operator`] finds, while the process runs.
-    pub(crate) fn set_problems(&self, operator: Operator) {
+    pub fn set_problems(&self, operator: Operator) {
         let find = move || {
             let operator = operator.clone();
             async move { operator.problems().await }
@@ -221,7 +219,7 @@ impl LifecycleHandle {
     }
 
     /// Reports the readiness of the running process. This has no effect once it is stopping.
-    pub(crate) fn set_running(&self, readiness: Readiness) {
+    pub fn set_running(&self, readiness: Readiness) {
         let mut state = self.0.lock();
         if state.lifecycle == Lifecycle::Stopping {
             return;
@@ -231,7 +229,7 @@ impl LifecycleHandle {
     }
 
     /// Reports that the process is stopping.
-    pub(crate) fn set_stopping(&self) {
+    pub fn set_stopping(&self) {
         *self.0.lock() = WebState { lifecycle: Lifecycle::Stopping, ..WebState::default() };
     }
 }

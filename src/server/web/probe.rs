@@ -21,14 +21,14 @@ const MAX_ANSWER_BYTES: u64 = 64 * 1024;
 
 /// The answer of `/readyz`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ReadinessAnswer {
+pub struct ReadinessAnswer {
     pub is_ready: bool,
     /// The response body: "ready" or "not ready", then one reason on each line.
     pub text: String,
 }
 
 /// Asks the process that listens on the address `listens_on` whether it is ready.
-pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
+pub async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
         // Without IPv6, a process listens on all addresses of IPv4 instead.
         let ipv4 = listens_on.ip().is_unspecified().then(|| SocketAddr::from((Ipv4Addr::LOCALHOST, listens_on.port())));
@@ -45,7 +45,7 @@ pub(crate) async fn ask_readiness(listens_on: SocketAddr) -> io::Result<Readines
 }
 
 /// Replaces a wildcard address with the loopback address.
-pub(crate) fn on_this_machine(address: SocketAddr) -> SocketAddr {
+pub fn on_this_machine(address: SocketAddr) -> SocketAddr {
     let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),

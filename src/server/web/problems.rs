@@ -14,10 +14,9 @@ use axum::{
 };
 use bytes::Bytes;
 use futures_util::{FutureExt as _, future::BoxFuture};
+use postrider_monitoring::problem::{Problem, Severity};
 use serde_json::{Value, json};
 use tokio::{sync::Mutex, time::Instant};
-
-use crate::monitoring::problem::{Problem, Severity};
 
 /// How long an answer is reused.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -86,11 +85,11 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     use futures_util::future::join_all;
+    use postrider_monitoring::problem::{ProblemCode, ProblemSubject};
     use time::macros::datetime;
     use tokio::time::{sleep, timeout};
 
     use super::*;
-    use crate::monitoring::problem::{ProblemCode, ProblemSubject};
 
     fn problem(severity: Severity) -> Problem {
         Problem {

@@ -4,15 +4,15 @@ pub(super) mod remove;
 
 use std::{fmt, sync::Arc, time::Duration};
 
+use postrider_email::{
+    delivery::named_enum,
+    message::{ClientId, EmailAddress, MessageId},
+};
 use sqlx::PgExecutor;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, database::BY_INDEX, error::interval};
-use crate::email::{
-    delivery::named_enum,
-    message::{ClientId, EmailAddress, MessageId},
-};
 
 /// For this long, further views of a message by the same actor add no entry.
 const VIEW_INTERVAL: Duration = Duration::from_mins(10);
@@ -86,14 +86,14 @@ pub struct Actor {
 
 impl Actor {
     /// The client's name without the `:USER` suffix of a proxy, since the user name may be an email address.
-    pub(crate) fn name_for_logs(&self) -> &str {
+    pub fn name_for_logs(&self) -> &str {
         self.client.as_str().split(':').next().unwrap_or_default()
     }
 }
 
 /// The target of an action. It does not implement `Debug`, since it may contain an address.
 #[derive(Default)]
-pub(crate) struct AuditTarget {
+pub struct AuditTarget {
     /// The target in words. It must contain no personal data, because erasing a person's data leaves this text as it
     /// is.
     pub description: String,
@@ -106,7 +106,7 @@ pub(crate) struct AuditTarget {
 
 /// The key with which the process that wrote an entry updates or discards it later.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AuditKey(Uuid);
+pub struct AuditKey(Uuid);
 
 /// Which entries to list. All conditions must hold.
 #[derive(Clone, Debug, Default)]
@@ -177,7 +177,7 @@ impl AuditLog {
     }
 
     /// Adds an entry. `result` is `None` for an action that is about to begin. Runs one SQL statement.
-    pub(crate) async fn add_audit_entry(
+    pub async fn add_audit_entry(
         &self,
         actor: &Actor,
         action: AuditAction,
@@ -190,7 +190,7 @@ impl AuditLog {
     }
 
     /// Adds the result to an entry. Runs one SQL statement.
-    pub(crate) async fn set_audit_result(&self, key: AuditKey, result: &str) -> Result<(), StoreError> {
+    pub async fn set_audit_result(&self, key: AuditKey, result: &str) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
                 .execute(&self.database.general_pool)
@@ -199,7 +199,7 @@ impl AuditLog {
     }
 
     /// Adds a message that the action has created to its entry. Runs one idempotent SQL statement.
-    pub(crate) async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
+    pub async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "update audit_log set messages = array_remove(messages, $2::uuid) || $2 where key = $1",
@@ -222,7 +222,7 @@ impl AuditLog {
             let settings = if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX };
             let mut tx = self.database.general_pool.begin(settings).await?;
             let rows = sqlx::query_file!(
-                "src/store/audit/list.sql",
+                "audit/list.sql",
                 filter.client.as_deref(),
                 filter.action.map(AuditAction::as_str),
                 filter.message.map(MessageId::as_uuid),

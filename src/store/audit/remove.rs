@@ -1,11 +1,10 @@
 //! Removes old entries and erased addresses from the audit log.
 
+use postrider_config as config;
+use postrider_email::message::EmailAddress;
+
 use super::{AuditKey, AuditLog};
-use crate::{
-    config,
-    email::message::EmailAddress,
-    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day},
-};
+use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day};
 
 /// Removes entries past their retention. Any number of processes may run it concurrently.
 pub struct AuditRetention {
@@ -57,7 +56,7 @@ impl AuditRetention {
 impl AuditLog {
     /// Replaces an address in the entries that name it, or whose search terms contain it as a complete address. Runs
     /// one SQL statement.
-    pub(crate) async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
+    pub async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(
@@ -80,7 +79,7 @@ impl AuditLog {
     }
 
     /// Removes an entry that has no result yet. Runs one SQL statement.
-    pub(crate) async fn discard_audit_entry(&self, key: AuditKey) -> Result<(), StoreError> {
+    pub async fn discard_audit_entry(&self, key: AuditKey) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from audit_log where key = $1 and result is null", key.0)
                 .execute(&self.database.general_pool)

@@ -6,15 +6,13 @@ pub(super) mod test_emails;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use postrider_config::AccountFingerprint;
+use postrider_email::delivery::{HealthCause, ProviderName, StepResult};
+use postrider_health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause};
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 
 use super::{Database, StoreError};
-use crate::{
-    config::AccountFingerprint,
-    email::delivery::{HealthCause, ProviderName, StepResult},
-    provider::health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause},
-};
 
 /// The records of checks and test emails.
 #[derive(Clone)]
@@ -64,7 +62,7 @@ pub struct RefusedLogins {
 
 /// An attempt in which a provider accepted no recipient. It does not implement `Debug`, since the reply may hold an
 /// address.
-pub(crate) struct FailedAttempt {
+pub struct FailedAttempt {
     pub message_id: Uuid,
     /// When the attempt began.
     pub at: OffsetDateTime,
@@ -79,8 +77,7 @@ impl CheckStore {
     /// The record of each of these providers. Runs one SQL statement.
     pub async fn records(&self, providers: &[&str]) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
         let statement = || {
-            sqlx::query_file_as!(RecordRow, "src/store/checks/read.sql", providers as _)
-                .fetch_all(&self.database.general_pool)
+            sqlx::query_file_as!(RecordRow, "checks/read.sql", providers as _).fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("provider_checks", statement).await?;
         Ok(rows.into_iter().map(|row| (row.provider.clone(), row.into_record())).collect())
@@ -88,11 +85,7 @@ impl CheckStore {
 
     /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read.
     /// Runs one SQL statement.
-    pub(crate) async fn claim_check(
-        &self,
-        provider: &ProviderName,
-        record: &ProviderRecord,
-    ) -> Result<bool, StoreError> {
+    pub async fn claim_check(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check as known (provider, check_claimed_at)
@@ -111,11 +104,7 @@ impl CheckStore {
     }
 
     /// Like `claim_check`, but for the periodic test email.
-    pub(crate) async fn claim_test_email(
-        &self,
-        provider: &ProviderName,
-        record: &ProviderRecord,
-    ) -> Result<bool, StoreError> {
+    pub async fn claim_test_email(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check as known (provider, email_claimed_at)
@@ -139,7 +128,7 @@ impl CheckStore {
         let is_sandbox = finding == Some(HealthCause::SANDBOX);
         let statement = || {
             sqlx::query_file!(
-                "src/store/checks/save_check.sql",
+                "checks/save_check.sql",
                 provider.as_str(),
                 began_at,
                 check.result().as_str(),
@@ -162,7 +151,7 @@ impl CheckStore {
 
     /// Adds refused logins to the latest series, or starts another series if no login was refused for
     /// `max_gap_in_series`. Runs one SQL statement.
-    pub(crate) async fn add_refused_logins(
+    pub async fn add_refused_logins(
         &self,
         provider: &ProviderName,
         count: u16,
@@ -194,7 +183,7 @@ impl CheckStore {
     /// Saves the provider account that this process has used from the time `since` on. `previous` is the account that
     /// it used before. If the account differs from `previous` or from the stored account, earlier successes and
     /// failures stop counting. Runs one SQL statement.
-    pub(crate) async fn save_account(
+    pub async fn save_account(
         &self,
         provider: &ProviderName,
         account: &AccountFingerprint,
@@ -222,7 +211,7 @@ impl CheckStore {
     }
 
     /// Saves the list of chains that include the provider. Runs one SQL statement.
-    pub(crate) async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
+    pub async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             r#"
             insert into provider_check (provider, chains)
@@ -238,7 +227,7 @@ impl CheckStore {
     }
 
     /// Records that an operator has cleared the provider's earlier failures. Runs one SQL statement.
-    pub(crate) async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
+    pub async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
@@ -257,7 +246,7 @@ impl CheckStore {
 
     /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. Runs at most two
     /// SQL statements, which read the history of a few messages.
-    pub(crate) async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
+    pub async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
         let general = &self.database.general_pool;
         let statement = || {
             sqlx::query_scalar!("select failed_messages from provider_traffic where provider = $1", provider)

@@ -3,21 +3,19 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{
+        CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind,
+    },
+    message::MessageId,
+};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    email::{
-        delivery::{
-            CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses, TestEmail, TestEmailKind,
-        },
-        message::MessageId,
-    },
-    store::{
-        StoreError,
-        error::{interval, unreadable},
-    },
+    StoreError,
+    error::{interval, unreadable},
 };
 
 /// A request older than this is assumed to come from a process that has stopped.
@@ -53,7 +51,7 @@ struct StoredNotice {
 
 impl CheckStore {
     /// Adds a request, and returns its ID. Runs one SQL statement.
-    pub(crate) async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
+    pub async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
         let id = Uuid::now_v7();
         let (email, notice) = match request {
             ProviderRequest::Test(email) => (email.as_ref(), None),
@@ -83,10 +81,7 @@ impl CheckStore {
     }
 
     /// Takes the requests for a provider that no other process has taken. Runs one SQL statement.
-    pub(crate) async fn claim_requests(
-        &self,
-        provider: &ProviderName,
-    ) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
+    pub async fn claim_requests(&self, provider: &ProviderName) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
         let statement = sqlx::query!(
             r#"
             update provider_test_request
@@ -118,7 +113,7 @@ impl CheckStore {
     }
 
     /// Answers a request. Runs one SQL statement.
-    pub(crate) async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
+    pub async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
         let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
         let steps = serde_json::to_value(steps).map_err(unreadable)?;
         let statement = sqlx::query!("update provider_test_request set steps = $2 where id = $1", id, steps);
@@ -127,7 +122,7 @@ impl CheckStore {
     }
 
     /// Returns the answer to a request, or `None` if there is none yet. Runs one SQL statement.
-    pub(crate) async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
+    pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
                 .fetch_optional(&self.database.general_pool)
@@ -141,7 +136,7 @@ impl CheckStore {
     }
 
     /// Deletes the requests that stopped processes have left, since they hold addresses. Runs one SQL statement.
-    pub(crate) async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
+    pub async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             "delete from provider_test_request where requested_at <= now() - $1::interval",
             interval(ABANDONED_AFTER)
@@ -151,7 +146,7 @@ impl CheckStore {
     }
 
     /// Deletes a request, answered or not. Runs one SQL statement.
-    pub(crate) async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
+    pub async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
         sqlx::query!("delete from provider_test_request where id = $1", id)
             .execute(&self.database.general_pool)
             .await?;

@@ -1,18 +1,16 @@
 //! Stores test emails, with the provider's answer and the result from its delivery events. Test emails belong to no
 //! client, and are not in the outbox.
 
+use postrider_email::{
+    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
+    message::{EmailAddress, MessageId},
+};
+use postrider_health::FailureKind;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::CheckStore;
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
-        message::{EmailAddress, MessageId},
-    },
-    provider::health::FailureKind,
-    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx},
-};
+use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx};
 
 /// The result of handing a test email to its provider.
 pub enum TestEmailAnswer {
@@ -34,7 +32,7 @@ pub enum TestEmailAnswer {
 }
 
 /// What is known about the delivery of a test email.
-pub(crate) struct TestEmailDelivery {
+pub struct TestEmailDelivery {
     /// `None` until an event reports a delivery or a bounce.
     pub delivered: Option<bool>,
     pub bounce_reply: String,
@@ -130,7 +128,7 @@ impl CheckStore {
 
     /// Whether a test email of the provider's account was delivered. An awaited one counts too, since the delivered one
     /// before it is soon removed. Runs one SQL statement.
-    pub(crate) async fn reports_test_emails(&self, provider: &str) -> Result<bool, StoreError> {
+    pub async fn reports_test_emails(&self, provider: &str) -> Result<bool, StoreError> {
         let statement = sqlx::query_scalar!(
             r#"
             select count(*) > 0 as "reports!"
@@ -146,7 +144,7 @@ impl CheckStore {
     }
 
     /// Returns `None` if no test email with this ID was accepted. Runs one SQL statement.
-    pub(crate) async fn test_email_delivery(&self, id: MessageId) -> Result<Option<TestEmailDelivery>, StoreError> {
+    pub async fn test_email_delivery(&self, id: MessageId) -> Result<Option<TestEmailDelivery>, StoreError> {
         let statement = || {
             sqlx::query_as!(
                 TestEmailDelivery,
@@ -160,7 +158,7 @@ impl CheckStore {
 
     /// Erases the addresses and the provider's replies from all test emails that were sent from or to this address.
     /// Runs one SQL statement.
-    pub(crate) async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
+    pub async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
@@ -184,10 +182,7 @@ impl CheckStore {
 
 /// Marks test emails as delivered or bounced, according to the delivery events that refer to them. A bounce overrides
 /// an earlier delivery. Runs one SQL statement, or none if there are no events other than delays.
-pub(in crate::store) async fn record_test_events(
-    tx: &mut Tx,
-    events: impl Iterator<Item = &IncomingEvent>,
-) -> sqlx::Result<()> {
+pub(crate) async fn record_test_events(tx: &mut Tx, events: impl Iterator<Item = &IncomingEvent>) -> sqlx::Result<()> {
     let events: Vec<_> = events.filter(|incoming| incoming.event.kind != DeliveryEventKind::Delayed).collect();
     if events.is_empty() {
         return Ok(());

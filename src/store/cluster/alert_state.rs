@@ -7,10 +7,10 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::Cluster;
-use crate::store::{StoreError, error::interval};
+use crate::{StoreError, error::interval};
 
 /// The answer to a process that asks to send the notices.
-pub(crate) enum NoticeLease {
+pub enum NoticeLease {
     /// The calling process holds the lease.
     Acquired {
         /// The ledger as it was last saved, in JSON.
@@ -23,7 +23,7 @@ pub(crate) enum NoticeLease {
 }
 
 /// A channel on which the last notice could not be sent.
-pub(crate) struct FailingChannel {
+pub struct FailingChannel {
     pub channel: String,
     pub since: OffsetDateTime,
     pub error: String,
@@ -31,7 +31,7 @@ pub(crate) struct FailingChannel {
 
 impl Cluster {
     /// Acquires the lease for the duration `lease`, unless another process has it. Runs one SQL statement.
-    pub(crate) async fn acquire_notice_lease(&self, holder: Uuid, lease: Duration) -> Result<NoticeLease, StoreError> {
+    pub async fn acquire_notice_lease(&self, holder: Uuid, lease: Duration) -> Result<NoticeLease, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"with claimed as (
@@ -61,7 +61,7 @@ impl Cluster {
 
     /// Sets the lease to expire after `lease`, and saves the ledger if one is given. Returns `false`, and changes
     /// nothing, if another process has taken the lease. Runs one SQL statement.
-    pub(crate) async fn renew_notice_lease(
+    pub async fn renew_notice_lease(
         &self,
         holder: Uuid,
         lease: Duration,
@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// Marks the channel as failing with this error, or as working if there is none. Runs one SQL statement.
-    pub(crate) async fn record_notice_result(&self, channel: &str, error: Option<&str>) -> Result<(), StoreError> {
+    pub async fn record_notice_result(&self, channel: &str, error: Option<&str>) -> Result<(), StoreError> {
         let statement = || {
             let query = match error {
                 Some(error) => sqlx::query!(
@@ -103,7 +103,7 @@ impl Cluster {
     }
 
     /// Reads the channels that fail. Runs one SQL statement.
-    pub(crate) async fn failing_channels(&self) -> Result<Vec<FailingChannel>, StoreError> {
+    pub async fn failing_channels(&self) -> Result<Vec<FailingChannel>, StoreError> {
         let statement = || {
             sqlx::query_as!(FailingChannel, "select channel, since, error from failing_alert_channel order by channel")
                 .fetch_all(&self.database.general_pool)

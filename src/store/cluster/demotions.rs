@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
+use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::Cluster;
-use crate::{
-    email::{delivery::ProviderName, message::MessageId},
-    provider::health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial},
-    store::{StoreError, database::Tx},
-};
+use crate::{StoreError, database::Tx};
 
 impl Cluster {
     /// Makes a message the trial of a demotion, if a trial is due. Only one caller gets `true` for each trial. Runs one
@@ -54,16 +52,16 @@ impl Cluster {
 
 /// The columns of `provider_state` that hold a provider's demotions.
 #[derive(Default)]
-pub(in crate::store) struct DemotionColumns {
-    pub(in crate::store) demotions: Value,
+pub(crate) struct DemotionColumns {
+    pub(crate) demotions: Value,
     /// When an operator last set the provider to `on`, which ends all earlier demotions.
-    pub(in crate::store) put_back_at: Option<OffsetDateTime>,
+    pub(crate) put_back_at: Option<OffsetDateTime>,
 }
 
 impl DemotionColumns {
     /// The demotions, including those that an operator has ended. Demotions in a format that only a newer version can
     /// read are left out.
-    pub(in crate::store) fn all(&self) -> Vec<Demotion> {
+    pub(crate) fn all(&self) -> Vec<Demotion> {
         let stored = self.demotions.as_array().into_iter().flatten();
         stored.filter_map(|stored| StoredDemotion::deserialize(stored).ok()?.into_demotion()).collect()
     }
@@ -77,7 +75,7 @@ impl DemotionColumns {
 }
 
 /// Locks the provider's row and reads its demotions. A provider that no process has sent through has no row.
-pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sqlx::Result<DemotionColumns> {
+pub(crate) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sqlx::Result<DemotionColumns> {
     let statement = sqlx::query_as!(
         DemotionColumns,
         "select demotions, put_back_at from provider_state where provider = $1 for update",
@@ -87,7 +85,7 @@ pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sql
 }
 
 /// Replaces the demotions that [`lock_demotions`] has returned.
-pub(in crate::store) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
+pub(crate) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
     let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::new).collect();
     // Every change advances the row's `version`. The column `causes`, which says why the provider is unavailable, is
     // valid only while `causes_version` equals `version`. So if they are equal, advance both, to keep `causes` valid.
@@ -109,7 +107,7 @@ pub(in crate::store) async fn save_demotions(tx: &mut Tx, provider: &str, demoti
 /// A time in JSON: microseconds since 1970.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(into = "i64", try_from = "i64")]
-pub(in crate::store) struct StoredTime(pub(in crate::store) OffsetDateTime);
+pub(crate) struct StoredTime(pub(crate) OffsetDateTime);
 
 impl From<StoredTime> for i64 {
     fn from(time: StoredTime) -> Self {
@@ -127,7 +125,7 @@ impl TryFrom<i64> for StoredTime {
 
 /// The facts of an email as they are stored in JSON.
 #[derive(Serialize, Deserialize)]
-pub(in crate::store) struct StoredEmail {
+pub(crate) struct StoredEmail {
     sender_domain: String,
     recipient_domain: String,
     address_hash: u16,
@@ -136,7 +134,7 @@ pub(in crate::store) struct StoredEmail {
 }
 
 impl StoredEmail {
-    pub(in crate::store) fn new(email: &EmailFacts) -> Self {
+    pub(crate) fn new(email: &EmailFacts) -> Self {
         Self {
             sender_domain: email.sender_domain.clone(),
             recipient_domain: email.recipient_domain.clone(),
@@ -146,7 +144,7 @@ impl StoredEmail {
         }
     }
 
-    pub(in crate::store) fn into_facts(self) -> EmailFacts {
+    pub(crate) fn into_facts(self) -> EmailFacts {
         EmailFacts::new(
             self.sender_domain,
             self.recipient_domain,

@@ -1,12 +1,13 @@
 //! Reads the demotions that have ended in the last day. A trigger on `provider_state` records them.
 
+use postrider_health::Demotion;
 use serde_json::Value;
 use time::OffsetDateTime;
 
 use super::{Cluster, demotions::DemotionColumns};
-use crate::{provider::health::Demotion, store::StoreError};
+use crate::StoreError;
 
-pub(crate) struct EndedDemotion {
+pub struct EndedDemotion {
     pub provider: String,
     pub demotion: Demotion,
     pub ended_at: OffsetDateTime,
@@ -14,7 +15,7 @@ pub(crate) struct EndedDemotion {
 
 impl Cluster {
     /// Returns the demotions that ended in the last 24 hours, newest first. Runs one SQL statement.
-    pub(crate) async fn ended_demotions(&self) -> Result<Vec<EndedDemotion>, StoreError> {
+    pub async fn ended_demotions(&self) -> Result<Vec<EndedDemotion>, StoreError> {
         let statement = || {
             sqlx::query!(
                 "

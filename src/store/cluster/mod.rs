@@ -11,16 +11,14 @@ pub(super) mod provider_state;
 
 use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 
+use postrider_config::{Role, Roles};
+use postrider_email::{delivery::ProviderName, message::Clock};
+use postrider_health::{DailyUsage, LimitShare};
+use postrider_monitoring::problem::Problem;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
 use super::{Database, StoreError, error::interval, outbox::NEWEST_VERSION};
-use crate::{
-    config::{Role, Roles},
-    email::{delivery::ProviderName, message::Clock},
-    monitoring::problem::Problem,
-    provider::health::{DailyUsage, LimitShare},
-};
 
 /// A process without a heartbeat for this long counts as stopped.
 pub(super) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -46,7 +44,7 @@ pub struct Member {
 
 /// Why a process keeps its previous settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ReloadFailure {
+pub struct ReloadFailure {
     /// The errors in the settings. They contain no secrets.
     pub error: String,
     /// When the reload failed.
@@ -69,7 +67,7 @@ pub struct Membership {
 }
 
 /// Whether any process is dispatching messages.
-pub(crate) enum Dispatchers {
+pub enum Dispatchers {
     Running,
     Stopped {
         /// When the last dispatcher began to count as stopped; `None` once its row has been deleted.
@@ -78,7 +76,7 @@ pub(crate) enum Dispatchers {
 }
 
 /// A version of Postrider, and how many processes run it.
-pub(crate) struct RunningVersion {
+pub struct RunningVersion {
     /// The version as people read it: `0.4.0`, `0.3`, or `0.1 or 0.2`.
     pub version: String,
     pub processes: u64,
@@ -102,7 +100,7 @@ impl Member {
     }
 
     /// The same process with other chains.
-    pub(crate) fn with_chains(self, chains: impl IntoIterator<Item = String>) -> Self {
+    pub fn with_chains(self, chains: impl IntoIterator<Item = String>) -> Self {
         Self { chains: chains.into_iter().collect(), ..self }
     }
 
@@ -112,12 +110,12 @@ impl Member {
     }
 
     /// Sets the error of the last reload, or clears it with `None`.
-    pub(crate) fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
+    pub fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
         Self { reload_failure, ..self }
     }
 
     /// Why it keeps its previous settings, if it does.
-    pub(crate) fn reload_failure(&self) -> Option<&ReloadFailure> {
+    pub fn reload_failure(&self) -> Option<&ReloadFailure> {
         self.reload_failure.as_ref()
     }
 
@@ -133,7 +131,7 @@ impl Member {
     }
 
     /// Sets the `messages_per_day` of those of its providers that have the setting.
-    pub(crate) fn with_daily_limits(self, limits: impl IntoIterator<Item = (String, u64)>) -> Self {
+    pub fn with_daily_limits(self, limits: impl IntoIterator<Item = (String, u64)>) -> Self {
         let daily_limits = limits.into_iter().map(|(provider, limit)| (provider, limit.into())).collect();
         Self { daily_limits, ..self }
     }
@@ -156,7 +154,7 @@ impl Cluster {
     pub async fn heartbeat(&self, member: &Member) -> Result<Membership, StoreError> {
         let statement = || {
             sqlx::query_file!(
-                "src/store/cluster/heartbeat.sql",
+                "cluster/heartbeat.sql",
                 member.id,
                 env!("CARGO_PKG_VERSION"),
                 &member.roles as _,
@@ -203,7 +201,7 @@ impl Cluster {
     }
 
     /// Whether any process with the role `dispatch` is running. Runs one SQL statement.
-    pub(crate) async fn dispatchers(&self) -> Result<Dispatchers, StoreError> {
+    pub async fn dispatchers(&self) -> Result<Dispatchers, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
                 .fetch_one(&self.database.general_pool)
@@ -219,7 +217,7 @@ impl Cluster {
     }
 
     /// The providers that a running process sends through, by name. Runs one SQL statement.
-    pub(crate) async fn providers_in_use(&self) -> Result<Vec<String>, StoreError> {
+    pub async fn providers_in_use(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"
@@ -236,7 +234,7 @@ impl Cluster {
     }
 
     /// The versions of the running processes. Runs one SQL statement.
-    pub(crate) async fn running_versions(&self) -> Result<Vec<RunningVersion>, StoreError> {
+    pub async fn running_versions(&self) -> Result<Vec<RunningVersion>, StoreError> {
         // Releases 0.1 to 0.3 all register with the version 0.1.0. Of these, only 0.3 fills the column
         // `content_version`, which tells it apart.
         let statement = || {

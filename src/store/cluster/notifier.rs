@@ -11,11 +11,11 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::message::Clock;
 use time::OffsetDateTime;
 use tokio::{sync::Notify, time::Instant};
 
-use crate::email::message::Clock;
-use crate::store::LaneId;
+use crate::LaneId;
 
 /// How many future due times are kept until the dispatcher reads them.
 const MAX_FUTURE_DUE_TIMES: usize = 10_000;
@@ -75,18 +75,18 @@ pub struct PeerEvents {
 
 /// The notifications that wait to be sent to the other processes.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(in crate::store) struct PeerMessage {
+pub(crate) struct PeerMessage {
     /// For each lane, the earliest due time that the other processes do not know of.
-    pub(in crate::store) lanes: BTreeMap<LaneId, OffsetDateTime>,
+    pub(crate) lanes: BTreeMap<LaneId, OffsetDateTime>,
     /// Whether the other processes have to scan all lanes.
-    pub(in crate::store) rescan: bool,
-    pub(in crate::store) events: PeerEvents,
+    pub(crate) rescan: bool,
+    pub(crate) events: PeerEvents,
     /// Whether the other processes have to look for requests to test a provider.
-    pub(in crate::store) test_request: bool,
+    pub(crate) test_request: bool,
 }
 
 /// While this exists, the process receives the notifications of others.
-pub(in crate::store) struct ListeningGuard(Notifier);
+pub(crate) struct ListeningGuard(Notifier);
 
 impl Drop for ListeningGuard {
     fn drop(&mut self) {
@@ -110,7 +110,7 @@ impl Notifier {
     }
 
     /// Tells only the dispatchers of other processes when a message will be due in that lane.
-    pub(crate) fn hand_over(&self, lane: LaneId, due_at: OffsetDateTime) {
+    pub fn hand_over(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
         let mut handed_over = self.shared.handed_over.lock();
         handed_over.retain(|(due_at, _)| *due_at > now);
@@ -129,7 +129,7 @@ impl Notifier {
     }
 
     /// Tells only this process's dispatcher that a message is due in that lane.
-    pub(crate) fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
+    pub fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
         // `UNIX_EPOCH` stands for "due now": another process omits the time if the message is due immediately.
         let due_at = if due_at == OffsetDateTime::UNIX_EPOCH { now } else { due_at };
@@ -158,31 +158,31 @@ impl Notifier {
     }
 
     /// Makes other processes read again which processes are running, after this one started or before it stops.
-    pub(crate) fn membership_changed(&self) {
+    pub fn membership_changed(&self) {
         self.shared.for_others.lock().events.membership = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Makes other processes read the provider states.
-    pub(crate) fn provider_health_changed(&self) {
+    pub fn provider_health_changed(&self) {
         self.shared.for_others.lock().events.providers = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Makes every process read the provider states, after a provider's mode or its demotions have changed.
-    pub(crate) fn provider_modes_changed(&self) {
+    pub fn provider_modes_changed(&self) {
         self.receive(PeerEvents { providers: true, ..PeerEvents::default() });
         self.provider_health_changed();
     }
 
     /// Makes other processes look for requests to test a provider.
-    pub(crate) fn provider_test_requested(&self) {
+    pub fn provider_test_requested(&self) {
         self.shared.for_others.lock().test_request = true;
         self.shared.peer_message_ready.notify_one();
     }
 
     /// Waits until another process may have requested a test of a provider.
-    pub(crate) async fn next_test_request(&self) {
+    pub async fn next_test_request(&self) {
         self.shared.test_request.notified().await;
     }
 
@@ -214,7 +214,7 @@ impl Notifier {
     }
 
     /// When the oldest unread report of a due message arrived.
-    pub(crate) fn unread_since(&self) -> Option<Instant> {
+    pub fn unread_since(&self) -> Option<Instant> {
         self.shared.due_work.lock().since
     }
 
@@ -234,27 +234,27 @@ impl Notifier {
     }
 
     /// Sets how many other processes send from this outbox.
-    pub(crate) fn set_others(&self, others: usize) {
+    pub fn set_others(&self, others: usize) {
         self.shared.others.store(others, Ordering::Relaxed);
     }
 
     /// Waits until there is a notification for other processes. It may already have been sent when this returns.
-    pub(crate) async fn peer_message_ready(&self) {
+    pub async fn peer_message_ready(&self) {
         self.shared.peer_message_ready.notified().await;
     }
 
     /// Discards the pending notifications. Use it when there is no other process.
-    pub(crate) fn discard_peer_message(&self) {
+    pub fn discard_peer_message(&self) {
         self.take_for_others();
     }
 
     /// Marks this process as listening until the returned guard is dropped.
-    pub(in crate::store) fn listening(&self) -> ListeningGuard {
+    pub(crate) fn listening(&self) -> ListeningGuard {
         self.shared.listening.store(true, Ordering::Relaxed);
         ListeningGuard(self.clone())
     }
 
-    pub(in crate::store) fn receive(&self, events: PeerEvents) {
+    pub(crate) fn receive(&self, events: PeerEvents) {
         let mut received = self.shared.received.lock();
         received.membership |= events.membership;
         received.providers |= events.providers;
@@ -262,17 +262,17 @@ impl Notifier {
         self.shared.has_received.notify_one();
     }
 
-    pub(in crate::store) fn receive_due(&self, lane: LaneId, due_at: OffsetDateTime) {
+    pub(crate) fn receive_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         if !self.shared.handed_over.lock().remove(&(due_at, lane)) {
             self.add_due(lane, due_at);
         }
     }
 
-    pub(in crate::store) fn receive_test_request(&self) {
+    pub(crate) fn receive_test_request(&self) {
         self.shared.test_request.notify_one();
     }
 
-    pub(in crate::store) fn take_for_others(&self) -> PeerMessage {
+    pub(crate) fn take_for_others(&self) -> PeerMessage {
         std::mem::take(&mut *self.shared.for_others.lock())
     }
 }

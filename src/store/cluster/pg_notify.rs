@@ -6,7 +6,7 @@
 use time::{Duration, OffsetDateTime};
 
 use super::{Cluster, notifier::PeerMessage};
-use crate::store::{LaneId, Notifier, PeerEvents, StoreError, database::ListenConnection};
+use crate::{LaneId, Notifier, PeerEvents, StoreError, database::ListenConnection};
 
 /// If more lanes than this have due messages, receivers are asked to scan all lanes. A payload has 8000 bytes at most
 /// (PostgreSQL documentation, NOTIFY), and a lane takes 25.
@@ -124,9 +124,10 @@ fn decode_lane(entry: &str) -> Option<(LaneId, OffsetDateTime)> {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt as _;
+    use postrider_email::message::Clock;
 
     use super::*;
-    use crate::{email::message::Clock, store::DueWork};
+    use crate::DueWork;
 
     fn sent_and_received(accepted: &[(i32, OffsetDateTime)]) -> (Option<String>, DueWork) {
         let (here, there) = (Notifier::new(Clock::default()), Notifier::new(Clock::default()));

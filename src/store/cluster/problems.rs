@@ -3,22 +3,20 @@
 
 use std::collections::BTreeMap;
 
+use postrider_config::Role;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;
 
 use super::{Cluster, HEARTBEAT_TIMEOUT, ReloadFailure, demotions::StoredTime};
-use crate::{
-    config::Role,
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    store::{StoreError, error::interval},
-};
+use crate::{StoreError, error::interval};
 
 /// Longer texts are cut, so that a heartbeat stays small.
 const MAX_TEXT_CHARS: usize = 1_000;
 
 /// The problems that the running processes have reported.
-pub(crate) struct ProcessReports {
+pub struct ProcessReports {
     /// The problems of the oldest process come first. Several processes may report the same problem.
     pub problems: Vec<Problem>,
     /// One for each process that could not reload its settings.
@@ -32,7 +30,7 @@ pub(crate) struct ProcessReports {
 impl Cluster {
     /// Reads the problems that the running processes have reported, and which roles they lack. Problems with a code
     /// that only a newer version knows are left out. Runs one SQL statement.
-    pub(crate) async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
+    pub async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
@@ -142,11 +140,11 @@ fn storable_text(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::MessageId;
     use serde_json::json;
     use time::macros::datetime;
 
     use super::*;
-    use crate::email::message::MessageId;
 
     fn problem() -> Problem {
         let since = datetime!(2026-12-01 12:00 UTC);

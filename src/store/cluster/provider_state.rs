@@ -3,20 +3,18 @@
 
 use std::collections::BTreeMap;
 
+use postrider_email::delivery::{HealthCause, ProviderName};
+use postrider_health::{
+    Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
+};
+use postrider_primitives::rfc3339;
 use serde_json::{Map, Value};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{CHAIN_GRACE_PERIOD, Cluster, demotions::DemotionColumns};
 use crate::{
-    email::delivery::{HealthCause, ProviderName},
-    primitives::rfc3339,
-    provider::health::{
-        Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
-    },
-    store::{
-        StoreError,
-        error::{interval, unreadable},
-    },
+    StoreError,
+    error::{interval, unreadable},
 };
 
 /// The times at which a provider entered its current mode and state. A time is `None` if it is not known.
@@ -84,7 +82,7 @@ impl Cluster {
 
     /// Returns the modes of all providers by name, including those that no running process uses. Runs one SQL
     /// statement.
-    pub(crate) async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
+    pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement =
             || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general_pool);
         let rows = self.database.general_pool.with_retries("provider_state", statement).await?;
@@ -148,7 +146,7 @@ impl Cluster {
 
         let row = sqlx::query_file_as!(
             ProviderRow,
-            "src/store/cluster/save_health_change.sql",
+            "cluster/save_health_change.sql",
             provider.as_str(),
             change.circuit.is_some(),
             circuit.map(|opened| opened.until),

@@ -26,18 +26,16 @@ use object_store::{
     list::{PaginatedListOptions, PaginatedListStore as _},
     path::Path,
 };
+use postrider_config::{AwsPartition, ContentStoreSettings, Reloadable};
+use postrider_monitoring::telemetry;
+use postrider_net::{
+    credentials::AwsKeys,
+    outbound::{SettingsError, http_client_builder},
+};
 use tokio::time::{Instant, timeout};
 use url::Url;
 
 use super::{RequestError, RequestErrorKind};
-use crate::{
-    config::{AwsPartition, ContentStoreSettings, Reloadable},
-    monitoring::telemetry,
-    net::{
-        credentials::AwsKeys,
-        outbound::{SettingsError, http_client_builder},
-    },
-};
 
 /// The region used to sign requests if the settings name none. Stores that have no regions expect this value.
 const DEFAULT_REGION: &str = "us-east-1";

@@ -9,16 +9,14 @@ use std::{
 use bytes::Bytes;
 use object_store::path::Path;
 use parking_lot::Mutex;
+use postrider_email::delivery::{CheckStep, StepResult};
+use postrider_monitoring::telemetry::log;
 use tokio::{
     sync::watch,
     time::{Instant, sleep},
 };
 
 use super::{ContentStore, RequestError, RequestErrorKind};
-use crate::{
-    email::delivery::{CheckStep, StepResult},
-    monitoring::telemetry::log,
-};
 
 /// The time between checks while the store works.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -112,7 +110,7 @@ impl ContentStore {
     }
 
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
-    pub(crate) async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
+    pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
         let is_versioned = steps.iter().any(|step| step.name == "delete" && step.result == StepResult::Inconclusive);
         if is_versioned && !self.checks.has_warned_of_versioning.swap(true, Relaxed) {

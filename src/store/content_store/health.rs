@@ -11,10 +11,10 @@ use std::{
 
 use object_store::path::Path;
 use parking_lot::Mutex;
+use postrider_monitoring::telemetry::log;
 use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
-use crate::monitoring::telemetry::log;
 
 /// Reads are suspended when this many different objects fail with no successful read in between. An object that was
 /// already failing does not count again.
@@ -203,7 +203,7 @@ impl ContentStore {
 
     /// Whether reads are expected to work. After several objects have failed in a row, this stays false until a read
     /// succeeds or a check shows that an outage is over.
-    pub(crate) fn is_readable(&self) -> bool {
+    pub fn is_readable(&self) -> bool {
         self.health.is_readable()
     }
 }

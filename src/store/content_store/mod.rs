@@ -29,16 +29,14 @@ use std::{
 use bytes::Bytes;
 use futures_util::{FutureExt as _, future::BoxFuture};
 use object_store::{coalesce_ranges, path::Path};
+use postrider_config::{ContentStoreSettings, WhenUnavailable};
+use postrider_email::message::{Clock, MessageId};
+use postrider_monitoring::telemetry;
+use postrider_net::outbound::SettingsError;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use time::{Date, OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
 use uuid::Uuid;
 
-use crate::{
-    config::{ContentStoreSettings, WhenUnavailable},
-    email::message::{Clock, MessageId},
-    monitoring::telemetry,
-    net::outbound::SettingsError,
-};
 use bucket::Bucket;
 use check::CheckState;
 use health::Health;
@@ -68,15 +66,15 @@ pub struct ContentStore {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct RequestError {
-    pub kind: RequestErrorKind,
+    pub(crate) kind: RequestErrorKind,
     reason: String,
     /// How long reads of this object have been failing. It is `None` if reads are suspended, if the object is missing,
     /// and for requests other than reads.
-    pub(crate) failing_for: Option<Duration>,
+    pub failing_for: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RequestErrorKind {
+pub(crate) enum RequestErrorKind {
     /// The store did not answer in time.
     Timeout,
     /// The bucket, the object or the end of the object is missing.
@@ -152,13 +150,13 @@ impl ContentStore {
     }
 
     /// Sets the outbox's ID, which names its folder, and the clock that is used to name objects.
-    pub(crate) fn for_outbox(self, outbox: Uuid, clock: Clock) -> Self {
+    pub fn for_outbox(self, outbox: Uuid, clock: Clock) -> Self {
         Self { outbox, clock, ..self }
     }
 
     /// Signs further requests with the access key of these settings. Does nothing for an IAM role, whose keys are
     /// refreshed automatically.
-    pub(crate) fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
+    pub fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
         if settings.role.is_none() { self.bucket.replace_keys(settings) } else { Ok(()) }
     }
 

@@ -1,13 +1,11 @@
 //! Reports a problem to operators while the content store fails its check or requests to it fail.
 
 use parking_lot::Mutex;
+use postrider_config::WhenUnavailable;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity};
 use time::{Duration, OffsetDateTime};
 
 use super::{ContentStore, RequestError};
-use crate::{
-    config::WhenUnavailable,
-    monitoring::problem::{Problem, ProblemCode, ProblemSource, Severity},
-};
 
 /// How long a failed upload is reported as a problem. Uploads are tracked separately, because a store may pass its
 /// checks while large uploads fail.
@@ -38,7 +36,7 @@ impl Failures {
 
 impl ContentStore {
     /// Whether emails whose bodies belong in the store are refused at present.
-    pub(crate) fn refuses_emails(&self) -> bool {
+    pub fn refuses_emails(&self) -> bool {
         self.settings.when_unavailable == WhenUnavailable::Refuse && self.ensure_uploads_allowed().is_err()
     }
 

@@ -7,6 +7,8 @@ use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use postrider_config::WhenUnavailable;
+use postrider_monitoring::telemetry::log;
 use time::Date;
 use tokio::{
     sync::{Semaphore, oneshot},
@@ -15,7 +17,6 @@ use tokio::{
 use uuid::Uuid;
 
 use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
-use crate::{config::WhenUnavailable, monitoring::telemetry::log};
 
 /// The maximum number of parts and bytes in an object. A part above the byte limit gets an object of its own.
 const MAX_OBJECT_PARTS: usize = 128;

@@ -20,7 +20,7 @@ impl Blockers {
     pub(super) async fn watch(&mut self, database: &Runner, pid: i32) -> Infallible {
         loop {
             tokio::time::sleep(WATCH_INTERVAL).await;
-            let found = sqlx::query_file!("src/store/database/blockers.sql", pid).fetch_all(database).await;
+            let found = sqlx::query_file!("database/blockers.sql", pid).fetch_all(database).await;
             // The migration goes on even if there is no connection left to watch it.
             let rows = found.unwrap_or_default();
             if !rows.is_empty() {

@@ -2,6 +2,9 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::{self as config, Pooling};
+use postrider_email::message::Clock;
+use postrider_monitoring::telemetry::{self, log};
 use secrecy::SecretString;
 use sqlx::{
     AssertSqlSafe, Connection, Executor as _, PgConnection, Row as _,
@@ -15,12 +18,7 @@ use super::{
     Database, LONG_TIMEOUT, Plans, Runner, Servers, blockers::Blockers, close_connection, quoted,
     requirements::ServerFacts, transaction, within,
 };
-use crate::{
-    config::{self, Pooling},
-    email::message::Clock,
-    monitoring::telemetry::{self, log},
-    store::{DatabaseFault, FaultKind, StoreError, error::has_code},
-};
+use crate::{DatabaseFault, FaultKind, StoreError, error::has_code};
 
 /// The search for a lock delays the report of a database that hangs, so it gets little time.
 const LOCK_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +39,7 @@ const TRIES_BEFORE_WARNING: u32 = 5;
 
 impl Database {
     /// Connects to the database at `url`, checks it and measures its clock.
-    pub(in crate::store) async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
+    pub(crate) async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
         let servers = Servers::parse(url, settings.url_file.as_deref(), &settings.schema)?;
         let connected = tokio::time::timeout(settings.acquire_timeout, Self::open(settings, &servers)).await;
         connected.unwrap_or_else(|_| Err(sqlx::Error::from(servers.no_answer(settings.acquire_timeout)).into()))
@@ -63,7 +61,7 @@ impl Database {
     }
 
     /// Creates the pools without connecting.
-    pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>, pooling: Pooling) -> Self {
+    pub(crate) fn new(settings: &config::Database, servers: &Arc<Servers>, pooling: Pooling) -> Self {
         // Half of the connections are reserved for frequent statements, so that heavy read traffic cannot delay them.
         let general_size = (settings.max_connections / 2).max(1);
         let hot_path_size = settings.max_connections.div_ceil(2);
@@ -126,7 +124,7 @@ impl Database {
 
     /// Migrates in one transaction; `false` if a lock is not available.
     async fn migrate_once(&self, connection: &mut PgConnection, blockers: &mut Blockers) -> Result<bool, StoreError> {
-        let mut migrator = sqlx::migrate!();
+        let mut migrator = sqlx::migrate!("../../migrations");
         migrator.set_ignore_missing(true);
         // `migrate_in` takes a transaction-level lock instead of sqlx's session-level one, because behind a pooler the
         // session may go to another client next.
@@ -201,7 +199,7 @@ impl Database {
 
     /// How many migrations of this release have not been applied.
     pub async fn missing_migrations(&self) -> Result<usize, StoreError> {
-        let migrator = sqlx::migrate!();
+        let migrator = sqlx::migrate!("../../migrations");
         let mut tx = self.general_pool.begin("").await?;
         self.check_permission(&mut tx).await?;
         let has_table =
@@ -253,7 +251,7 @@ impl Database {
     /// Reads the current time from the database. Code that deletes data uses this instead of [`Database::clock`]. That
     /// clock is the local clock plus a measured offset, so after a jump of the local clock it is wrong until the next
     /// measurement. Runs one SQL statement.
-    pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
+    pub(crate) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
         let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general_pool);
         self.general_pool.with_retries("remove", statement).await
     }
@@ -266,7 +264,7 @@ impl Database {
 
     /// Whether a session holds or awaits a lock that stops writes to a table of the schema. `false` if the database
     /// does not answer. It opens a connection of its own, because those of the pool may all wait for that lock.
-    pub(crate) async fn has_locked_table(&self) -> bool {
+    pub async fn has_locked_table(&self) -> bool {
         let statement = "select exists (
                 select
                 from pg_locks
@@ -287,7 +285,7 @@ impl Database {
     }
 
     /// Exports the number of connections as metrics.
-    pub(crate) fn observe_connections(&self) {
+    pub fn observe_connections(&self) {
         let (frequent, general) = (self.hot_path_pool.clone(), self.general_pool.clone());
         telemetry::observe_connections(move || [("hot", frequent.connections()), ("rest", general.connections())]);
     }

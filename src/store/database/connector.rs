@@ -11,6 +11,7 @@ use std::{
 use deadpool::managed::{self, Manager, Metrics, RecycleError, RecycleResult};
 use futures_util::FutureExt as _;
 use parking_lot::Mutex;
+use postrider_primitives::backoff::Backoff;
 use sqlx::{Connection as _, PgConnection};
 use tokio::{
     runtime::Handle,
@@ -19,7 +20,7 @@ use tokio::{
 };
 
 use super::servers::{ServerConnection, Servers};
-use crate::{primitives::backoff::Backoff, store::error::ConnectError};
+use crate::error::ConnectError;
 
 /// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
 /// another connection. The ping costs the server nothing.
@@ -229,6 +230,6 @@ impl Drop for OpenConnection {
 }
 
 /// Closes a connection and tells the server, if it answers. The connection is closed even if that fails.
-pub(in crate::store) async fn close_connection(connection: PgConnection) {
+pub(crate) async fn close_connection(connection: PgConnection) {
     drop(timeout(CLOSE_TIMEOUT, connection.close()).await);
 }

@@ -6,6 +6,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_config::{ClientIdentity, DatabaseTls, SslMode};
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{
     ConnectOptions as _, PgConnection,
@@ -17,10 +18,7 @@ use super::{
     tls,
     tunnel::{Destination, TlsTunnel},
 };
-use crate::{
-    config::{ClientIdentity, DatabaseTls, SslMode},
-    store::error::{CANNOT_CONNECT, ConnectError, has_code},
-};
+use crate::error::{CANNOT_CONNECT, ConnectError, has_code};
 
 /// The SQLSTATE codes with which Postgres (by `pg_hba.conf`) and PgBouncer refuse a connection because it uses TLS, or
 /// because it does not. Refusals for other reasons can have these codes too.
@@ -43,7 +41,7 @@ pub(super) struct ServerEndpoint {
 }
 
 impl ServerEndpoint {
-    /// Creates the endpoint for one of [`DatabaseUrl::servers`](crate::config::DatabaseUrl::servers). Does not connect.
+    /// Creates the endpoint for one of [`DatabaseUrl::servers`](postrider_config::DatabaseUrl::servers). Does not connect.
     pub(super) fn new(url: &SecretString, tls: &DatabaseTls) -> Result<Self, String> {
         let (options, address) = parse(url).ok_or("a parameter is invalid")?;
         let mode = if is_socket(&options) { &SslMode::Disable } else { &tls.mode };

@@ -21,7 +21,7 @@ use super::{Runner, Servers, close_connection, pool::no_answer, servers::WRITE_C
 const PRIMARY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A listening connection. It does not reconnect.
-pub(in crate::store) struct ListenConnection {
+pub(crate) struct ListenConnection {
     listener: PgListener,
     servers: Arc<Servers>,
     /// The index of the connection's server in `servers`.
@@ -33,7 +33,7 @@ pub(in crate::store) struct ListenConnection {
 }
 
 impl Runner {
-    pub(in crate::store) async fn listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
+    pub(crate) async fn listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         match self.try_listen(channel).await {
             // The server refused the connection. Opening a dedicated connection picks up a changed login or TLS mode,
             // which the second try then uses.
@@ -71,7 +71,7 @@ impl Runner {
 impl ListenConnection {
     /// Waits for the next notification; `None` when the connection is lost or its login was replaced. Fails if the
     /// server is no longer the primary.
-    pub(in crate::store) async fn next(&mut self) -> sqlx::Result<Option<PgNotification>> {
+    pub(crate) async fn next(&mut self) -> sqlx::Result<Option<PgNotification>> {
         loop {
             tokio::select! {
                 received = self.listener.try_recv() => return received,

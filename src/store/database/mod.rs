@@ -25,6 +25,9 @@ use futures_util::{
     future::BoxFuture,
     stream::{self, BoxStream},
 };
+use postrider_config::{self as config, Pooling};
+use postrider_email::message::Clock;
+use postrider_monitoring::telemetry::{self, PoolUsage};
 use sqlx::{
     AssertSqlSafe, Describe, Either, Execute, Executor, PgConnection, PgPool, Postgres, SqlStr,
     postgres::{PgPoolOptions, PgQueryResult, PgRow, PgStatement, PgTypeInfo},
@@ -40,15 +43,10 @@ use self::{
     pool::{ConnectionPool, QueryResults, Statement, no_answer},
     transaction::{BEGIN, session_settings_sql, transaction_settings_sql},
 };
-pub(crate) use self::{requirements::IS_DIRECT, servers::Servers};
+pub use self::{requirements::IS_DIRECT, servers::Servers};
 use super::{
     StoreError,
     error::{is_collision, kind_of, needs_another_connection},
-};
-use crate::{
-    config::{self, Pooling},
-    email::message::Clock,
-    monitoring::telemetry::{self, PoolUsage},
 };
 
 /// The backoff delays before retrying a statement after a serialization failure or a deadlock.
@@ -75,7 +73,7 @@ pub struct Database {
     /// connections of `general_pool`, rounded up. Never use it while holding one of its connections.
     pub(super) slow_query_pool: Runner,
     pub(super) clock: Clock,
-    pub(crate) activity: super::activity::Activity,
+    pub activity: super::activity::Activity,
     pub(super) schema: Arc<str>,
 }
 
@@ -237,7 +235,7 @@ impl Runner {
 
 impl Database {
     /// A pool for the same schema, with the default settings of Postgres. For the benchmark.
-    pub(crate) fn plain_pool(&self, settings: &config::Database, connections: u32) -> PgPool {
+    pub fn plain_pool(&self, settings: &config::Database, connections: u32) -> PgPool {
         let servers = &self.general_pool.servers;
         let options = [("search_path", quoted(&settings.schema)), ("client_min_messages", "warning".to_owned())];
         PgPoolOptions::new()

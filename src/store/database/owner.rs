@@ -4,11 +4,11 @@
 use sqlx::{AssertSqlSafe, Row as _};
 
 use super::{Database, Servers, transaction::DDL_LOCK};
-use crate::store::{DatabaseFault, FaultKind, StoreError, day::Day, error::has_code};
+use crate::{DatabaseFault, FaultKind, StoreError, day::Day, error::has_code};
 
 impl Servers {
     /// The query for the objects of a schema that have the wrong owner.
-    pub(crate) fn wrong_owners_sql(&self, schema: &str) -> String {
+    pub fn wrong_owners_sql(&self, schema: &str) -> String {
         include_str!("owner.sql")
             .replace("IS_FROM_FILE", &self.has_url_file().to_string())
             .replace("SCHEMA", &schema.replace('\'', "''"))
@@ -18,7 +18,7 @@ impl Servers {
 impl Database {
     /// Corrects the owners of the schema and of Postrider's objects in it. If one is in use, the rest is left to the
     /// next call. Fails if a table belongs to another login. Runs one SQL statement if all owners are right.
-    pub(crate) async fn correct_owners(&self) -> Result<(), StoreError> {
+    pub async fn correct_owners(&self) -> Result<(), StoreError> {
         let pool = &self.general_pool;
         let query = AssertSqlSafe(pool.servers.wrong_owners_sql(&self.schema));
         let mut result = Ok(());
@@ -51,7 +51,7 @@ impl Database {
 
 /// The schema may also have objects of an application, which keep their owners.
 fn is_created_by_postrider(kind: &str, name: &str) -> bool {
-    let migrator = sqlx::migrate!();
+    let migrator = sqlx::migrate!("../../migrations");
     let is_partition = ["message", "event"].into_iter().any(|parent| Day::parse(parent, name).is_some());
     if kind == "schema" || is_partition || name == migrator.table_name {
         return true;

@@ -11,6 +11,7 @@ use std::{
 
 use deadpool::managed::{self, Object, PoolError, QueueMode};
 use futures_util::{TryStreamExt as _, future::join_all};
+use postrider_monitoring::telemetry::PoolUsage;
 use sqlx::{
     AssertSqlSafe, Connection as _, Either, Execute, Executor as _, PgConnection, Postgres, SqlSafeStr as _, SqlStr,
     error::BoxDynError,
@@ -27,10 +28,7 @@ use super::{
     connector::{self, Connector, NoIdleConnection, close_connection},
     servers::{ServerConnection, Servers, SuspectConnections},
 };
-use crate::{
-    monitoring::telemetry::PoolUsage,
-    store::error::{READ_ONLY, has_code, is_lost_connection, needs_another_connection},
-};
+use crate::error::{READ_ONLY, has_code, is_lost_connection, needs_another_connection};
 
 /// The results of a statement: its rows, and the number of rows affected.
 pub(super) type QueryResults = Vec<Either<PgQueryResult, PgRow>>;

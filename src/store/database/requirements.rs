@@ -1,15 +1,13 @@
 //! Checks that the server and the role have what Postrider needs, and finds out whether a pooler stands in front.
 
+use postrider_email::delivery::{CheckStep, StepResult};
+use postrider_monitoring::telemetry::log;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 
 use super::Database;
 use crate::{
-    email::delivery::{CheckStep, StepResult},
-    monitoring::telemetry::log,
-    store::{
-        DatabaseFault, FaultKind, StoreError,
-        error::{UNTRANSLATABLE_CHARACTER, has_code},
-    },
+    DatabaseFault, FaultKind, StoreError,
+    error::{UNTRANSLATABLE_CHARACTER, has_code},
 };
 
 const OLDEST_VERSION: i32 = 15;
@@ -19,7 +17,7 @@ const OLDEST_VERSION: i32 = 15;
 /// Our `application_name` is a startup parameter, and its source is `client` only if the server got our own startup
 /// packet. A pooler opens its connections beforehand: it applies the name with `set`, or not at all. Its mode cannot be
 /// found out, so the mode that shares connections must be assumed.
-pub(crate) const IS_DIRECT: &str = "exists (select from pg_catalog.pg_settings \
+pub const IS_DIRECT: &str = "exists (select from pg_catalog.pg_settings \
     where name = 'application_name' and setting = 'postrider' and source = 'client')";
 
 /// What the first connection finds out.
@@ -96,8 +94,8 @@ async fn takes_statements(connection: &mut PgConnection) -> sqlx::Result<bool> {
 impl Database {
     /// Returns a failed step for each thing that would show only later, or never: what a migration or retention lacks,
     /// and who else can read the emails. Runs one SQL statement.
-    pub(crate) async fn unmet_requirements(&self) -> Result<Vec<CheckStep>, StoreError> {
-        let found = sqlx::query_file!("src/store/database/requirements.sql", &*self.schema as _);
+    pub async fn unmet_requirements(&self) -> Result<Vec<CheckStep>, StoreError> {
+        let found = sqlx::query_file!("database/requirements.sql", &*self.schema as _);
         let found = found.fetch_one(&self.general_pool).await?;
         let (schema, database, role) = (&self.schema, found.database, found.role);
         let mut steps = Vec::new();
@@ -126,7 +124,7 @@ impl Database {
     }
 
     /// Says how the server is reached, for `check-config`.
-    pub(crate) fn describe_connection(&self) -> &'static str {
+    pub fn describe_connection(&self) -> &'static str {
         if self.general_pool.keeps_sessions() { "connected and logged in" } else { "connected through a pooler" }
     }
 }

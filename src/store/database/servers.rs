@@ -13,6 +13,8 @@ use std::{
 
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
+use postrider_config::{DatabaseUrl, Target, read_secret};
+use postrider_monitoring::telemetry::log;
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
 use tokio::{
@@ -23,12 +25,8 @@ use tokio::{
 
 use super::{close_connection, endpoint::ServerEndpoint};
 use crate::{
-    config::{DatabaseUrl, Target, read_secret},
-    monitoring::telemetry::log,
-    store::{
-        StoreError,
-        error::{CANNOT_CONNECT, ConnectError},
-    },
+    StoreError,
+    error::{CANNOT_CONNECT, ConnectError},
 };
 
 /// How long to wait for one server before the next one is tried as well.
@@ -51,7 +49,7 @@ pub(super) const WRITE_CHECK: &str = "select case \
     else 'read-write' end;";
 
 /// The servers of a database, of which one is the primary.
-pub(crate) struct Servers {
+pub struct Servers {
     servers: Vec<Server>,
     /// The kind of server to connect to, from the URL's `target_session_attrs`.
     target: Target,
@@ -90,7 +88,7 @@ pub(super) struct ServerConnection {
 impl Servers {
     /// Parses the URL, which was read from `url_file` if there is one. Errors quote none of it, since it may contain
     /// the password. Needs a runtime, in which it starts a task that follows the file.
-    pub(crate) fn parse(url: &SecretString, url_file: Option<&Path>, schema: &str) -> Result<Arc<Self>, StoreError> {
+    pub fn parse(url: &SecretString, url_file: Option<&Path>, schema: &str) -> Result<Arc<Self>, StoreError> {
         let DatabaseUrl { servers: urls, target, tls, .. } =
             DatabaseUrl::parse(url.expose_secret()).map_err(invalid_url)?;
         let mut servers = Vec::new();
@@ -179,7 +177,7 @@ impl Servers {
     }
 
     /// Whether a connection opened at that time has an earlier login, which may lose its privileges at any moment.
-    pub(crate) fn has_replaced_login(&self, opened: Instant) -> bool {
+    pub fn has_replaced_login(&self, opened: Instant) -> bool {
         self.login_replaced_at.lock().is_some_and(|replaced| opened <= replaced)
     }
 
@@ -224,7 +222,7 @@ impl Servers {
     }
 
     /// Connects to a server that matches the target, without changing any session settings.
-    pub(crate) async fn connect_plain(&self) -> sqlx::Result<PgConnection> {
+    pub async fn connect_plain(&self) -> sqlx::Result<PgConnection> {
         Ok(self.connect("").await?.connection)
     }
 
@@ -236,7 +234,7 @@ impl Servers {
     }
 
     /// Records that a server is read-only, so that the next one is tried first.
-    pub(crate) fn mark_read_only(&self, server: usize) {
+    pub fn mark_read_only(&self, server: usize) {
         self.servers[server].record_read_only();
         self.read_only_since.lock().get_or_insert_with(Instant::now);
         let next = (server + 1) % self.servers.len();
@@ -246,7 +244,7 @@ impl Servers {
 
     /// How long to wait before another connection is opened to see whether a server takes writes again. It is a tenth
     /// of the time that none has taken any: a failover takes seconds, and a full disk stays full for hours.
-    pub(crate) fn read_only_delay(&self) -> Duration {
+    pub fn read_only_delay(&self) -> Duration {
         let duration = self.read_only_since.lock().map(|since| since.elapsed()).unwrap_or_default();
         (duration / 10).clamp(MIN_READ_ONLY_DELAY, MAX_READ_ONLY_DELAY)
     }
@@ -256,21 +254,21 @@ impl Servers {
     }
 
     /// The error if no server has answered within `limit`.
-    pub(in crate::store) fn no_answer(&self, limit: Duration) -> ConnectError {
+    pub(crate) fn no_answer(&self, limit: Duration) -> ConnectError {
         ConnectError::with_code(
             CANNOT_CONNECT,
             format!("{self}: no connection within {}", humantime::format_duration(limit)),
         )
     }
 
-    pub(crate) fn first_to_try(&self) -> usize {
+    pub fn first_to_try(&self) -> usize {
         self.first.load(Ordering::Relaxed)
     }
 
     /// The options with which the last connection to that server was opened. If connecting with them fails, call
     /// [`Servers::connect_plain`], which picks up a changed login or TLS mode. The options are valid only as long as
     /// `self` exists, because they may point to its TLS tunnel.
-    pub(crate) fn options_of(&self, server: usize) -> PgConnectOptions {
+    pub fn options_of(&self, server: usize) -> PgConnectOptions {
         self.servers[server].endpoint.options()
     }
 

@@ -2,13 +2,12 @@
 
 use std::{io, sync::Arc};
 
+use postrider_config::{
+    ClientIdentity, PemSource, ServerVerifier, Verification, explain_certificate, is_for_another_name, trusted_roots,
+};
 use rustls::{
     CertificateError, ClientConfig, Error, RootCertStore, client::VerifierBuilderError, crypto::ring,
     sign::SingleCertAndKey, version::TLS13,
-};
-
-use crate::config::{
-    ClientIdentity, PemSource, ServerVerifier, Verification, explain_certificate, is_for_another_name, trusted_roots,
 };
 
 /// Builds the TLS settings for one connection. Rereads the files, so that renewed certificates are used.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use futures_util::{FutureExt as _, future::BoxFuture, stream::BoxStream};
+use postrider_config::{self as config, Pooling};
 use sqlx::{
     Connection as _, Describe, Either, Execute, Executor, PgConnection, Postgres, SqlStr,
     postgres::{PgQueryResult, PgRow, PgStatement, PgTypeInfo},
@@ -13,10 +14,9 @@ use super::{
     pool::{PooledConnection, QueryResults, Statement},
     result_stream,
 };
-use crate::config::{self, Pooling};
 
 /// A running transaction. It is rolled back if it is dropped without [`Tx::commit`].
-pub(in crate::store) struct Tx {
+pub(crate) struct Tx {
     connection: PooledConnection,
     pooling: Pooling,
 }
@@ -29,19 +29,19 @@ impl Tx {
 
     /// The connection, for code that runs its own statements with its own timeout. Any named prepared statements must
     /// be deallocated before the transaction ends: see [`Tx::deallocate_statements`].
-    pub(in crate::store) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
+    pub(crate) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
         self.connection.connection()
     }
 
     /// Deallocates the named prepared statements, if a pooler may give this connection to another client next.
-    pub(in crate::store) async fn deallocate_statements(&mut self) -> sqlx::Result<()> {
+    pub(crate) async fn deallocate_statements(&mut self) -> sqlx::Result<()> {
         if self.pooling == Pooling::Transaction {
             self.connection()?.clear_cached_statements().await?;
         }
         Ok(())
     }
 
-    pub(in crate::store) async fn commit(self) -> sqlx::Result<()> {
+    pub(crate) async fn commit(self) -> sqlx::Result<()> {
         self.connection.commit().await
     }
 
@@ -97,7 +97,7 @@ impl<'c> Executor<'c> for &'c mut Tx {
 
 /// How Postgres plans the statements of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::store) enum Plans {
+pub(crate) enum Plans {
     /// Each call is planned for its parameter values, so that only the relevant partitions are opened. A cached plan
     /// would be made while the tables are empty, and would stay in use after they have grown.
     PerCall,
@@ -164,27 +164,27 @@ fn set_statements(set: &str, settings: &config::Database, more: &[(&str, &str)])
 }
 
 /// Quotes an identifier for SQL.
-pub(in crate::store) fn quoted(name: &str) -> String {
+pub(crate) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// The advisory lock for DDL: migrations and the creation of partitions. This lock and those below are all held for one
 /// transaction. The value is "postrid" in ASCII.
-pub(in crate::store) const DDL_LOCK: i64 = 0x0070_6f73_7472_6964;
+pub(crate) const DDL_LOCK: i64 = 0x0070_6f73_7472_6964;
 
 /// The advisory lock for emptying the partitions of one day.
-pub(in crate::store) const EMPTY_DAY_LOCK: i64 = DDL_LOCK + 1;
+pub(crate) const EMPTY_DAY_LOCK: i64 = DDL_LOCK + 1;
 
 /// The advisory lock for compacting the tally.
-pub(in crate::store) const COMPACT_TALLY_LOCK: i64 = DDL_LOCK + 2;
+pub(crate) const COMPACT_TALLY_LOCK: i64 = DDL_LOCK + 2;
 
 /// The advisory lock for storing copies of messages, so that each process sees the copies of the others.
-pub(in crate::store) const COPIES_LOCK: i64 = DDL_LOCK + 3;
+pub(crate) const COPIES_LOCK: i64 = DDL_LOCK + 3;
 
 /// The advisory lock for assigning positions (the sequence numbers that readers use as cursors) to delivery events and
 /// status events. It makes positions follow commit order.
-pub(in crate::store) const EVENT_POSITIONS_LOCK: i64 = DDL_LOCK + 10;
+pub(crate) const EVENT_POSITIONS_LOCK: i64 = DDL_LOCK + 10;
 
 /// The advisory lock for erasing delivery events. Code that stores events first reads their messages, and then inserts
 /// the events. It takes this lock in shared mode, so that no erasure runs between these two steps.
-pub(in crate::store) const ERASE_EVENTS_LOCK: i64 = DDL_LOCK + 11;
+pub(crate) const ERASE_EVENTS_LOCK: i64 = DDL_LOCK + 11;

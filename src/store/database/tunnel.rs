@@ -16,6 +16,7 @@ use std::{
 
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
+use postrider_config::{ClientIdentity, Verification};
 use rustls_pki_types::ServerName;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, Interest},
@@ -30,7 +31,6 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::tls;
-use crate::config::{ClientIdentity, Verification};
 
 const BUFFER_BYTES: usize = 64 << 10;
 

@@ -1,19 +1,17 @@
 //! Counts recent bounces by client and provider, for the console.
 
+use postrider_email::{delivery::BounceReason, message::MessageId};
 use time::OffsetDateTime;
 
 use super::EventLog;
-use crate::{
-    email::{delivery::BounceReason, message::MessageId},
-    store::{StoreError, error::unreadable},
-};
+use crate::{StoreError, error::unreadable};
 
 /// How many of a client's latest events are read. The limit is a count because events have no index by time.
 const EVENTS_PER_CLIENT: i64 = 1_000;
 
 /// The bounces that a provider has reported for a client in the last hour.
 #[derive(Debug)]
-pub(crate) struct RecentBounces {
+pub struct RecentBounces {
     pub client: String,
     pub provider: String,
     pub count: u64,
@@ -31,7 +29,7 @@ pub(crate) struct RecentBounces {
 impl EventLog {
     /// Returns the pairs of client and provider with at least `minimum` bounces, those with the most bounces first.
     /// Runs one SQL statement.
-    pub(crate) async fn recent_bounces(&self, minimum: u32) -> Result<Vec<RecentBounces>, StoreError> {
+    pub async fn recent_bounces(&self, minimum: u32) -> Result<Vec<RecentBounces>, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"

@@ -2,14 +2,12 @@
 
 use std::{collections::HashMap, fmt};
 
+use postrider_email::delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{EventLog, EventRow};
-use crate::{
-    email::delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
-    store::{Metadata, StoreError, day::id_range, error::unreadable},
-};
+use crate::{Metadata, StoreError, day::id_range, error::unreadable};
 
 /// Identifies an event. It is the same in streams and in every attempt of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +16,7 @@ pub struct EventId {
     pub message_id: Uuid,
     /// Distinguishes the events of a message. For a delivery event, it is a hash of the event. For a status event, it
     /// is the event's sequence number (the column `ordinal`).
-    pub(in crate::store) fingerprint: i64,
+    pub(crate) fingerprint: i64,
 }
 
 impl EventId {
@@ -74,29 +72,29 @@ pub enum EventBody {
 }
 
 /// A delivery event or a status event.
-pub(in crate::store) struct ClientEventRow {
-    pub(in crate::store) message_id: Uuid,
-    pub(in crate::store) fingerprint: i64,
-    pub(in crate::store) position: i64,
-    pub(in crate::store) occurred_at: OffsetDateTime,
-    pub(in crate::store) received_at: OffsetDateTime,
-    pub(in crate::store) kind: String,
-    pub(in crate::store) bounce_reason: Option<String>,
-    pub(in crate::store) permanent: Option<bool>,
-    pub(in crate::store) cause: Option<String>,
-    pub(in crate::store) recipient: Option<String>,
-    pub(in crate::store) provider: String,
-    pub(in crate::store) code: String,
-    pub(in crate::store) detail: String,
+pub(crate) struct ClientEventRow {
+    pub(crate) message_id: Uuid,
+    pub(crate) fingerprint: i64,
+    pub(crate) position: i64,
+    pub(crate) occurred_at: OffsetDateTime,
+    pub(crate) received_at: OffsetDateTime,
+    pub(crate) kind: String,
+    pub(crate) bounce_reason: Option<String>,
+    pub(crate) permanent: Option<bool>,
+    pub(crate) cause: Option<String>,
+    pub(crate) recipient: Option<String>,
+    pub(crate) provider: String,
+    pub(crate) code: String,
+    pub(crate) detail: String,
     /// Set for a status event, whose columns from `kind` to `detail` are empty.
-    pub(in crate::store) status: Option<String>,
+    pub(crate) status: Option<String>,
     /// The number of attempts of the webhook; 0 in a stream.
-    pub(in crate::store) attempts: i32,
+    pub(crate) attempts: i32,
 }
 
 /// The columns of a message that clients use to identify its events.
 #[derive(Default)]
-pub(in crate::store) struct EventMessage {
+pub(crate) struct EventMessage {
     id: Uuid,
     correlation_id: String,
     idempotency_key: Option<String>,
@@ -109,17 +107,14 @@ pub(in crate::store) struct EventMessage {
 
 impl EventLog {
     /// The stored messages of these rows, by ID. Runs one SQL statement if there are rows.
-    pub(in crate::store) async fn messages_of(
-        &self,
-        rows: &[ClientEventRow],
-    ) -> Result<HashMap<Uuid, EventMessage>, StoreError> {
+    pub(crate) async fn messages_of(&self, rows: &[ClientEventRow]) -> Result<HashMap<Uuid, EventMessage>, StoreError> {
         if rows.is_empty() {
             return Ok(HashMap::new());
         }
         let ids: Vec<Uuid> = rows.iter().map(|row| row.message_id).collect();
         let (min_id, max_id) = id_range(&ids);
         let statement = || {
-            sqlx::query_file_as!(EventMessage, "src/store/events/messages.sql", &ids, min_id, max_id)
+            sqlx::query_file_as!(EventMessage, "events/messages.sql", &ids, min_id, max_id)
                 .fetch_all(&self.database.general_pool)
         };
         let messages = self.database.general_pool.with_retries("event_recipients", statement).await?;
@@ -127,7 +122,7 @@ impl EventLog {
     }
 
     /// The events of these rows, in their order. Runs one SQL statement if there are status events among them.
-    pub(in crate::store) async fn read_events(
+    pub(crate) async fn read_events(
         &self,
         rows: Vec<ClientEventRow>,
         messages: &HashMap<Uuid, EventMessage>,

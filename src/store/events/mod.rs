@@ -21,30 +21,30 @@ pub(super) mod unreported;
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, RecordedEvent},
+    message::{EmailAddress, MessageId, RecipientIndex},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StatisticsStore, StoreError, error::unreadable, read_position::ReadPosition};
-use crate::email::{
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, RecordedEvent},
-    message::{EmailAddress, MessageId, RecipientIndex},
-};
 
 /// The columns of `delivery_event` that make up the event.
-pub(in crate::store) struct EventRow {
-    pub(in crate::store) kind: String,
-    pub(in crate::store) bounce_reason: Option<String>,
-    pub(in crate::store) permanent: Option<bool>,
-    pub(in crate::store) cause: Option<String>,
-    pub(in crate::store) occurred_at: OffsetDateTime,
-    pub(in crate::store) recipient: Option<String>,
-    pub(in crate::store) provider: String,
-    pub(in crate::store) code: String,
-    pub(in crate::store) detail: String,
+pub(crate) struct EventRow {
+    pub(crate) kind: String,
+    pub(crate) bounce_reason: Option<String>,
+    pub(crate) permanent: Option<bool>,
+    pub(crate) cause: Option<String>,
+    pub(crate) occurred_at: OffsetDateTime,
+    pub(crate) recipient: Option<String>,
+    pub(crate) provider: String,
+    pub(crate) code: String,
+    pub(crate) detail: String,
 }
 
 impl EventRow {
-    pub(in crate::store) fn into_event(self) -> Result<DeliveryEvent, StoreError> {
+    pub(crate) fn into_event(self) -> Result<DeliveryEvent, StoreError> {
         let kind = DeliveryEventKind::parse(&self.kind);
         let bounce = self.bounce_reason.map(|reason| Bounce {
             permanent: self.permanent == Some(true),
@@ -78,7 +78,7 @@ pub struct EventLog {
 
 impl EventLog {
     /// Notes that one of the provider's own posts has just been refused. Runs no SQL statement.
-    pub(crate) fn record_refused_post(&self, provider: &ProviderName) {
+    pub fn record_refused_post(&self, provider: &ProviderName) {
         self.statistics.record_refused_post(provider);
     }
 
@@ -99,7 +99,7 @@ impl EventLog {
     }
 
     /// The delivery events of these messages up to a position, in the order of their arrival. Runs one SQL statement.
-    pub(in crate::store) async fn events_of(
+    pub(crate) async fn events_of(
         &self,
         ids: &[Uuid],
         last_position: i64,

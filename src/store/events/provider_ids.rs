@@ -3,13 +3,11 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use postrider_email::{delivery::IncomingEvent, message::MessageId};
 use uuid::Uuid;
 
 use super::EventLog;
-use crate::{
-    email::{delivery::IncomingEvent, message::MessageId},
-    store::{StoreError, database::BY_INDEX, day::ids_sent_since},
-};
+use crate::{StoreError, database::BY_INDEX, day::ids_sent_since};
 
 /// An event younger than this may have arrived before the outcome of its attempt was stored, and with it the provider's
 /// id. If the message of such an event is not found, it is looked up a second time.
@@ -34,13 +32,12 @@ impl EventLog {
     }
 
     /// Whether one of the words is our ID, or the provider's, of a recent email whose event is still awaited from it.
-    pub(crate) async fn names_unreported(&self, provider: &str, words: &[String]) -> Result<bool, StoreError> {
+    pub async fn names_unreported(&self, provider: &str, words: &[String]) -> Result<bool, StoreError> {
         let ids: Vec<Uuid> = words.iter().filter_map(|word| word.parse().ok()).collect();
         let now = self.database.clock.now();
         let (min_id, max_id) = ids_sent_since(now, now);
         let mut tx = self.database.general_pool.begin(BY_INDEX).await?;
-        let statement =
-            sqlx::query_file_scalar!("src/store/events/names_unreported.sql", provider, &ids, words, min_id, max_id);
+        let statement = sqlx::query_file_scalar!("events/names_unreported.sql", provider, &ids, words, min_id, max_id);
         let is_named = statement.fetch_one(&mut tx).await?;
         tx.commit().await?;
         Ok(is_named)
@@ -55,8 +52,7 @@ impl EventLog {
         let providers = Vec::from_iter(events.iter().map(|incoming| incoming.event.provider.as_str()));
         let ids = Vec::from_iter(events.iter().map(|incoming| incoming.message_id.map(MessageId::as_uuid)));
         let provider_ids = Vec::from_iter(events.into_iter().map(id_to_look_up));
-        let statement =
-            sqlx::query_file!("src/store/events/unmatched.sql", &providers as _, &ids as _, &provider_ids as _);
+        let statement = sqlx::query_file!("events/unmatched.sql", &providers as _, &ids as _, &provider_ids as _);
         statement.execute(&self.database.general_pool).await.map(drop)
     }
 

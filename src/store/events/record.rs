@@ -6,6 +6,15 @@ use std::{
     time::Duration,
 };
 
+use postrider_config::{self as config, ComplaintScope};
+use postrider_email::{
+    delivery::{
+        DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
+    },
+    message::{ClientId, EmailAddress, MessageId, address_key},
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::sha256;
 use sqlx::AssertSqlSafe;
 use time::OffsetDateTime;
 use tokio::sync::{mpsc, oneshot};
@@ -13,22 +22,10 @@ use uuid::Uuid;
 
 use super::EventLog;
 use crate::{
-    config::{self, ComplaintScope},
-    email::{
-        delivery::{
-            DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict,
-            one_line,
-        },
-        message::{ClientId, EmailAddress, MessageId, address_key},
-    },
-    monitoring::telemetry::{self, log},
-    primitives::sha256,
-    store::{
-        ERASED_ADDRESS, Outbox, PartialReports, StoreError,
-        checks::test_emails::record_test_events,
-        database::{BY_INDEX, Tx, transaction},
-        day::{Day, id_range},
-    },
+    ERASED_ADDRESS, Outbox, PartialReports, StoreError,
+    checks::test_emails::record_test_events,
+    database::{BY_INDEX, Tx, transaction},
+    day::{Day, id_range},
 };
 
 /// The maximum number of events that one transaction stores.
@@ -115,7 +112,7 @@ async fn prevent_duplicates(outbox: &Outbox, events: &[&IncomingEvent]) -> Resul
 
     // Most events are about a finished message without copies. This check is much cheaper than planning the two steps.
     let (database, reported) = (&outbox.database().hot_path_pool, Vec::from_iter(reported));
-    let statement = || sqlx::query_file!("src/store/events/still_open.sql", &reported).fetch_one(database);
+    let statement = || sqlx::query_file!("events/still_open.sql", &reported).fetch_one(database);
     let open = database.with_retries("record_events", statement).await?;
     outbox.settle_reported(&open.unfinished, PartialReports::Ignore).await?;
     let with_copies: Vec<Uuid> = open.with_copies.into_iter().filter(|id| delivered.contains(id)).collect();
@@ -412,7 +409,7 @@ impl<'a> EventColumns<'a> {
     async fn insert(&self, tx: &mut Tx, suppressions: &SuppressionColumns<'_>) -> sqlx::Result<Vec<StoredCount>> {
         let statement = sqlx::query_file_as!(
             StoredCount,
-            "src/store/events/record.sql",
+            "events/record.sql",
             &self.message_id,
             &self.fingerprint,
             &self.occurred_at,

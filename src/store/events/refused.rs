@@ -3,13 +3,11 @@
 
 use std::collections::HashMap;
 
+use postrider_email::delivery::{DeliveryEvent, IncomingEvent};
 use uuid::Uuid;
 
 use super::{EventLog, provider_ids::SECOND_LOOKUP_DELAY};
-use crate::{
-    email::delivery::{DeliveryEvent, IncomingEvent},
-    store::{StoreError, database::BY_INDEX, day::id_range},
-};
+use crate::{StoreError, database::BY_INDEX, day::id_range};
 
 /// What one provider has answered to one message.
 struct Answers {
@@ -47,10 +45,9 @@ impl EventLog {
         let (min_id, max_id) = id_range(ids);
         let statement = || async {
             let mut tx = self.database.general_pool.begin(BY_INDEX).await?;
-            let rows =
-                sqlx::query_file_as!(Answers, "src/store/events/refused.sql", ids, providers as _, min_id, max_id)
-                    .fetch_all(&mut tx)
-                    .await?;
+            let rows = sqlx::query_file_as!(Answers, "events/refused.sql", ids, providers as _, min_id, max_id)
+                .fetch_all(&mut tx)
+                .await?;
             tx.commit().await.map(|()| rows)
         };
         self.database.general_pool.with_retries("record_events", statement).await

@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
+use postrider_config as config;
+use postrider_email::message::EmailAddress;
 use uuid::Uuid;
 
 use super::EventLog;
-use crate::{
-    config,
-    email::message::EmailAddress,
-    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval},
-};
+use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval};
 
 /// Removes events past their retention. Any number of processes may run it concurrently.
 pub struct EventRetention {
@@ -46,15 +44,8 @@ impl EventRetention {
         let mut after = Some((Uuid::nil(), i64::MIN));
         while let Some((id, fingerprint)) = after {
             let statement = || {
-                sqlx::query_file!(
-                    "src/store/events/remove.sql",
-                    id,
-                    fingerprint,
-                    cutoff_day.first_id(),
-                    batch,
-                    kept_for
-                )
-                .fetch_optional(database)
+                sqlx::query_file!("events/remove.sql", id, fingerprint, cutoff_day.first_id(), batch, kept_for)
+                    .fetch_optional(database)
             };
             after = database.with_retries("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
         }
@@ -66,7 +57,7 @@ impl EventRetention {
 
 impl EventLog {
     /// Returns the newest day with events that may contain an address, among the message ids below `id`.
-    pub(in crate::store) async fn day_of_events_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
+    pub(crate) async fn day_of_events_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 "
@@ -85,7 +76,7 @@ impl EventLog {
     }
 
     /// Erases an address from the events of removed messages whose ids are in `min_id..below`.
-    pub(in crate::store) async fn erase_events_without_message(
+    pub(crate) async fn erase_events_without_message(
         &self,
         address: &EmailAddress,
         min_id: Uuid,

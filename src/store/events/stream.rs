@@ -2,14 +2,13 @@
 
 use std::{iter::zip, slice};
 
+use postrider_email::{delivery::StatusEventKind, message::ClientId};
+
 use super::{
     EventLog,
     client_event::{ClientEvent, ClientEventRow, EventBody},
 };
-use crate::{
-    email::{delivery::StatusEventKind, message::ClientId},
-    store::{StoreError, error::interval, read_position::ReadPosition},
-};
+use crate::{StoreError, error::interval, read_position::ReadPosition};
 
 /// The maximum total number of recipients in the status events of one read. The first event is always returned.
 const MAX_RECIPIENTS: i32 = 1_000;
@@ -41,7 +40,7 @@ pub struct StreamPosition {
 
 impl StreamPosition {
     /// Whether `other` is ahead of this position in delivery events or in status events.
-    pub(crate) fn is_behind(self, other: Self) -> bool {
+    pub fn is_behind(self, other: Self) -> bool {
         self.delivery < other.delivery || self.status < other.status
     }
 
@@ -65,7 +64,7 @@ pub struct StreamBounds {
 
 impl StreamBounds {
     /// Whether events after that position may be missing: they were removed, or the subscription has lapsed since.
-    pub(crate) fn has_gap_after(&self, position: StreamPosition) -> bool {
+    pub fn has_gap_after(&self, position: StreamPosition) -> bool {
         position.is_behind(self.removed) || position.subscription != self.removed.subscription
     }
 }
@@ -114,7 +113,7 @@ impl EventLog {
         let statement = || {
             sqlx::query_file_as!(
                 BoundsRow,
-                "src/store/events/bounds.sql",
+                "events/bounds.sql",
                 &clients as _,
                 &includes_status_events,
                 interval(self.subscription_length),
@@ -137,7 +136,7 @@ impl EventLog {
         let statement = || {
             sqlx::query_file_as!(
                 ClientEventRow,
-                "src/store/events/stream.sql",
+                "events/stream.sql",
                 stream.client.as_str(),
                 after.delivery,
                 stream.includes_status_events.then_some(after.status),

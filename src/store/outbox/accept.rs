@@ -3,6 +3,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use futures_util::future::try_join_all;
+use postrider_email::delivery::ProviderName;
 use sqlx::{
     Encode, PgExecutor, Postgres, Type,
     encode::IsNull,
@@ -18,12 +19,9 @@ use super::{
     dispatch::AcceptResult,
 };
 use crate::{
-    email::delivery::ProviderName,
-    store::{
-        LaneId, NewMessage, StoreError,
-        database::{Tx, measured},
-        error::{interval, is_lost_connection, may_succeed_soon},
-    },
+    LaneId, NewMessage, StoreError,
+    database::{Tx, measured},
+    error::{interval, is_lost_connection, may_succeed_soon},
 };
 
 /// How many times to try the insert. Another try is needed if an idempotency key was in use at the insert, but the
@@ -39,12 +37,12 @@ const NO_LEASE_OR_CLOCK_CHECK: InsertOptions =
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(15 * 60);
 
 #[derive(Clone, Copy)]
-pub(crate) struct NewRow<'a> {
-    pub(crate) new: &'a NewMessage,
-    pub(crate) content: &'a RowContent,
-    pub(crate) lane: LaneId,
+pub struct NewRow<'a> {
+    pub new: &'a NewMessage,
+    pub content: &'a RowContent,
+    pub lane: LaneId,
     /// For a message that is stored under a lease: the lease token, and the provider to try first.
-    pub(crate) claim: Option<(i64, &'a ProviderName)>,
+    pub claim: Option<(i64, &'a ProviderName)>,
 }
 
 #[derive(Clone, Copy)]
@@ -56,24 +54,24 @@ struct InsertOptions {
 }
 
 /// The rows that exist under the given ids after an insert, including those that an earlier try has stored.
-pub(crate) type StoredMessages = HashMap<Uuid, StoredRow>;
+pub type StoredMessages = HashMap<Uuid, StoredRow>;
 
-pub(crate) struct StoredRow {
+pub struct StoredRow {
     id: Uuid,
     /// Whether this statement inserted the row. If not, the row already existed.
-    pub(crate) is_inserted: bool,
+    pub is_inserted: bool,
     /// For a claimed message, the suppression reasons of its recipients, as
-    /// [`read_suppressed`](crate::store::read_suppressed) takes them.
-    pub(crate) suppression_reasons: Option<Vec<String>>,
+    /// [`read_suppressed`](crate::read_suppressed) takes them.
+    pub suppression_reasons: Option<Vec<String>>,
 }
 
 /// Why messages were not stored.
-pub(crate) struct CommitError {
-    pub(crate) error: StoreError,
+pub struct CommitError {
+    pub error: StoreError,
     /// Whether the messages may have been committed anyway, because the connection was lost before the reply.
-    pub(crate) may_be_stored: bool,
+    pub may_be_stored: bool,
     /// Whether the error is transient, so that a retry may succeed soon.
-    pub(crate) may_succeed_soon: bool,
+    pub may_succeed_soon: bool,
 }
 
 impl Outbox {
@@ -81,7 +79,7 @@ impl Outbox {
     ///
     /// Takes one statement, further ones if an idempotency key was used before, and two more for a lane that this
     /// process has not seen yet. A retry with the same ids stores nothing twice. To batch single messages from many
-    /// callers, use [`CommitQueue`](crate::intake::CommitQueue).
+    /// callers, use the intake's `CommitQueue`.
     pub async fn accept(&self, messages: &[NewMessage]) -> Result<Vec<AcceptResult>, StoreError> {
         if messages.is_empty() {
             return Ok(Vec::new());
@@ -133,10 +131,7 @@ impl Outbox {
     }
 
     /// Returns the lane of each message. Runs two SQL statements if a lane is not cached yet, otherwise none.
-    pub(crate) async fn lanes_of(
-        &self,
-        messages: impl IntoIterator<Item = &NewMessage>,
-    ) -> Result<Vec<LaneId>, StoreError> {
+    pub async fn lanes_of(&self, messages: impl IntoIterator<Item = &NewMessage>) -> Result<Vec<LaneId>, StoreError> {
         self.lanes.ids(&self.database.general_pool, messages).await.inspect_err(|_| self.write_health.record(false))
     }
 
@@ -145,11 +140,7 @@ impl Outbox {
     /// twice.
     ///
     /// The commit queue calls this. Unlike [`Outbox::accept`], it leaves retries and used keys to the caller.
-    pub(crate) async fn try_accept_once(
-        &self,
-        rows: &[NewRow<'_>],
-        lease: Duration,
-    ) -> Result<StoredMessages, CommitError> {
+    pub async fn try_accept_once(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored =
             measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
         self.write_health.record(stored.is_ok());
@@ -163,7 +154,7 @@ impl Outbox {
     /// Remembers the leases of an insert whose result is unknown. Its messages may have been stored under these leases,
     /// but no dispatcher is sending them, so the leases must be released later. `sent_at` is when the statement was
     /// sent.
-    pub(crate) fn record_unconfirmed_leases(
+    pub fn record_unconfirmed_leases(
         &self,
         lanes: Vec<i32>,
         tokens: Vec<i64>,
@@ -196,7 +187,7 @@ impl Outbox {
 
     /// Waits until a synchronous standby, if there is one, has all that was read so far. Call it before confirming a
     /// message that was only found: a commit whose wait was interrupted is visible, although the standby may lack it.
-    pub(crate) async fn wait_for_standby(&self) -> Result<(), StoreError> {
+    pub async fn wait_for_standby(&self) -> Result<(), StoreError> {
         self.database.general_pool.with_retries("accept", || self.try_wait_for_standby()).await
     }
 
@@ -228,7 +219,7 @@ async fn insert_many<'e>(
     }
     let stored = sqlx::query_file_as!(
         StoredRow,
-        "src/store/outbox/accept.sql",
+        "outbox/accept.sql",
         &columns.id,
         &columns.client as _,
         &columns.accepted_at,
@@ -376,7 +367,7 @@ impl Outbox {
         let (token, provider) = row.claim.map(|(token, provider)| (token, provider.as_str())).unzip();
         let stored = sqlx::query_file_as!(
             StoredRow,
-            "src/store/outbox/accept_one.sql",
+            "outbox/accept_one.sql",
             message.id.as_uuid(),
             message.client.as_str(),
             message.accepted_at,

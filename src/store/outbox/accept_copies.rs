@@ -9,6 +9,8 @@
 use std::collections::HashMap;
 
 use futures_util::future::try_join_all;
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::log;
 
 use super::{
     Outbox,
@@ -16,15 +18,11 @@ use super::{
     content,
     copy_links::{self, CopyKind, NewCopy},
 };
-use crate::{
-    email::message::MessageId,
-    monitoring::telemetry::log,
-    store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK},
-};
+use crate::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK};
 
 /// The result of storing a [`NewCopy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CopyResult {
+pub enum CopyResult {
     Stored {
         id: MessageId,
         lane: LaneId,
@@ -43,7 +41,7 @@ type Conflicts = HashMap<MessageId, Option<MessageId>>;
 impl Outbox {
     /// Stores copies of different messages, and returns the result of each, in their order. Runs two statements for
     /// their lanes, one transaction, and further statements if a key was used before.
-    pub(crate) async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
+    pub async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
         if copies.is_empty() {
             return Ok(Vec::new());
         }

@@ -2,27 +2,22 @@
 
 use std::collections::{HashMap, HashSet};
 
+use postrider_email::{
+    delivery::Status,
+    message::{ClientId, MessageId},
+};
 use uuid::Uuid;
 
 use super::{
     Outbox,
     dispatch::{AcceptResult, IdempotencyKey},
 };
-use crate::{
-    email::{
-        delivery::Status,
-        message::{ClientId, MessageId},
-    },
-    store::{NewMessage, StoreError, day::id_range, error::unreadable},
-};
+use crate::{NewMessage, StoreError, day::id_range, error::unreadable};
 
 impl Outbox {
     /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
     /// it has expired or its message has been removed. Expired keys are deleted.
-    pub(crate) async fn resolve_duplicates(
-        &self,
-        messages: &[&NewMessage],
-    ) -> Result<Vec<Option<AcceptResult>>, StoreError> {
+    pub async fn resolve_duplicates(&self, messages: &[&NewMessage]) -> Result<Vec<Option<AcceptResult>>, StoreError> {
         let owners = self.key_owners(messages.iter().filter_map(|new| client_and_key(new))).await?;
         let (mut results, mut expired) = (Vec::new(), Vec::new());
         for new in messages {
@@ -76,7 +71,7 @@ impl Outbox {
         let keys: Vec<(&str, &str)> = keys.collect();
         let (clients, names): (Vec<&str>, Vec<&str>) = keys.iter().copied().unzip();
         let statement = || async {
-            sqlx::query_file!("src/store/outbox/accept_keys.sql", &clients as _, &names as _)
+            sqlx::query_file!("outbox/accept_keys.sql", &clients as _, &names as _)
                 .fetch_all(&self.database.general_pool)
                 .await
         };

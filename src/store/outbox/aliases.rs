@@ -2,17 +2,15 @@
 
 use std::collections::{HashMap, HashSet};
 
+use postrider_email::message::MessageId;
 use uuid::Uuid;
 
 use super::Outbox;
-use crate::{
-    email::message::MessageId,
-    store::{StoreError, day::id_range, error::unreadable},
-};
+use crate::{StoreError, day::id_range, error::unreadable};
 
 impl Outbox {
     /// Returns the given ids that belong to a message or are an alias. Runs one SQL statement.
-    pub(crate) async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
+    pub async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let statement = || {
@@ -44,7 +42,7 @@ impl Outbox {
     }
 
     /// Stores pairs of an alias and the id of its message. Runs at most one SQL statement, which is idempotent.
-    pub(crate) async fn store_aliases(&self, aliases: &[(MessageId, MessageId)]) -> Result<(), StoreError> {
+    pub async fn store_aliases(&self, aliases: &[(MessageId, MessageId)]) -> Result<(), StoreError> {
         if aliases.is_empty() {
             return Ok(());
         }
@@ -83,7 +81,7 @@ impl Outbox {
     }
 
     /// If `id` is an alias, returns the id of the message that it refers to. Runs one SQL statement.
-    pub(crate) async fn resolve_alias(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
+    pub async fn resolve_alias(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }
 }

@@ -3,21 +3,19 @@
 
 use std::collections::HashMap;
 
+use postrider_email::message::{MessageId, RecipientIndex};
+use postrider_monitoring::telemetry::log;
 use sqlx::PgExecutor;
 use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
-    email::message::{MessageId, RecipientIndex},
-    monitoring::telemetry::log,
-    store::{
-        NewMessage, StoreError,
-        database::Tx,
-        day::{Day, id_range, ids_since},
-    },
+    NewMessage, StoreError,
+    database::Tx,
+    day::{Day, id_range, ids_since},
 };
 
-pub(crate) struct NewCopy {
+pub struct NewCopy {
     /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
     pub new: NewMessage,
     /// The first message: the one that is copied.
@@ -29,7 +27,7 @@ pub(crate) struct NewCopy {
 
 /// The kind of a copy. It determines whether the copy conflicts with another copy for the same recipient.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CopyKind {
+pub enum CopyKind {
     /// Made by a bulk resend or automatically. Any earlier copy prevents it, and it prevents later `Single` and
     /// `Exclusive` copies.
     Exclusive,
@@ -41,7 +39,7 @@ pub(crate) enum CopyKind {
 }
 
 /// The link from a first message to one of its stored copies.
-pub(crate) struct CopyLink {
+pub struct CopyLink {
     /// The id of the copy; `None` if retention has removed it.
     pub copy: Option<MessageId>,
     /// The recipients of the copy. `None` if an older version made the copy, which then counts for all recipients.
@@ -51,16 +49,11 @@ pub(crate) struct CopyLink {
 
 /// The links of some messages to their copies, keyed by the id of the first message.
 #[derive(Default)]
-pub(crate) struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
+pub struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
 
 impl CopyLinks {
     /// Finds a copy of `first` that prevents another copy of this kind for these recipients.
-    pub(crate) fn conflict(
-        &self,
-        first: MessageId,
-        kind: CopyKind,
-        recipients: &[RecipientIndex],
-    ) -> Option<&CopyLink> {
+    pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
         self.0.get(&first.as_uuid())?.iter().find(|link| link.conflicts_with(kind) && link.is_for_any(recipients))
     }
 }
@@ -163,19 +156,19 @@ fn join_indexes(recipients: &[RecipientIndex]) -> String {
 impl Outbox {
     /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. Runs one SQL
     /// statement.
-    pub(crate) async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
+    pub async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
         self.database.general_pool.with_retries("query", || read(&self.database.general_pool, first_ids)).await
     }
 
     /// Keeps the copies of these distinct messages from recipients who have received the email since the copy was made.
     /// A copy without another recipient is canceled. Runs one SQL statement, and another one to cancel.
-    pub(in crate::store) async fn cancel_needless_copies(&self, first_ids: &[Uuid]) -> Result<(), StoreError> {
+    pub(crate) async fn cancel_needless_copies(&self, first_ids: &[Uuid]) -> Result<(), StoreError> {
         if first_ids.is_empty() {
             return Ok(());
         }
         let (min_id, max_id) = ids_since(Day::from_id(id_range(first_ids).0).start(), self.database.clock.now());
         let statement = || {
-            sqlx::query_file_scalar!("src/store/outbox/needless_copies.sql", first_ids, min_id, max_id)
+            sqlx::query_file_scalar!("outbox/needless_copies.sql", first_ids, min_id, max_id)
                 .fetch_all(&self.database.general_pool)
         };
         let needless = self.database.general_pool.with_retries("cancel", statement).await?;

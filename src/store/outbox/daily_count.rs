@@ -1,13 +1,11 @@
 //! Counts the recipients of providers that have a daily limit. Unlike a client's quota, nothing is reserved ahead: each
 //! attempt runs a statement, so the count is exact, and a process that dies loses only its attempts in progress.
 
+use postrider_email::delivery::ProviderName;
+use postrider_health::DailyCount;
 use time::Date;
 
-use crate::{
-    email::delivery::ProviderName,
-    provider::health::DailyCount,
-    store::{Outbox, StoreError},
-};
+use crate::{Outbox, StoreError};
 
 impl Outbox {
     /// Adds recipients to the provider's count of today, unless it would then exceed `max`. Runs one SQL statement.

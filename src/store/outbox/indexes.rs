@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, time::Duration};
 use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::Outbox;
-use crate::store::{
+use crate::{
     StoreError,
     database::{close_connection, quoted, within},
     day::Day,

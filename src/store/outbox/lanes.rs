@@ -4,16 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::RwLock;
+use postrider_email::message::{ClientId, Priority};
 use time::OffsetDateTime;
 
 use super::{
     Outbox,
     dispatch::{Lane, LaneId},
 };
-use crate::{
-    email::message::{ClientId, Priority},
-    store::{NewMessage, StoreError, database::Runner, error::read_priority},
-};
+use crate::{NewMessage, StoreError, database::Runner, error::read_priority};
 
 /// Whether messages are claimed from a lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,13 +61,13 @@ impl LaneCache {
 
 impl Outbox {
     /// Like [`Outbox::lanes_of`], but does not trust the cache. Runs two SQL statements.
-    pub(crate) async fn read_lanes_of(&self, messages: &[&NewMessage]) -> Result<Vec<LaneId>, StoreError> {
+    pub async fn read_lanes_of(&self, messages: &[&NewMessage]) -> Result<Vec<LaneId>, StoreError> {
         let keys: Vec<LaneKey> = messages.iter().copied().map(lane_key).collect();
         self.lanes.read(&self.database.general_pool, &keys).await.inspect_err(|_| self.write_health.record(false))
     }
 
     /// Whether the chain has a lane, or a process has it in its settings. Runs one SQL statement.
-    pub(crate) async fn knows_chain(&self, chain: &str) -> Result<bool, StoreError> {
+    pub async fn knows_chain(&self, chain: &str) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"

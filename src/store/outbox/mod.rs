@@ -23,51 +23,44 @@ mod write_probe;
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_email::message::Clock;
+
 use super::{Database, EventLog, RefusedEmails, StatisticsStore};
-use crate::email::message::Clock;
 use content::Packing;
 use dispatch::{overdue::OverdueLog, unconfirmed::UnconfirmedClaims, waits::LaneWaits};
 use lanes::LaneCache;
 use write_probe::WriteHealth;
 
-pub(crate) use accept::{CommitError, NewRow, StoredMessages};
-pub(crate) use accept_copies::CopyResult;
-pub use content::Metadata;
+pub use accept::{CommitError, NewRow, StoredMessages};
+pub use accept_copies::CopyResult;
 pub(super) use content::NEWEST_VERSION;
-pub(crate) use content::{
-    MessageRead, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
+pub use content::{
+    MessageRead, Metadata, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
 };
-pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};
-pub use dispatch::block_reasons::ContentFault;
-pub(crate) use dispatch::block_reasons::UnblockedLane;
+pub use copy_links::{CopyKind, CopyLinks, NewCopy};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
-pub(crate) use dispatch::reported::PartialReports;
-pub(crate) use dispatch::waits::LANE_WAIT_INTERVAL;
-pub use dispatch::waits::Wait;
-pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};
-pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
 pub use dispatch::{
-    HistoryEntry, HistoryKind, Lease, LeaseStatus, MessageStatus, NewMessage, SettleResult, Settlement,
+    AcceptResult, ClaimRequest, ClaimResult, ClaimedMessage, HistoryEntry, HistoryKind, IdempotencyKey, Lane,
+    LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining, SettleResult, Settlement,
+    block_reasons::{ContentFault, UnblockedLane},
+    reported::PartialReports,
+    waits::{LANE_WAIT_INTERVAL, Wait},
 };
 pub use lanes::{LaneDue, LaneMode};
-pub(crate) use manage::acceptance::Acceptance;
-#[cfg(test)]
-pub(crate) use manage::backlog::OldestWaiting;
-pub(crate) use manage::backlog::{Backlog, BacklogCache, FailedGroup, LaneBacklog, WrongAddresses};
-pub(crate) use manage::erase::ERASED_ADDRESS;
-pub use manage::erase::ErasureMode;
 pub(super) use manage::list::texts;
-pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery};
-pub(crate) use manage::list::{Page, PageCursor, Phase, SearchText, Summary};
-pub use manage::requeue::RetryOptions;
-pub use manage::{StatusSnapshot, StatusVersion};
+pub use manage::{
+    StatusSnapshot, StatusVersion,
+    acceptance::Acceptance,
+    backlog::{Backlog, BacklogCache, FailedGroup, LaneBacklog, OldestWaiting, WrongAddresses},
+    erase::{ERASED_ADDRESS, ErasureMode},
+    list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary},
+    requeue::RetryOptions,
+};
 pub use partitions::PartitionStatus;
-pub(crate) use partly_sent::PartlySentGroup;
-pub(crate) use refuse::{RefusedRequest, SearchFields};
-pub(crate) use retention::RetentionBacklog;
-pub use retention::purge::ContentPurge;
-pub use retention::{RetentionJob, RetentionResult};
-pub(crate) use tally::QuotaReservation;
+pub use partly_sent::PartlySentGroup;
+pub use refuse::{RefusedRequest, SearchFields};
+pub use retention::{RetentionBacklog, RetentionJob, RetentionResult, purge::ContentPurge};
+pub use tally::QuotaReservation;
 
 /// The queue of messages. Clones share their state.
 #[derive(Clone)]
@@ -106,18 +99,18 @@ impl Outbox {
     }
 
     /// The statistics for the console's overview page.
-    pub(crate) fn statistics(&self) -> &StatisticsStore {
+    pub fn statistics(&self) -> &StatisticsStore {
         &self.statistics
     }
 
     /// The emails that were refused, and so are not in the queue.
-    pub(crate) fn refused_emails(&self) -> &RefusedEmails {
+    pub fn refused_emails(&self) -> &RefusedEmails {
         &self.refused_emails
     }
 
     /// Prevents an outage from causing messages to be given up. A message that has waited for `longest_wait` and was
     /// never tried is still claimed as soon as its chain is available, and may then wait for `longest_wait` once more.
-    pub(crate) fn with_longest_wait(self, longest_wait: Duration) -> Self {
+    pub fn with_longest_wait(self, longest_wait: Duration) -> Self {
         Self { longest_wait: Some(longest_wait), ..self }
     }
 

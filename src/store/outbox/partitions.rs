@@ -3,14 +3,12 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use postrider_email::message::MessageId;
 use sqlx::AssertSqlSafe;
 use time::Date;
 
 use super::{Outbox, indexes};
-use crate::{
-    email::message::MessageId,
-    store::{Database, StoreError, database::transaction, day::Day, error::has_code},
-};
+use crate::{Database, StoreError, database::transaction, day::Day, error::has_code};
 
 /// The tables that are partitioned by day, and the settings of their partitions.
 ///
@@ -111,7 +109,7 @@ impl Outbox {
 
     /// Creates the missing partitions for the days of these ids, which may be old or come from another machine's clock.
     /// Runs no SQL statement if all ids are from today.
-    pub(crate) async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
+    pub async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
         let today = Day::from_time(self.database.clock.now());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_time(id.time())).filter(|&day| day != today).collect();
         if days.is_empty() {
@@ -226,6 +224,6 @@ async fn create_day_partitions(database: &Database, day: Day) -> sqlx::Result<bo
 /// Returns the advisory lock key for the content of a day's messages. Code that removes content takes it in shared
 /// mode. Retention takes it exclusively while it copies a day's messages and puts them back; otherwise it could restore
 /// content that was removed meanwhile.
-pub(in crate::store) fn content_lock_key(day: Day) -> i64 {
+pub(crate) fn content_lock_key(day: Day) -> i64 {
     transaction::DDL_LOCK + 1000 + i64::from(day.date().to_julian_day())
 }

@@ -1,45 +1,44 @@
 //! Stores a refused request as a failed message. This is for requests by SQL, whose callers get no direct reply. They
 //! can read the reason for the refusal in the message's status.
 
+use postrider_config::DEFAULT_CHAIN;
+use postrider_email::message::{ClientId, EmailAddress, MessageId, Priority, UnknownOutcome};
+
 use super::{
     Outbox,
     accept::join_lines,
     content::{self, ContentKind, Metadata, unknown_outcome_policy_name},
 };
-use crate::{
-    config::DEFAULT_CHAIN,
-    email::message::{ClientId, EmailAddress, MessageId, Priority, UnknownOutcome},
-    store::{NewMessage, StoreError},
-};
+use crate::{NewMessage, StoreError};
 
 /// The fields of a refused request that are stored so that a search can find its message, and its client can
 /// recognize it.
 #[derive(Default)]
-pub(crate) struct SearchFields {
-    pub(crate) sender: Option<EmailAddress>,
-    pub(crate) recipients: Vec<EmailAddress>,
-    pub(crate) tags: Vec<String>,
-    pub(crate) metadata: Metadata,
-    pub(crate) document_type: Option<String>,
-    pub(crate) correlation_id: Option<String>,
+pub struct SearchFields {
+    pub sender: Option<EmailAddress>,
+    pub recipients: Vec<EmailAddress>,
+    pub tags: Vec<String>,
+    pub metadata: Metadata,
+    pub document_type: Option<String>,
+    pub correlation_id: Option<String>,
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct RefusedRequest<'a> {
-    pub(crate) id: MessageId,
-    pub(crate) client: &'a ClientId,
-    pub(crate) fields: &'a SearchFields,
+pub struct RefusedRequest<'a> {
+    pub id: MessageId,
+    pub client: &'a ClientId,
+    pub fields: &'a SearchFields,
     /// The complete message, if an operator's retry may still send it. If `None`, neither content nor idempotency key
     /// is stored.
-    pub(crate) retryable: Option<&'a NewMessage>,
-    pub(crate) code: &'a str,
-    pub(crate) detail: &'a str,
+    pub retryable: Option<&'a NewMessage>,
+    pub code: &'a str,
+    pub detail: &'a str,
 }
 
 impl Outbox {
     /// Stores the request as a message with the status FAILED_NOT_RETRYABLE. Returns `false` if its id or its
     /// idempotency key is already in use. Runs three SQL statements.
-    pub(crate) async fn store_refused(&self, refused: RefusedRequest<'_>) -> Result<bool, StoreError> {
+    pub async fn store_refused(&self, refused: RefusedRequest<'_>) -> Result<bool, StoreError> {
         let RefusedRequest { id, client, fields, retryable, code, detail } = refused;
         let (chain, priority, unknown_outcome) = match retryable {
             Some(new) => (new.chain.as_str(), new.message.priority, new.message.unknown_outcome),
@@ -54,7 +53,7 @@ impl Outbox {
         let database = self.database.general_pool.for_payload_size(content.len());
         let statement = || {
             sqlx::query_file!(
-                "src/store/outbox/refuse.sql",
+                "outbox/refuse.sql",
                 id.as_uuid(),
                 client.as_str(),
                 chain,

@@ -3,19 +3,17 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::Status,
+    message::{ClientId, Priority},
+};
 use time::Date;
 
 use super::Outbox;
 use crate::{
-    email::{
-        delivery::Status,
-        message::{ClientId, Priority},
-    },
-    store::{
-        StoreError,
-        database::{BY_INDEX, Runner, transaction},
-        error::unreadable,
-    },
+    StoreError,
+    database::{BY_INDEX, Runner, transaction},
+    error::unreadable,
 };
 
 /// The minimum number of deltas that is worth compacting. A query sums fewer deltas in less than a millisecond.
@@ -87,9 +85,8 @@ async fn compact(database: &Runner) -> sqlx::Result<u64> {
     if !has_lock {
         return Ok(0);
     }
-    let compacted = sqlx::query_file_scalar!("src/store/outbox/compact_tally.sql", MAX_DELTAS_PER_TRANSACTION)
-        .fetch_one(&mut tx)
-        .await?;
+    let compacted =
+        sqlx::query_file_scalar!("outbox/compact_tally.sql", MAX_DELTAS_PER_TRANSACTION).fetch_one(&mut tx).await?;
     tx.commit().await?;
     Ok(u64::try_from(compacted).unwrap_or(0))
 }
@@ -101,7 +98,7 @@ impl Outbox {
     }
 
     /// Like `counts`, but only for messages that were accepted on `day` (UTC) or later, if it is given.
-    pub(crate) async fn counts_since(&self, day: Option<Date>) -> Result<Vec<(Status, u64)>, StoreError> {
+    pub async fn counts_since(&self, day: Option<Date>) -> Result<Vec<(Status, u64)>, StoreError> {
         let rows = sqlx::query!(
             r#"
             select status::text as "status!", sum(n)::bigint as "n!"
@@ -175,7 +172,7 @@ impl Outbox {
 
 /// A part of a client's daily quota that this process may use without querying the database again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct QuotaReservation {
+pub struct QuotaReservation {
     /// The day in UTC.
     pub day: Date,
     /// How many messages are reserved; zero if the day's quota is used up.
@@ -186,7 +183,7 @@ impl Outbox {
     /// Reserves a part of today's quota for a client that may send `per_day` messages a day. Runs one SQL statement.
     /// The caller must release the unused part. If a process dies, its part is lost, which is at most 1/64 of the quota
     /// that remained.
-    pub(crate) async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
+    pub async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
         // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
         let statement = || {
@@ -218,7 +215,7 @@ impl Outbox {
 
     /// Gives back the unused part of a reservation. The statement is not retried after a lost reply: if the part were
     /// given back twice, the client could exceed its quota.
-    pub(crate) async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
+    pub async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(
             "update client_quota set taken = greatest(taken - $3, 0) where client = $1 and day = $2",

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::{sync::Notify, time::Instant};
 
 use super::Outbox;
-use crate::store::{StoreError, database::within};
+use crate::{StoreError, database::within};
 
 /// How long the check may take, including the replacement of connections. Callers would not wait longer for an email to
 /// be stored.
@@ -46,12 +46,12 @@ impl Outbox {
     }
 
     /// The time since this process last stored an email; `None` if it has stored none.
-    pub(crate) fn time_since_last_accept(&self) -> Option<Duration> {
+    pub fn time_since_last_accept(&self) -> Option<Duration> {
         self.write_health.0.stored_at.lock().map(|at| at.elapsed())
     }
 
     /// Waits until storing emails fails. Returns immediately if it has failed since the last call.
-    pub(crate) async fn next_write_failure(&self) {
+    pub async fn next_write_failure(&self) {
         self.write_health.0.failed.notified().await;
     }
 }

@@ -10,19 +10,17 @@ mod summary;
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::message::{ClientId, EmailAddress};
+use postrider_monitoring::telemetry::log;
 use time::OffsetDateTime;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
-use crate::{
-    email::message::{ClientId, EmailAddress},
-    monitoring::telemetry::log,
-    store::day::ids_since,
-};
-pub(crate) use queue::NewRefusal;
+use crate::day::ids_since;
+pub use queue::NewRefusal;
 use queue::Queue;
-pub(crate) use summary::EmailSummary;
+pub use summary::EmailSummary;
 
 /// How many refusals are kept for each client and reason.
 const MAX_PER_GROUP: i64 = 10_000;
@@ -35,7 +33,7 @@ const MAX_NEWEST: usize = 1_000;
 
 /// The refused emails. Clones share those that are not written yet.
 #[derive(Clone)]
-pub(crate) struct RefusedEmails {
+pub struct RefusedEmails {
     database: Arc<Database>,
     unwritten: Arc<Unwritten>,
 }
@@ -49,50 +47,50 @@ struct Unwritten {
 }
 
 /// A stored refusal. Its email has the fields of an [`EmailSummary`]. No `Debug`, since it has addresses.
-pub(crate) struct RefusedEmail {
+pub struct RefusedEmail {
     /// Its position in the list. It is not the ID of a message.
-    pub(crate) id: Uuid,
-    pub(crate) refused_at: OffsetDateTime,
-    pub(crate) client: String,
-    pub(crate) protocol: String,
-    pub(crate) reason: String,
-    pub(crate) detail: String,
-    pub(crate) is_temporary: bool,
+    pub id: Uuid,
+    pub refused_at: OffsetDateTime,
+    pub client: String,
+    pub protocol: String,
+    pub reason: String,
+    pub detail: String,
+    pub is_temporary: bool,
     /// Whether an operator has marked it as seen.
-    pub(crate) is_seen: bool,
-    pub(crate) sender: String,
-    pub(crate) recipients: Vec<String>,
-    pub(crate) subject: String,
-    pub(crate) message_id_header: String,
-    pub(crate) idempotency_key: String,
-    pub(crate) correlation_id: String,
+    pub is_seen: bool,
+    pub sender: String,
+    pub recipients: Vec<String>,
+    pub subject: String,
+    pub message_id_header: String,
+    pub idempotency_key: String,
+    pub correlation_id: String,
     /// The message as which the email was probably accepted after all: see `list.sql`.
-    pub(crate) accepted_as: Option<Uuid>,
+    pub accepted_as: Option<Uuid>,
 }
 
 impl RefusedEmails {
     /// How many refusals of each client and reason [`Self::newest`] returns.
-    pub(crate) const MAX_NEWEST_PER_GROUP: usize = 50;
+    pub const MAX_NEWEST_PER_GROUP: usize = 50;
 
     pub(super) fn new(database: Arc<Database>) -> Self {
         Self { database, unwritten: Arc::default() }
     }
 
     /// Queues a refusal for the next [`write`](Self::write), or drops it if too many are waiting.
-    pub(crate) fn add(&self, refusal: NewRefusal) {
+    pub fn add(&self, refusal: NewRefusal) {
         self.unwritten.queue.lock().add(refusal, self.database.clock().now());
         self.unwritten.added.notify_one();
         self.database.activity.record_change();
     }
 
     /// Waits until a refusal has been added since this last returned.
-    pub(crate) async fn added(&self) {
+    pub async fn added(&self) {
         self.unwritten.added.notified().await;
     }
 
     /// Writes the queued refusals, with two SQL statements for each client and reason. If the call fails or is dropped,
     /// the next one writes the rest.
-    pub(crate) async fn write(&self) -> Result<(), StoreError> {
+    pub async fn write(&self) -> Result<(), StoreError> {
         let mut unconfirmed = self.unwritten.unconfirmed.lock().await;
         self.write_queue(&mut unconfirmed).await?;
         *unconfirmed = mem::take(&mut *self.unwritten.queue.lock());
@@ -118,7 +116,7 @@ impl RefusedEmails {
 
     async fn insert(&self, rows: &str) -> Result<(), StoreError> {
         let pool = &self.database.general_pool;
-        let statement = || sqlx::query_file!("src/store/refused_emails/insert.sql", rows).execute(pool);
+        let statement = || sqlx::query_file!("refused_emails/insert.sql", rows).execute(pool);
         pool.with_retries("store_refusals", statement).await.map(drop)
     }
 
@@ -148,7 +146,7 @@ impl RefusedEmails {
 
     /// Lists the matching refusals below an id, newest first. The filter must [apply to
     /// them](Filter::applies_to_refusals).
-    pub(crate) async fn list(
+    pub async fn list(
         &self,
         query: &ListQuery,
         below: Option<Uuid>,
@@ -158,7 +156,7 @@ impl RefusedEmails {
     }
 
     /// Returns the newest refusals of each client and reason since a time.
-    pub(crate) async fn newest(&self, since: OffsetDateTime) -> Result<Vec<RefusedEmail>, StoreError> {
+    pub async fn newest(&self, since: OffsetDateTime) -> Result<Vec<RefusedEmail>, StoreError> {
         let query = ListQuery { filter: Filter { accepted_after: Some(since), ..Filter::default() }, search: None };
         self.read(&query, None, MAX_NEWEST, Self::MAX_NEWEST_PER_GROUP).await
     }
@@ -177,7 +175,7 @@ impl RefusedEmails {
         let statement = || {
             sqlx::query_file_as!(
                 RefusedEmail,
-                "src/store/refused_emails/list.sql",
+                "refused_emails/list.sql",
                 below,
                 filter.client.as_ref().map(ClientId::as_str),
                 filter.accepted_after,
@@ -200,7 +198,7 @@ impl RefusedEmails {
 
     /// Deletes the refusals that have the address in any of their texts, and returns their number. Writes those of this
     /// process first.
-    pub(crate) async fn erase(&self, address: &EmailAddress, mode: ErasureMode) -> Result<u64, StoreError> {
+    pub async fn erase(&self, address: &EmailAddress, mode: ErasureMode) -> Result<u64, StoreError> {
         if mode == ErasureMode::Erase {
             self.write().await?;
         }
@@ -235,7 +233,7 @@ impl RefusedEmails {
     }
 
     /// Marks the refusals of a client as seen, and returns how many it changed. Writes those of this process first.
-    pub(crate) async fn mark_seen(&self, client: &ClientId) -> Result<u64, StoreError> {
+    pub async fn mark_seen(&self, client: &ClientId) -> Result<u64, StoreError> {
         self.write().await?;
         let statement =
             sqlx::query!("update refused_email set is_seen = true where client = $1 and not is_seen", client.as_str());
@@ -243,20 +241,19 @@ impl RefusedEmails {
     }
 
     /// Stores which client has each credential, by fingerprint. Returns these, and those that were lately removed.
-    pub(crate) async fn remember_credentials(
+    pub async fn remember_credentials(
         &self,
         listed: BTreeMap<i64, String>,
     ) -> Result<BTreeMap<i64, String>, StoreError> {
         let (fingerprints, clients): (Vec<i64>, Vec<String>) = listed.into_iter().unzip();
-        let statement = sqlx::query_file!("src/store/refused_emails/remember_credentials.sql", &fingerprints, &clients);
+        let statement = sqlx::query_file!("refused_emails/remember_credentials.sql", &fingerprints, &clients);
         let rows = statement.fetch_all(&self.database.general_pool).await?;
         Ok(rows.into_iter().map(|row| (row.fingerprint, row.client)).collect())
     }
 
     /// Removes the refusals that are older than `retention`. Runs one SQL statement.
-    pub(crate) async fn remove_old(&self, retention: Duration) -> Result<(), StoreError> {
-        let statement =
-            sqlx::query_file!("src/store/refused_emails/remove_old.sql", retention.as_secs_f64(), MAX_CLIENTS);
+    pub async fn remove_old(&self, retention: Duration) -> Result<(), StoreError> {
+        let statement = sqlx::query_file!("refused_emails/remove_old.sql", retention.as_secs_f64(), MAX_CLIENTS);
         statement.execute(&self.database.slow_query_pool).await?;
         Ok(())
     }

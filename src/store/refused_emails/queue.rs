@@ -2,15 +2,13 @@
 
 use std::collections::HashMap;
 
+use postrider_email::message::{ClientId, MessageId};
+use postrider_primitives::rfc3339;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
 use super::summary::{EmailSummary, normalized};
-use crate::{
-    email::message::{ClientId, MessageId},
-    primitives::rfc3339,
-    store::SearchText,
-};
+use crate::SearchText;
 
 /// The memory for the refusals of one client and reason. It holds the largest batch of ordinary emails. It also limits
 /// how much a client in a loop can make one write store.
@@ -20,15 +18,15 @@ const MAX_GROUP_BYTES: usize = 1 << 20;
 const MAX_TOTAL_BYTES: usize = 16 * MAX_GROUP_BYTES;
 
 /// A refusal to store.
-pub(crate) struct NewRefusal {
-    pub(crate) client: ClientId,
-    pub(crate) protocol: &'static str,
-    pub(crate) reason: &'static str,
+pub struct NewRefusal {
+    pub client: ClientId,
+    pub protocol: &'static str,
+    pub reason: &'static str,
     /// The text that the client was told, within the limit of [`EmailSummary::text`].
-    pub(crate) detail: String,
+    pub detail: String,
     /// Whether the same request could succeed later.
-    pub(crate) is_temporary: bool,
-    pub(crate) email: EmailSummary,
+    pub is_temporary: bool,
+    pub email: EmailSummary,
 }
 
 /// Refusals, grouped by client and reason.

@@ -5,22 +5,20 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use postrider_email::message::mask_codes;
 use uuid::Uuid;
 
 use super::{EmailSummary, RefusedEmail, RefusedEmails};
 use crate::{
-    email::message::mask_codes,
-    store::{
-        StoreError,
-        database::BY_INDEX,
-        day::id_range,
-        outbox::texts::{self, MessageTexts},
-    },
+    StoreError,
+    database::BY_INDEX,
+    day::id_range,
+    outbox::texts::{self, MessageTexts},
 };
 
 impl RefusedEmail {
     /// Whether it was refused because an earlier request has its idempotency key.
-    pub(crate) fn is_key_reused(&self) -> bool {
+    pub fn is_key_reused(&self) -> bool {
         self.reason == "IDEMPOTENCY_KEY_REUSED"
     }
 

@@ -1,6 +1,6 @@
 //! What is kept of a refused email: enough to recognize it, within a size limit, and nothing of its body.
 
-use crate::email::message::{EmailAddress, mask_codes};
+use postrider_email::message::{EmailAddress, mask_codes};
 
 /// The size limit of a text. The longest line of an email has this size (RFC 5322, section 2.1.1).
 const MAX_TEXT_BYTES: usize = 998;
@@ -11,36 +11,36 @@ const MAX_NAME_BYTES: usize = 255;
 /// The addresses, subject and IDs of an email as its client wrote them, valid or not. A value that is not known is
 /// empty. No `Debug`, since it has addresses.
 #[derive(Clone, Default)]
-pub(crate) struct EmailSummary {
-    pub(crate) sender: String,
-    pub(crate) recipients: Vec<String>,
+pub struct EmailSummary {
+    pub sender: String,
+    pub recipients: Vec<String>,
     /// Reply-To and the other addresses by which an erasure finds the email.
-    pub(crate) other_addresses: Vec<String>,
-    pub(crate) subject: String,
+    pub other_addresses: Vec<String>,
+    pub subject: String,
     /// The header Message-ID of an email by SMTP, without angle brackets.
-    pub(crate) message_id_header: String,
-    pub(crate) idempotency_key: String,
-    pub(crate) correlation_id: String,
+    pub message_id_header: String,
+    pub idempotency_key: String,
+    pub correlation_id: String,
     /// Whether the request or a setting marks the email as sensitive.
-    pub(crate) is_sensitive: bool,
+    pub is_sensitive: bool,
 }
 
 impl EmailSummary {
     /// A list of addresses ends at this many entries.
-    pub(crate) const MAX_ADDRESSES: usize = 100;
+    pub const MAX_ADDRESSES: usize = 100;
 
     /// Copies a subject or another long text, within its limit.
-    pub(crate) fn text(text: &str) -> String {
+    pub fn text(text: &str) -> String {
         cut(text, MAX_TEXT_BYTES)
     }
 
     /// Copies an address or an ID, within its limit.
-    pub(crate) fn name(text: &str) -> String {
+    pub fn name(text: &str) -> String {
         cut(text, MAX_NAME_BYTES)
     }
 
     /// Copies a list of addresses, within its limits.
-    pub(crate) fn addresses<'a>(addresses: impl Iterator<Item = &'a str>) -> Vec<String> {
+    pub fn addresses<'a>(addresses: impl Iterator<Item = &'a str>) -> Vec<String> {
         addresses.take(Self::MAX_ADDRESSES).map(Self::name).collect()
     }
 

@@ -23,7 +23,7 @@ pub struct AttemptCounts {
 impl AttemptCounts {
     /// Returns the duration that `percent` percent of the attempts did not exceed, or `None` if there were no attempts.
     /// It is interpolated within a bucket, so it is off by at most 19%, the width of a bucket.
-    pub(crate) fn percentile(&self, percent: u64) -> Option<Duration> {
+    pub fn percentile(&self, percent: u64) -> Option<Duration> {
         let mut rank = (self.latency.iter().sum::<u64>() * percent).div_ceil(100).max(1);
         for (bucket, &count) in self.latency.iter().enumerate() {
             if rank <= count {
@@ -35,7 +35,7 @@ impl AttemptCounts {
         None
     }
 
-    pub(crate) fn count_sent(&mut self, duration: Duration) {
+    pub fn count_sent(&mut self, duration: Duration) {
         self.sent += 1;
         *self.bucket(bucket_of(duration)) += 1;
     }

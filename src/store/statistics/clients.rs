@@ -6,14 +6,12 @@ use std::{
     time::Duration,
 };
 
+use postrider_email::message::{ClientId, Message};
+use postrider_monitoring::telemetry;
 use time::OffsetDateTime;
 
 use super::{Period, StatisticsStore, minute_of, unsigned};
-use crate::{
-    email::message::{ClientId, Message},
-    monitoring::telemetry,
-    store::{StoreError, day::Day},
-};
+use crate::{StoreError, day::Day};
 
 /// How many clients a process counts separately in a day. A limit is needed because callers choose their own names if
 /// no clients are configured.
@@ -79,7 +77,7 @@ impl ClientCounts {
 
 impl ClientActivity {
     /// Whether this is a real client, and not `(unknown)` or `(other)`. Only then can a filter find its messages.
-    pub(crate) fn is_single_client(&self) -> bool {
+    pub fn is_single_client(&self) -> bool {
         !self.client.starts_with('(')
     }
 }
@@ -174,7 +172,7 @@ impl StatisticsStore {
 
     /// Counts a bounce in the minute in which its message was accepted, and not in that of the bounce. The message list
     /// filters by time of acceptance, so a list for the same period then shows the message.
-    pub(in crate::store) fn count_bounce(&self, client: &ClientId, accepted_at: OffsetDateTime) {
+    pub(crate) fn count_bounce(&self, client: &ClientId, accepted_at: OffsetDateTime) {
         telemetry::count_bounce(client.as_str());
         self.add_to_client(client, "", minute_of(accepted_at), ClientCounts { bounced: 1, ..ClientCounts::default() });
     }

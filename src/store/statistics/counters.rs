@@ -3,19 +3,17 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
+    message::{Message, MessageId},
+};
+use postrider_health::Evidence;
 
 use super::{
     AttemptCounts, ClientCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore,
     clients::{ClientKey, CountedClients},
     minute_of,
     traffic::LatestActivity,
-};
-use crate::{
-    email::{
-        delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
-        message::{Message, MessageId},
-    },
-    provider::health::Evidence,
 };
 
 /// The counts of each minute, keyed by minutes since 1970.
@@ -36,7 +34,7 @@ pub(super) struct ProviderCounts {
 }
 
 #[derive(Default)]
-pub(in crate::store) struct Counters {
+pub(crate) struct Counters {
     /// Has an entry for each minute in which something happened. Holds at most [`KEPT_MINUTES`], like the tables.
     minutes: Mutex<Minutes>,
     pub(super) clients: Mutex<CountedClients>,
@@ -75,7 +73,7 @@ impl StatisticsStore {
     }
 
     /// Records the failure of an attempt that was counted while its refusal was unconfirmed.
-    pub(crate) fn record_judged_refusal(&self, message: MessageId, attempt: &Attempt) {
+    pub fn record_judged_refusal(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(self.database.clock.now()), |minute| {
             minute.providers.entry(provider.clone()).or_default().traffic.record(message, attempt);
@@ -84,7 +82,7 @@ impl StatisticsStore {
 
     /// Records the last accepted and the last failed email that this process knows of. An attempt is counted only when
     /// it has ended, so this is how others learn of a call that hangs.
-    pub(crate) fn record_evidence(&self, provider: &ProviderName, evidence: &Evidence) {
+    pub fn record_evidence(&self, provider: &ProviderName, evidence: &Evidence) {
         self.counters.update(minute_of(self.database.clock.now()), |minute| {
             minute.providers.entry(provider.clone()).or_default().traffic.record_evidence(evidence);
         });
@@ -92,7 +90,7 @@ impl StatisticsStore {
 
     /// Records that a provider has just reported events of this kind. `with_message` is how many of them belong to a
     /// stored message. Only those are counted.
-    pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
+    pub(crate) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, with_message: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {
             let counts = minute.providers.entry(provider).or_default();
@@ -104,14 +102,14 @@ impl StatisticsStore {
 
     /// Records that a post to the provider's event endpoint has just been refused. Anybody can cause that, so it is
     /// written only with the other counts.
-    pub(in crate::store) fn record_refused_post(&self, provider: &ProviderName) {
+    pub(crate) fn record_refused_post(&self, provider: &ProviderName) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {
             minute.providers.entry(provider.clone()).or_default().traffic.record_refused_post(now);
         });
     }
 
-    pub(in crate::store) fn count_accepted(&self, messages: &[&Message]) {
+    pub(crate) fn count_accepted(&self, messages: &[&Message]) {
         self.counters.update(minute_of(self.database.clock.now()), |minute| minute.accepted += messages.len() as u64);
         self.count_accepted_by_client(messages.iter().copied());
         self.database.activity.record_change();
@@ -120,7 +118,7 @@ impl StatisticsStore {
     /// Reports how many messages have changed their status. Unless it is zero, the statistics writer recounts the
     /// unfinished messages at its next run. Call it after the commit. An ordinary claim need not call it, because it is
     /// called when the message is settled.
-    pub(in crate::store) fn record_status_changes(&self, messages: usize) {
+    pub(crate) fn record_status_changes(&self, messages: usize) {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.
             self.counters.update(minute_of(self.database.clock.now()), |_| {});

@@ -2,14 +2,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_email::delivery::DeliveryEventKind;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
 use super::{StatisticsStore, minute_of, unsigned};
-use crate::{
-    email::delivery::DeliveryEventKind,
-    store::{StoreError, day::Day},
-};
+use crate::{StoreError, day::Day};
 
 /// The length of the period in days, including today (UTC).
 const PERIOD_DAYS: i64 = 7;
@@ -49,7 +47,7 @@ pub struct DeliveryStatistics {
 
 impl DeliveryStatistics {
     /// The length of an interval of `hours`.
-    pub(crate) const STEP: Duration = Duration::from_mins(STEP_MINUTES.unsigned_abs());
+    pub const STEP: Duration = Duration::from_mins(STEP_MINUTES.unsigned_abs());
 }
 
 impl DeliveryCounts {

@@ -18,12 +18,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use time::OffsetDateTime;
 
 use super::{Database, StoreError};
-pub(crate) use attempts::AttemptCounts;
-pub use clients::ClientCounts;
-pub(crate) use clients::{ClientActivity, ClientStatistics};
+pub use attempts::AttemptCounts;
+pub use clients::{ClientActivity, ClientCounts, ClientStatistics};
 use counters::Counters;
-pub use deliveries::DeliveryCounts;
-pub(crate) use deliveries::DeliveryStatistics;
+pub use deliveries::{DeliveryCounts, DeliveryStatistics};
 pub use writer::StatisticsWriter;
 
 /// The interval lengths (steps) for which counts are stored, in minutes. A longer period is read with a longer step.
@@ -79,7 +77,7 @@ pub struct ProviderTotals {
 
 impl Statistics {
     /// The longest period that can be read.
-    pub(crate) const MAX_HOURS: u32 = 24;
+    pub const MAX_HOURS: u32 = 24;
 
     /// The totals of a provider; zero if it is unknown.
     pub fn provider_totals(&self, name: &str) -> ProviderTotals {
@@ -110,10 +108,8 @@ impl StatisticsStore {
         let now = self.database.clock.now();
         let period = Period::new(hours, now);
         let Period { first, last, step } = period;
-        let statement = || {
-            sqlx::query_file!("src/store/statistics/intervals.sql", first, last, step)
-                .fetch_all(&self.database.general_pool)
-        };
+        let statement =
+            || sqlx::query_file!("statistics/intervals.sql", first, last, step).fetch_all(&self.database.general_pool);
         let rows = self.database.general_pool.with_retries("statistics", statement).await?;
         let unfinished = rows.iter().map(|row| {
             let [waiting, retrying, failed] = [row.waiting?, row.retrying?, row.failed?].map(unsigned);

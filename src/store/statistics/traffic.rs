@@ -1,18 +1,16 @@
 //! Tracks the latest activity of a provider: when it last accepted an email, when it last reported an event, and its
 //! last failed attempts. This is written to the database together with the statistics.
 
+use postrider_email::{
+    delivery::{Attempt, OutcomeClass},
+    message::MessageId,
+};
+use postrider_health::{Evidence, Failure, FailureKind};
+use postrider_primitives::rfc3339;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use crate::{
-    email::{
-        delivery::{Attempt, OutcomeClass},
-        message::MessageId,
-    },
-    primitives::rfc3339,
-    provider::health::{Evidence, Failure, FailureKind},
-    store::checks::MAX_FAILED_ATTEMPTS,
-};
+use crate::checks::MAX_FAILED_ATTEMPTS;
 
 /// The latest attempts and the latest event of one provider.
 #[derive(Default)]

@@ -10,7 +10,7 @@ use super::{
     AttemptCounts, ClientCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore,
     clients::ClientKey, counters::Minutes, deliveries, traffic::LatestActivity,
 };
-use crate::store::{StoreError, checks::MAX_FAILED_ATTEMPTS};
+use crate::{StoreError, checks::MAX_FAILED_ATTEMPTS};
 
 /// Writes what this process has counted, in numbered batches.
 pub struct StatisticsWriter {
@@ -48,7 +48,7 @@ impl StatisticsWriter {
         let clients = client_rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
-                "src/store/statistics/write.sql",
+                "statistics/write.sql",
                 self.id,
                 self.batch,
                 &minutes,

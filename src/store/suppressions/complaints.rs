@@ -3,10 +3,10 @@
 use time::OffsetDateTime;
 
 use super::SuppressionList;
-use crate::store::StoreError;
+use crate::StoreError;
 
 /// The spam complaints that a provider has reported in the last day.
-pub(crate) struct RecentComplaints {
+pub struct RecentComplaints {
     pub provider: String,
     /// How many different addresses have complained.
     pub recipients: i64,
@@ -19,10 +19,10 @@ pub(crate) struct RecentComplaints {
 
 impl SuppressionList {
     /// Returns the providers about whose emails at least `minimum` recipients have complained. Runs one SQL statement.
-    pub(crate) async fn recent_complaints(&self, minimum: i64) -> Result<Vec<RecentComplaints>, StoreError> {
+    pub async fn recent_complaints(&self, minimum: i64) -> Result<Vec<RecentComplaints>, StoreError> {
         let pool = &self.database.slow_query_pool;
         let statement =
-            || sqlx::query_file_as!(RecentComplaints, "src/store/suppressions/complaints.sql", minimum).fetch_all(pool);
+            || sqlx::query_file_as!(RecentComplaints, "suppressions/complaints.sql", minimum).fetch_all(pool);
         pool.with_retries("recent_complaints", statement).await
     }
 }

@@ -8,17 +8,15 @@ pub(super) mod complaints;
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_email::{
+    delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
+    message::{ClientId, EmailAddress, Message, MessageId},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
-use crate::{
-    email::{
-        delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
-        message::{ClientId, EmailAddress, Message, MessageId},
-    },
-    store::day::ids_since,
-};
+use crate::day::ids_since;
 
 /// Which entries to list. All conditions must hold.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -58,7 +56,7 @@ pub struct SuppressionCursor {
 }
 
 /// The entries that the bounces of one domain have added in a short time.
-pub(crate) struct BounceBurst {
+pub struct BounceBurst {
     pub domain: String,
     pub count: i64,
     /// How many of the addresses are known to have had a delivery before. Not all are examined.
@@ -81,7 +79,7 @@ struct EntryRow {
 /// Converts the result of the SQL function `suppression_reasons` for a message's stored recipients. That result is
 /// unreliable if an address has a non-ASCII uppercase letter. In that case this returns `None`, and the caller must use
 /// [`SuppressionList::suppressed`] instead.
-pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
+pub fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
     if !message.email.recipients().all(|(_, mailbox)| has_ascii_case_only(&mailbox.address)) {
         return None;
     }
@@ -135,11 +133,7 @@ impl SuppressionList {
     }
 
     /// Like `suppress`, but records `import_id` in the entries that it adds.
-    pub(crate) async fn import_entries(
-        &self,
-        entries: &[SuppressionEntry],
-        import_id: &str,
-    ) -> Result<u64, StoreError> {
+    pub async fn import_entries(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, StoreError> {
         self.insert_entries(entries, Some(import_id)).await
     }
 
@@ -148,7 +142,7 @@ impl SuppressionList {
         let ids: Vec<_> = entries.iter().map(|entry| entry.message_id.map(|id| id.as_uuid())).collect();
         let statement = || {
             sqlx::query_file_scalar!(
-                "src/store/suppressions/insert.sql",
+                "suppressions/insert.sql",
                 &column(entries, |entry| &entry.address) as _,
                 &column(entries, |entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
                 &column(entries, |entry| entry.reason.as_str()) as _,
@@ -166,11 +160,7 @@ impl SuppressionList {
 
     /// Removes an address's entry for one client, or all its entries if `client` is `None`. Returns how many were
     /// removed. Runs one SQL statement.
-    pub(crate) async fn unsuppress(
-        &self,
-        address: &EmailAddress,
-        client: Option<&ClientId>,
-    ) -> Result<u64, StoreError> {
+    pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&ClientId>) -> Result<u64, StoreError> {
         let (address, client) = (address.key(), client.map(ClientId::as_str));
         let statement = || {
             sqlx::query!(
@@ -192,7 +182,7 @@ impl SuppressionList {
     ///
     /// An entry may record that its address was added a second time. If the filter does not match that second addition,
     /// the second addition replaces the entry, and the address stays suppressed.
-    pub(crate) async fn remove_entries(
+    pub async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],
         filter: &SuppressionFilter,
@@ -202,7 +192,7 @@ impl SuppressionList {
         let before = filter.before.into_iter().chain(filter.added_before).min();
         let statement = || {
             sqlx::query_file_scalar!(
-                "src/store/suppressions/remove.sql",
+                "suppressions/remove.sql",
                 &column(entries, |entry| &entry.address) as _,
                 &column(entries, |entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
                 &column(entries, |entry| entry.reason.as_str()) as _,
@@ -218,7 +208,7 @@ impl SuppressionList {
 
     /// Clears the detail text and the message ID in the entries for an address, and in other entries whose text quotes
     /// the address. The entries stay, so that the address still gets no email. Runs one SQL statement.
-    pub(crate) async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
+    pub async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
             sqlx::query!(
@@ -240,7 +230,7 @@ impl SuppressionList {
     /// Finds bursts of the last `max_age` in which a domain rejected at least `min_percent` of its recipients, and at
     /// least `min_delivered` addresses that had a delivery in the month before. Runs one SQL statement, and a second one
     /// after many bounces.
-    pub(crate) async fn bounce_bursts(
+    pub async fn bounce_bursts(
         &self,
         max_age: Duration,
         min_delivered: u32,
@@ -248,12 +238,8 @@ impl SuppressionList {
     ) -> Result<Vec<BounceBurst>, StoreError> {
         let database = &self.database.slow_query_pool;
         let check = || {
-            sqlx::query_file_scalar!(
-                "src/store/suppressions/may_have_burst.sql",
-                interval(max_age),
-                i64::from(min_delivered)
-            )
-            .fetch_one(database)
+            sqlx::query_file_scalar!("suppressions/may_have_burst.sql", interval(max_age), i64::from(min_delivered))
+                .fetch_one(database)
         };
         if !database.with_retries("recent_bounces", check).await? {
             return Ok(Vec::new());
@@ -263,7 +249,7 @@ impl SuppressionList {
         let statement = || {
             sqlx::query_file_as!(
                 BounceBurst,
-                "src/store/suppressions/bursts.sql",
+                "suppressions/bursts.sql",
                 interval(max_age),
                 i64::from(min_delivered),
                 i64::from(min_percent),

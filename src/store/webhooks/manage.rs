@@ -3,18 +3,16 @@
 //! A client has two event logs: delivery events, and status events, which say that a message has ended. In the queue
 //! rows of status events, the column `client` holds the result of the SQL function `status_log(client)`.
 
+use postrider_email::message::ClientId;
+use postrider_monitoring::telemetry::WebhookBacklog;
 use time::OffsetDateTime;
 
 use super::WebhookQueue;
-use crate::{
-    email::message::ClientId,
-    monitoring::telemetry::WebhookBacklog,
-    store::{EventId, StoreError},
-};
+use crate::{EventId, StoreError};
 
 /// A webhook that has failed, and was not accepted since.
 #[derive(Clone, Debug)]
-pub(crate) struct FailedWebhook {
+pub struct FailedWebhook {
     /// The client that the webhook is for.
     pub client: String,
     /// The position of its event: a number that increases in commit order.
@@ -36,7 +34,7 @@ const MAX_COUNTED: i64 = 10_000;
 
 /// How many webhooks have failed.
 #[derive(Clone, Debug)]
-pub(crate) struct FailedWebhookCount {
+pub struct FailedWebhookCount {
     /// The clients of the counted webhooks, sorted.
     pub clients: Vec<String>,
     pub count: u64,
@@ -57,10 +55,7 @@ enum Log {
 
 impl WebhookQueue {
     /// Counts the failed webhooks of one client or of all; `None` if there is none. Runs one SQL statement.
-    pub(crate) async fn count_failed(
-        &self,
-        client: Option<&ClientId>,
-    ) -> Result<Option<FailedWebhookCount>, StoreError> {
+    pub async fn count_failed(&self, client: Option<&ClientId>) -> Result<Option<FailedWebhookCount>, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"
@@ -92,7 +87,7 @@ impl WebhookQueue {
 
     /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
     /// `after`. Runs one SQL statement.
-    pub(crate) async fn failed_webhooks(
+    pub async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
         after: (&str, i64),
@@ -100,7 +95,7 @@ impl WebhookQueue {
     ) -> Result<Vec<FailedWebhook>, StoreError> {
         let statement = || {
             sqlx::query_file!(
-                "src/store/webhooks/list.sql",
+                "webhooks/list.sql",
                 client.map(ClientId::as_str),
                 after.0,
                 after.1,
@@ -132,7 +127,7 @@ impl WebhookQueue {
         loop {
             let statement = || {
                 sqlx::query_file_scalar!(
-                    "src/store/webhooks/retry.sql",
+                    "webhooks/retry.sql",
                     client.as_str(),
                     after,
                     event.map(|event| event.message_id),

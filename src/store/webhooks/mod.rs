@@ -18,16 +18,16 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::StatusEventKind,
+    message::{ClientId, Clock},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
     ClientEvent, Database, EventLog, StoreError, error::interval, events::client_event::ClientEventRow,
     read_position::ReadPosition,
-};
-use crate::email::{
-    delivery::StatusEventKind,
-    message::{ClientId, Clock},
 };
 
 /// The maximum number of events that one statement adds to the queue.
@@ -122,7 +122,7 @@ impl WebhookQueue {
         self.database.clock()
     }
 
-    pub(crate) fn database(&self) -> &Database {
+    pub fn database(&self) -> &Database {
         &self.database
     }
 
@@ -163,7 +163,7 @@ impl WebhookQueue {
         let statement = || {
             sqlx::query_file_as!(
                 WorkRow,
-                "src/store/webhooks/work.sql",
+                "webhooks/work.sql",
                 &clients as _,
                 &kinds,
                 &delivery_from,
@@ -219,7 +219,7 @@ impl WebhookQueue {
         let statement = || {
             sqlx::query_file_as!(
                 ClientEventRow,
-                "src/store/webhooks/claim.sql",
+                "webhooks/claim.sql",
                 client.as_str(),
                 limit,
                 token,
@@ -280,7 +280,7 @@ impl WebhookQueue {
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. Runs one SQL
     /// statement.
-    pub(crate) async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
+    pub async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "update webhook_queue

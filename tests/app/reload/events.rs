@@ -1,15 +1,15 @@
 //! Webhooks, the event receiver, and the lists of providers that other parts hold.
 
-use postrider::primitives::webhook_secret::WebhookSecret;
-
-use super::{Server, without_sending};
-use crate::support::{
+use postrider_primitives::webhook_secret::WebhookSecret;
+use postrider_test_support::{
     caller::until,
     events::reports::{delays, message, record},
     http_peer::{Behaviour, HttpPeer, Received, response},
     program::{postrider, run},
     setup::Setup,
 };
+
+use super::{Server, without_sending};
 
 const FIRST: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";
 const SECOND: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25lZCBiZWZvcmUu";

@@ -2,21 +2,19 @@
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
-use postrider::{
-    devtools::sandbox::{
-        Inbox,
-        smtp::{SmtpOptions, SmtpServer, SmtpTls},
-    },
-    proto::v1::Status,
+use postrider_devtools::sandbox::{
+    Inbox,
+    smtp::{SmtpOptions, SmtpServer, SmtpTls},
 };
-use rcgen::{KeyPair, PKCS_ED25519};
-
-use super::{APPLIED, REFUSED, Server, relay, result_of, results, with_client, without_sending};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, until},
     certificates::{Pair, TestCa},
     setup::Setup,
 };
+use rcgen::{KeyPair, PKCS_ED25519};
+
+use super::{APPLIED, REFUSED, Server, relay, result_of, results, with_client, without_sending};
 
 /// Writes the file of a volume as Kubernetes does: into a new folder, to which the link `..data` is then moved.
 fn publish(volume: &Path, version: &str, content: &str) {

@@ -7,13 +7,13 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use postrider::devtools::sandbox::Inbox;
-
-use super::{Server, gateway, relay, with_client, with_key};
-use crate::support::{
+use postrider_devtools::sandbox::Inbox;
+use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     setup::Setup,
 };
+
+use super::{Server, gateway, relay, with_client, with_key};
 
 const RELOADS: usize = 100;
 const CALLERS: usize = 8;

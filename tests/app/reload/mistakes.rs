@@ -2,19 +2,19 @@
 
 use std::fs;
 
-use postrider::devtools::sandbox::Inbox;
+use postrider_devtools::sandbox::Inbox;
+use postrider_test_support::{
+    caller::{email_to, until},
+    process::Process,
+    program::postrider,
+    setup::Setup,
+};
 use rustix::process::{Pid, Signal, kill_process};
 use secrecy::ExposeSecret as _;
 use tokio::{net::unix::pipe, process::Command};
 use tonic::Code;
 
 use super::{REFUSED, Server, gateway, result_of, with_client, without_sending};
-use crate::support::{
-    caller::{email_to, until},
-    process::Process,
-    program::postrider,
-    setup::Setup,
-};
 
 const SHOWN: &str = "A process could not reload its settings";
 

@@ -9,20 +9,14 @@ mod providers;
 
 use std::ops::Deref;
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::{
-        Inbox,
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    },
-    proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient},
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
+    smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
-use secrecy::ExposeSecret as _;
-use serde_json::Value;
-use tonic::{Request, transport::Channel};
-
-use crate::support::{
+use postrider_proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient};
+use postrider_test_support::{
     caller::{email_to, until},
     postgres::Database,
     process::Process,
@@ -30,6 +24,9 @@ use crate::support::{
     visitor::Visitor,
     web::WebPort,
 };
+use secrecy::ExposeSecret as _;
+use serde_json::Value;
+use tonic::{Request, transport::Channel};
 
 const APPLIED: &str = "settings reloaded";
 const REFUSED: &str = "the settings were not reloaded; the previous ones stay in use";

@@ -1,18 +1,16 @@
 //! Providers, chains and routes.
 
-use postrider::{
-    devtools::sandbox::{Inbox, http::Fault},
-    proto::v1::{ProviderMode, Status},
-};
-use secrecy::ExposeSecret as _;
-
-use super::{APPLIED, Server, gateway, relay, result_of};
-use crate::support::{
+use postrider_devtools::sandbox::{Inbox, http::Fault};
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     caller::{email_to, emails, held, until},
     process::Process,
     setup::Setup,
     smtp_peer::SmtpPeer,
 };
+use secrecy::ExposeSecret as _;
+
+use super::{APPLIED, Server, gateway, relay, result_of};
 
 async fn listed(server: &Server, expected: &[&str]) {
     let names = async || server.list_providers().await.into_iter().map(|one| one.name).collect::<Vec<_>>();

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, time::Duration};
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     AddressPattern,
     http::{Fault, HttpOptions, HttpServer},
 };

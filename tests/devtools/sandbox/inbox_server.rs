@@ -1,16 +1,16 @@
 //! The server of the inbox page, as curl sees it.
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     Inbox,
     http::{Fault, HttpOptions, HttpServer},
     inbox_server::InboxServer,
     smtp::{SmtpOptions, SmtpServer},
 };
+use postrider_test_support::json_caller::client_builder;
 use reqwest::{StatusCode, Url, header, redirect::Policy};
 use serde_json::Value;
 
 use super::http::{client, mail, post};
-use crate::support::json_caller::client_builder;
 
 async fn sandbox() -> (InboxServer, HttpServer, SmtpServer) {
     let inbox = Inbox::default();

@@ -7,7 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     SandboxError,
     postgres::{Mode, Postgres, PostgresOptions},
 };

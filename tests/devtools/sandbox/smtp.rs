@@ -2,7 +2,7 @@
 
 use std::{io, time::Duration};
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     AddressPattern,
     smtp::{Fault, Reply, SmtpOptions, SmtpServer, Stage},
 };

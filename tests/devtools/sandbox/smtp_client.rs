@@ -10,10 +10,9 @@ use lettre::{
         client::{Certificate, Tls, TlsParameters},
     },
 };
-use postrider::devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls};
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls};
+use postrider_test_support::installed::PYTHON;
 use tokio::{io::AsyncWriteExt, process::Command};
-
-use crate::support::installed::PYTHON;
 
 /// A Python program that sends its standard input to the given port.
 const SMTPLIB_CLIENT: &str = "

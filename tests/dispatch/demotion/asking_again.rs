@@ -5,15 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use postrider::proto::v1::{GetStatusResponse, ProviderMode, SendEmailRequest, Status};
-use tokio::time::sleep;
-
-use super::{
-    BANNED_IP,
-    provider::{Event, Provider},
-    replay::{BACKUP, PRIMARY, Route, with_sender},
-};
-use crate::support::{
+use postrider_proto::v1::{GetStatusResponse, ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, PATIENCE, email_to, history, until},
     events::{
@@ -25,6 +18,13 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Action, Script},
     statements::StatementCounter,
+};
+use tokio::time::sleep;
+
+use super::{
+    BANNED_IP,
+    provider::{Event, Provider},
+    replay::{BACKUP, PRIMARY, Route, with_sender},
 };
 
 const ADA: &str = "ada@outlook.example";

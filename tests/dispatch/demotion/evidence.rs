@@ -1,6 +1,11 @@
 //! Whose failures move which emails, and what the operator is told. Each test runs two processes.
 
-use postrider::proto::v1::{Priority, Problem, ProblemSeverity, SendEmailRequest};
+use postrider_proto::v1::{Priority, Problem, ProblemSeverity, SendEmailRequest};
+use postrider_test_support::{
+    caller::until,
+    problems::{listed, not_listed, problems},
+    setup::Setup,
+};
 use serde_json::json;
 
 use super::{
@@ -8,11 +13,6 @@ use super::{
     provider::Event,
     replay::{BACKUP, Chain, Fault, PRIMARY, Service, with_sender},
     start,
-};
-use crate::support::{
-    caller::until,
-    problems::{listed, not_listed, problems},
-    setup::Setup,
 };
 
 /// Starts one chain of this kind, whose primary has delivered to each mailbox provider.

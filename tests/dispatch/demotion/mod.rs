@@ -8,17 +8,15 @@ mod replay;
 mod waiting;
 
 use futures_util::future::join_all;
-use postrider::{
-    email::delivery::EventCause,
-    provider::health::{DemotionReason, DemotionScope},
-};
+use postrider_email::delivery::EventCause;
+use postrider_health::{DemotionReason, DemotionScope};
+use postrider_test_support::{chat::Chat, setup::Setup};
 use serde_json::json;
 
 use self::{
     provider::{Event, KINDS, reports_deliveries},
     replay::{BACKUP, Chain, Fault, PRIMARY, Service, with_sender},
 };
-use crate::support::{chat::Chat, setup::Setup};
 
 /// How many emails a fault hits before traffic moves.
 const HITS_FOR_SILENCE: usize = 4;

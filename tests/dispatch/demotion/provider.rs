@@ -1,9 +1,6 @@
 //! A provider of any kind, which accepts emails and reports on them in the format of that kind.
 
-use serde_json::Value;
-use time::OffsetDateTime;
-
-use crate::support::{
+use postrider_test_support::{
     events::{
         CLOSE, EventFormat, Sent,
         bodies::{Fact, Report, merge},
@@ -14,6 +11,8 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
 };
+use serde_json::Value;
+use time::OffsetDateTime;
 
 pub const KINDS: [&str; 9] = ["http", "smtp", "graph", "sendgrid", "mailgun", "postmark", "resend", "ses", "brevo"];
 

@@ -5,16 +5,9 @@
 
 use std::{mem, net::SocketAddr, time::Duration};
 
-use postrider::{
-    proto::v1::{OutcomeClass, Priority, SendEmailRequest, Status},
-    provider::health::Demotion,
-};
-use serde_json::json;
-use time::OffsetDateTime;
-use tokio::time::{Instant, sleep};
-
-use super::provider::{Event, Provider, reports_deliveries};
-use crate::support::{
+use postrider_health::Demotion;
+use postrider_proto::v1::{OutcomeClass, Priority, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     events::Sent,
     postgres::Database,
@@ -22,6 +15,11 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+use tokio::time::{Instant, sleep};
+
+use super::provider::{Event, Provider, reports_deliveries};
 
 /// The places in a chain.
 pub const PRIMARY: usize = 0;

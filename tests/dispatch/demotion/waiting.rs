@@ -10,10 +10,17 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use postrider::{
-    email::delivery::{EventCause, ProviderName},
-    proto::v1::{GetStatusResponse, Priority, SendEmailRequest, Status},
-    provider::health::{Demotion, DemotionReason, DemotionScope},
+use postrider_email::delivery::{EventCause, ProviderName};
+use postrider_health::{Demotion, DemotionReason, DemotionScope};
+use postrider_proto::v1::{GetStatusResponse, Priority, SendEmailRequest, Status};
+use postrider_test_support::{
+    caller::{email_to, until},
+    checks::passing_checks,
+    events::Sent,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 use serde_json::json;
 use time::OffsetDateTime;
@@ -27,15 +34,6 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{
     LIMITED_IP, OUTLOOK, REFUSED,
     provider::{Event, Provider},
-};
-use crate::support::{
-    caller::{email_to, until},
-    checks::passing_checks,
-    events::Sent,
-    postgres::Database,
-    process::Process,
-    setup::Setup,
-    web::WebPort,
 };
 
 const PRIMARY: &str = "primary";

@@ -10,19 +10,9 @@ use std::{
 
 use axum::{Json, Router, http::Uri};
 use futures_util::future::join_all;
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{Priority, ProviderMode, SendEmailRequest, Status},
-};
-use serde_json::{Value, json};
-use tokio::{
-    net::TcpListener,
-    task::JoinHandle,
-    time::{Instant, sleep},
-};
-
-use super::{gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{Priority, ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     certificates::TestCa,
@@ -33,6 +23,14 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
+use serde_json::{Value, json};
+use tokio::{
+    net::TcpListener,
+    task::JoinHandle,
+    time::{Instant, sleep},
+};
+
+use super::{gateway, relay};
 
 /// A provider that counts its calls. Each process calls its own path.
 struct Counting {

@@ -1,9 +1,9 @@
 //! Batches that are sent while they are accepted.
 
-use postrider::proto::v1::{SendEmailRequest, Status};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{app::TestApp, caller::emails, setup::Setup};
 
 use super::gateway;
-use crate::support::{app::TestApp, caller::emails, setup::Setup};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_email_of_a_batch_arrives_once_though_the_batch_is_retried() {

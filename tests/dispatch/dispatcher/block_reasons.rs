@@ -7,9 +7,15 @@ use std::{
 };
 
 use axum::{Json, Router};
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{ProviderMode, SendEmailRequest, Status},
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{email_to, emails, held, history, until},
+    checks::passing_checks,
+    postgres::Database,
+    setup::Setup,
+    statements::StatementCounter,
 };
 use serde_json::{Value, json};
 use tokio::{
@@ -20,14 +26,6 @@ use tokio::{
 };
 
 use super::gateway;
-use crate::support::{
-    app::TestApp,
-    caller::{email_to, emails, held, history, until},
-    checks::passing_checks,
-    postgres::Database,
-    setup::Setup,
-    statements::StatementCounter,
-};
 
 /// How the gateway treats emails from `new.example`.
 #[derive(Clone, Copy, PartialEq, Eq)]

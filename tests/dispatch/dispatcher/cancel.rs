@@ -3,16 +3,17 @@
 use std::sync::Arc;
 
 use axum::{Router, http::StatusCode};
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
-use tokio::{net::TcpListener, sync::Notify, task::JoinHandle};
-
-use super::{arrived, gateway};
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history, until},
     checks::passing_checks,
     setup::Setup,
 };
+use tokio::{net::TcpListener, sync::Notify, task::JoinHandle};
+
+use super::{arrived, gateway};
 
 #[tokio::test]
 async fn a_message_canceled_while_it_waits_for_a_provider_is_not_sent() {

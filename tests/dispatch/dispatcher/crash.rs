@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{http, smtp},
-    proto::v1::Status,
-};
-
-use super::{arrived, gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::{http, smtp};
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{emails, has_unknown, held, history, until},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::{arrived, gateway, relay};
 
 /// As [`Setup::new`], with a short lease.
 fn setup() -> Setup {

@@ -4,16 +4,9 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::future::join_all;
 use http::HeaderMap;
-use postrider::{devtools::sandbox::postgres::Mode, proto::v1::Status};
-use secrecy::ExposeSecret;
-use tokio::{
-    net::TcpListener,
-    sync::watch,
-    time::{Instant, sleep, sleep_until, timeout},
-};
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, emails, has_unknown, history, until},
     checks::passing_checks,
@@ -23,6 +16,14 @@ use crate::support::{
     process::Process,
     setup::Setup,
 };
+use secrecy::ExposeSecret;
+use tokio::{
+    net::TcpListener,
+    sync::watch,
+    time::{Instant, sleep, sleep_until, timeout},
+};
+
+use super::gateway;
 
 /// A gateway that holds its responses until the test releases them.
 struct HeldGateway {

@@ -1,15 +1,15 @@
 //! Shutdown of a process during sends.
 
-use postrider::devtools::sandbox::http::Fault;
-
-use super::{arrived, gateway};
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_test_support::{
     caller::{emails, held, until},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::{arrived, gateway};
 
 /// Three messages at the provider, and as many claimed behind them.
 fn setup(url: &str) -> Setup {

@@ -2,9 +2,14 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::postgres::{Mode, Postgres},
-    proto::v1::Status,
+use postrider_devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_proto::v1::Status;
+use postrider_test_support::{
+    caller::{Caller, email_to, until},
+    own_server::own_server,
+    process::Process,
+    setup::Setup,
+    standby::{say, signal_all, standby_of},
 };
 use rustix::process::Signal;
 use sqlx::{Connection, PgConnection};
@@ -12,13 +17,6 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::gateway;
-use crate::support::{
-    caller::{Caller, email_to, until},
-    own_server::own_server,
-    process::Process,
-    setup::Setup,
-    standby::{say, signal_all, standby_of},
-};
 
 /// The maximum time from the promotion until messages are accepted again.
 const BACK_WITHIN: Duration = Duration::from_secs(10);

@@ -9,18 +9,11 @@ use std::{
     time::Duration,
 };
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     ListProblemsRequest, ListProblemsResponse, Priority, ProblemSeverity, SendEmailRequest, Status,
     operator_service_client::OperatorServiceClient,
 };
-use secrecy::ExposeSecret as _;
-use tokio::{
-    sync::watch,
-    time::{sleep, timeout},
-};
-
-use super::relay;
-use crate::support::{
+use postrider_test_support::{
     caller::{Caller, email_to, emails, history, until},
     database_relay::DatabaseRelay,
     invoice::pdf_attachment,
@@ -31,6 +24,13 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
+use secrecy::ExposeSecret as _;
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
+
+use super::relay;
 
 /// Longer than the 30 seconds that are promised, for a busy machine. Whatever is held up waits for minutes.
 const LIMIT: Duration = Duration::from_secs(50);

@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{Inbox, http::Fault},
-    proto::v1::{Attachment, Priority, SendEmailRequest, SetLaneModeRequest, Status},
-    server::clients::DEFAULT_CLIENT,
-};
-use tonic::Code;
-
-use super::{arrived, gateway};
-use crate::support::{
+use postrider_devtools::sandbox::{Inbox, http::Fault};
+use postrider_proto::v1::{Attachment, Priority, SendEmailRequest, SetLaneModeRequest, Status};
+use postrider_server::clients::DEFAULT_CLIENT;
+use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, emails, until},
     setup::Setup,
 };
+use tonic::Code;
+
+use super::{arrived, gateway};
 
 async fn arrived_at(inbox: &Inbox, address: &str) {
     let arrived = inbox.wait_until(|inbox| !inbox.by_recipient(address).is_empty(), PATIENCE).await;

@@ -1,17 +1,15 @@
 //! The log never contains an address, a subject or a body, whatever fails.
 
-use postrider::{
-    devtools::sandbox::{http, smtp},
-    proto::v1::{Mailbox, SendEmailRequest, Status},
-};
-
-use super::{gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::{http, smtp};
+use postrider_proto::v1::{Mailbox, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, history, until},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::{gateway, relay};
 
 /// Words that must not be in the log. Each occurs in one of the messages below.
 const SECRETS: [&str; 5] = ["ada-secret", "shop-secret", "subject-secret", "body-secret", "name-secret"];

@@ -24,13 +24,12 @@ mod statistics;
 mod waiting;
 mod watch;
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
     smtp::{SmtpOptions, SmtpServer},
 };
-
-use crate::support::caller::PATIENCE;
+use postrider_test_support::caller::PATIENCE;
 
 async fn gateway() -> HttpServer {
     HttpServer::start(HttpOptions::default()).await.expect("a gateway")

@@ -2,18 +2,18 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::proto::v1::{CircuitState, ProviderMode, Status};
-use serde_json::json;
-use tokio::time::Instant;
-use tonic::Code;
-
-use super::gateway;
-use crate::support::{
+use postrider_proto::v1::{CircuitState, ProviderMode, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history, until},
     postgres::Database,
     setup::Setup,
 };
+use serde_json::json;
+use tokio::time::Instant;
+use tonic::Code;
+
+use super::gateway;
 
 #[tokio::test]
 async fn an_operator_turns_a_provider_off_and_on_in_every_process() {

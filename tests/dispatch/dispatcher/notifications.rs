@@ -2,17 +2,17 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::proto::v1::Status;
-use serde_json::json;
-use tokio::time::Instant;
-
-use super::gateway;
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     postgres::Database,
     setup::Setup,
 };
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::gateway;
 
 /// A process that only accepts, and one that only sends, which polls too rarely for a test.
 async fn pair(database: &Arc<Database>, gateway_url: &str, change: impl Fn(Setup) -> Setup) -> (TestApp, TestApp) {

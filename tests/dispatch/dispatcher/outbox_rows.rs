@@ -1,9 +1,10 @@
 //! Rows that claims and settles write.
 
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{app::TestApp, caller::email_to, setup::Setup};
 
 use super::gateway;
-use crate::support::{app::TestApp, caller::email_to, setup::Setup};
 
 #[tokio::test]
 async fn content_is_written_once_however_often_a_message_is_tried() {

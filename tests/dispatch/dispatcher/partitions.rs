@@ -2,11 +2,7 @@
 
 use std::sync::Arc;
 
-use serde_json::json;
-use time::{Duration, OffsetDateTime, macros::format_description};
-use tonic::Code;
-
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     postgres::Database,
@@ -14,6 +10,9 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::json;
+use time::{Duration, OffsetDateTime, macros::format_description};
+use tonic::Code;
 
 const EMAIL: &str = "postrider.v1.EmailService";
 const DAYS_AHEAD: &str = "postrider.outbox.days_ahead";

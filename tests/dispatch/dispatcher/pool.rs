@@ -3,21 +3,19 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::http::Fault,
-    proto::v1::{GetStatusRequest, Status, email_service_client::EmailServiceClient},
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{GetStatusRequest, Status, email_service_client::EmailServiceClient};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{email_to, emails, until},
+    setup::Setup,
 };
 use serde_json::json;
 use tokio::time::timeout;
 use tonic::{Request, metadata::MetadataValue};
 
 use super::gateway;
-use crate::support::{
-    app::TestApp,
-    caller::{email_to, emails, until},
-    setup::Setup,
-};
 
 const OURS: &str = "pg_stat_activity where datname = current_database() and application_name = 'postrider'";
 

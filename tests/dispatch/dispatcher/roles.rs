@@ -1,17 +1,18 @@
 //! Processes with different roles on one database.
 
-use postrider::{devtools::sandbox::postgres::Mode, proto::v1::Status};
-use serde_json::json;
-use tonic::Code;
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, emails, history, until},
     own_server::own_server,
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+use serde_json::json;
+use tonic::Code;
+
+use super::gateway;
 
 fn setup(roles: &[&str]) -> Setup {
     Setup::new().set("process.roles", json!(roles)).set("retention.interval", "100ms")

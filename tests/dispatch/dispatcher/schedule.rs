@@ -2,18 +2,18 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::proto::v1::{SendEmailRequest, Status};
-use serde_json::json;
-use time::OffsetDateTime;
-
-use super::gateway;
-use crate::support::{
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{at, email_to, history, until},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     setup::Setup,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+
+use super::gateway;
 
 /// The maximum delay on a busy machine. By polling alone it would be half a minute.
 const LATE: Duration = Duration::from_secs(5);

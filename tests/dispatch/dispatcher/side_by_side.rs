@@ -2,15 +2,16 @@
 
 use std::time::Duration;
 
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{emails, history},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::gateway;
 
 #[tokio::test]
 async fn two_processes_share_the_work_and_each_message_is_sent_once() {

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
-use serde_json::json;
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     postgres::Database,
     setup::Setup,
 };
+use serde_json::json;
+
+use super::gateway;
 
 /// Accepted messages, failures of `primary`, and attempts of `backup`.
 async fn totals(database: &Database) -> [u64; 3] {

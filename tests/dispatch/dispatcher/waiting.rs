@@ -3,15 +3,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{GetStatusResponse, ProviderMode, Status},
-};
-use serde_json::json;
-use tokio::time::{Instant, sleep};
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{GetStatusResponse, ProviderMode, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     postgres::Database,
@@ -19,6 +13,10 @@ use crate::support::{
     setup::Setup,
     statements::StatementCounter,
 };
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::gateway;
 
 /// The maximum delay of a message on a busy machine. Without a notification it would be a day.
 const SOON: Duration = Duration::from_secs(10);

@@ -1,15 +1,16 @@
 //! A watch reports the changes of every process.
 
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
-use serde_json::json;
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, history},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+use serde_json::json;
+
+use super::gateway;
 
 fn setup(roles: &[&str]) -> Setup {
     Setup::new().set("process.roles", json!(roles))

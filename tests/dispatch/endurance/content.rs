@@ -3,17 +3,12 @@
 use std::{cell::RefCell, collections::BTreeMap, ops::Range, time::Duration};
 
 use futures_util::stream::{self, StreamExt as _};
-use postrider::{
-    config::Retention,
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    email::message::MessageId,
-    proto::v1::{ProviderMode, SendEmailRequest},
-    store::RetentionJob,
-};
-use tokio::time::{Instant, sleep};
-
-use super::{Form, load::may_be_retried};
-use crate::support::{
+use postrider_config::Retention;
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_email::message::MessageId;
+use postrider_proto::v1::{ProviderMode, SendEmailRequest};
+use postrider_store::RetentionJob;
+use postrider_test_support::{
     bucket::Bucket,
     caller::{Caller, PATIENCE, until},
     invoice::Invoice,
@@ -23,6 +18,9 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use tokio::time::{Instant, sleep};
+
+use super::{Form, load::may_be_retried};
 
 const CALLERS: usize = 32;
 

@@ -4,15 +4,15 @@
 
 use std::time::Duration;
 
-use postrider::devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_test_support::{
+    own_server::own_server,
+    standby::{say, signal_all, standby_of},
+};
 use rustix::process::Signal;
 use tokio::time::sleep;
 
 use super::{Form, fleet::Access, under_load};
-use crate::support::{
-    own_server::own_server,
-    standby::{say, signal_all, standby_of},
-};
 
 /// Makes the primary fail in that way, and promotes its standby. The long form repeats this, each time with another
 /// pair.

@@ -7,15 +7,14 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use sqlx::{AssertSqlSafe, PgPool, postgres::PgPoolOptions};
-use tokio::time::sleep;
-
-use crate::support::{
+use postrider_test_support::{
     caller::{Caller, until},
     process::Process,
     setup::Setup,
     slow_provider::{Protocol, SlowProvider},
 };
+use sqlx::{AssertSqlSafe, PgPool, postgres::PgPoolOptions};
+use tokio::time::sleep;
 
 pub const PROCESSES: usize = 4;
 

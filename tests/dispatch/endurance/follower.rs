@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     StatusEventKind, StreamEventsRequest, StreamedEvent, email_service_client::EmailServiceClient,
 };
+use postrider_test_support::caller::PATIENCE;
 use tokio::{
     task::JoinHandle,
     time::{Instant, sleep, timeout},
@@ -13,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
 use super::fleet::TestBed;
-use crate::support::caller::PATIENCE;
 
 /// How long a stream is read before another is opened, in milliseconds.
 const STREAM_LASTS: std::ops::RangeInclusive<u64> = 200..=2_000;

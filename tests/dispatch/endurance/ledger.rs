@@ -8,11 +8,11 @@ use std::{
 };
 
 use futures_util::stream::{self, StreamExt};
-use postrider::proto::v1::{EventKind, GetStatusResponse, OutcomeClass, Status, StatusEventKind};
+use postrider_proto::v1::{EventKind, GetStatusResponse, OutcomeClass, Status, StatusEventKind};
+use postrider_test_support::caller::history;
 use tokio::time::{Instant, sleep};
 
 use super::{fleet::TestBed, load::StoppedLoad};
-use crate::support::caller::history;
 
 /// The maximum time for the last message, once the disturbances are over.
 const LONGEST: Duration = Duration::from_secs(60);

@@ -2,7 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::proto::v1::SendEmailRequest;
+use postrider_proto::v1::SendEmailRequest;
+use postrider_test_support::caller::{PATIENCE, email_to, held};
 use tokio::{
     task::{JoinHandle, JoinSet},
     time::{Instant, sleep, timeout},
@@ -11,7 +12,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
 use super::{fleet::TestBed, follower::Follower, unsent::end_unsent};
-use crate::support::caller::{PATIENCE, email_to, held};
 
 const CALLERS: usize = 6;
 /// The delay of a caller between two emails, in milliseconds.

@@ -20,12 +20,13 @@ mod unsent;
 
 use std::env;
 
+use postrider_test_support::slow_provider::Protocol;
+
 use self::{
     fleet::{Access, Fleet},
     ledger::{Ledger, Sums},
     load::Load,
 };
-use crate::support::slow_provider::Protocol;
 
 /// The length of a test.
 #[derive(Clone, Copy, PartialEq, Eq)]

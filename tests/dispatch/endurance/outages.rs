@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use postrider::devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_test_support::own_server::own_server;
 use sqlx::{Connection, PgConnection};
 use tokio::time::{Instant, interval, sleep, sleep_until};
 
@@ -11,7 +12,6 @@ use super::{
     fleet::{Access, TestBed},
     under_load,
 };
-use crate::support::own_server::own_server;
 
 /// Stops the server as a crash does. Returns how many emails are at the provider then, whose answers come afterwards.
 async fn crash(postgres: &Postgres, test_bed: &TestBed) -> usize {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use postrider_test_support::{database_relay::DatabaseRelay, postgres::Database};
 use secrecy::ExposeSecret;
 use tokio::time::sleep;
 
@@ -11,7 +12,6 @@ use super::{
     fleet::{Access, Member, PROCESSES},
     under_load,
 };
-use crate::support::{database_relay::DatabaseRelay, postgres::Database};
 
 /// How long a process runs between two faults, in milliseconds.
 const WORKS: std::ops::RangeInclusive<u64> = 100..=1_000;

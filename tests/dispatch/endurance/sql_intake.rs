@@ -7,17 +7,17 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use postrider::devtools::sandbox::postgres::Mode;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_test_support::{
+    caller::until,
+    intake_source::{ORDER, Shop, reports_nothing},
+    process::Process,
+};
 use sqlx::AssertSqlSafe;
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Form;
-use crate::support::{
-    caller::until,
-    intake_source::{ORDER, Shop, reports_nothing},
-    process::Process,
-};
 
 const SESSIONS: usize = 20;
 

@@ -3,11 +3,8 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
-use postrider::proto::v1::Status;
-use tokio::{sync::watch, time::timeout};
-
-use super::Form;
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::PATIENCE,
     postgres::Database,
     process::Process,
@@ -15,6 +12,9 @@ use crate::support::{
     slow_provider::{Protocol, SlowProvider},
     smtp_client::{SmtpClient, queued_id},
 };
+use tokio::{sync::watch, time::timeout};
+
+use super::Form;
 
 const SESSIONS: usize = 32;
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use postrider_test_support::{postgres::Database, slow_provider::Protocol};
 use secrecy::ExposeSecret;
 use tokio::time::sleep;
 
@@ -12,7 +13,6 @@ use super::{
     ledger::Ledger,
     load::Load,
 };
-use crate::support::{postgres::Database, slow_provider::Protocol};
 
 /// How long a process runs between two freezes, in milliseconds.
 const WORKS: std::ops::RangeInclusive<u64> = 100..=1_000;

@@ -5,11 +5,12 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     AddSuppressionRequest, CancelEmailRequest, MessageIds, MessageSelection, Priority, RetryMessagesRequest,
     SendEmailRequest, email_service_client::EmailServiceClient, message_selection::Selection,
     operator_service_client::OperatorServiceClient,
 };
+use postrider_test_support::caller::{email_to, until};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -17,7 +18,6 @@ use super::{
     fleet::TestBed,
     load::{ANSWER, send},
 };
-use crate::support::caller::{email_to, until};
 
 const SUPPRESSED: &str = "gone@example.net";
 

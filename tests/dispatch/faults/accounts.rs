@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use postrider::proto::v1::Status;
-
-use super::{arrivals, relay};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history},
     setup::Setup,
     small_relay::SmallRelay,
 };
+
+use super::{arrivals, relay};
 
 #[tokio::test]
 async fn refusals_of_our_account_fail_no_message() {

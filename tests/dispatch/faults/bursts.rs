@@ -6,18 +6,18 @@ use std::{
 };
 
 use axum::{Json, Router, body::Bytes, http::StatusCode, response::IntoResponse, routing::post};
-use postrider::proto::v1::{ProviderCondition, Status};
-use serde_json::json;
-use tokio::{net::TcpListener, sync::Notify};
-use tokio_util::task::AbortOnDropHandle;
-
-use super::relay;
-use crate::support::{
+use postrider_proto::v1::{ProviderCondition, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, until},
     checks::passing_checks,
     setup::Setup,
 };
+use serde_json::json;
+use tokio::{net::TcpListener, sync::Notify};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::relay;
 
 async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");

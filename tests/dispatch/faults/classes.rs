@@ -3,15 +3,15 @@
 
 use std::sync::Arc;
 
-use postrider::proto::v1::Status;
-
-use super::{gateway, relay};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history},
     postgres::Database,
     setup::Setup,
 };
+
+use super::{gateway, relay};
 
 /// For each class, the fault of a provider that causes it, and the code in the row afterwards.
 type Faults = [(&'static str, &'static str, &'static str); 10];

@@ -1,16 +1,14 @@
 //! A relay that defers emails: it is asked again for as long as greylisting takes, then the next provider is asked.
 
-use postrider::{
-    devtools::sandbox::{Inbox, smtp},
-    proto::v1::{Mailbox, RecipientState, SendEmailRequest, Status},
-};
-
-use super::relay;
-use crate::support::{
+use postrider_devtools::sandbox::{Inbox, smtp};
+use postrider_proto::v1::{Mailbox, RecipientState, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, held, history},
     setup::Setup,
 };
+
+use super::relay;
 
 /// An email to two recipients. The first relay defers one and accepts the other.
 fn to_two() -> SendEmailRequest {

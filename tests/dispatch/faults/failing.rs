@@ -1,16 +1,14 @@
 //! Emails ask a provider last that is shown as failing, whichever process has found that out.
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{GetStatusResponse, ProviderCondition, SendEmailRequest, Status},
-};
-
-use super::{gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{GetStatusResponse, ProviderCondition, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, until},
     setup::Setup,
 };
+
+use super::{gateway, relay};
 
 const ASKED_LAST: &str = "failing, so it is asked last";
 
@@ -73,7 +71,7 @@ async fn a_provider_that_has_lost_its_test_email_is_asked_last() {
     let (first, backup) = (gateway("first").await, gateway("backup").await);
     let setup = Setup::new().http("first", &first.url()).http("backup", &backup.url());
     let setup = setup.set("events.listen", "127.0.0.1:0").set("events.report_timeout", "1s");
-    let setup = setup.set("providers.first.events.secret", postrider::devtools::sandbox::events::random_secret());
+    let setup = setup.set("providers.first.events.secret", postrider_devtools::sandbox::events::random_secret());
     let setup = setup.set("checks.from", "shop@example.com").set("checks.to", "ops@example.org");
     let app = TestApp::start(&setup.set("checks.email_interval", "10s")).await;
     becomes(&app, "first", ProviderCondition::Failing).await;

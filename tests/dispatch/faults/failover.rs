@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{http, smtp},
-    proto::v1::{ProviderMode, Status},
-};
-
-use super::{gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::{http, smtp};
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{at, email_to, emails, history, until},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
+
+use super::{gateway, relay};
 
 #[tokio::test]
 async fn a_definite_failure_is_failed_over_in_the_same_round() {

@@ -3,18 +3,18 @@
 use std::{cell::Cell, sync::Arc};
 
 use axum::{Json, Router, http::StatusCode};
-use postrider::proto::v1::{ProviderCondition, SendEmailRequest, Status};
-use serde_json::{Value, json};
-use tokio::net::TcpListener;
-use tokio_util::task::AbortOnDropHandle;
-
-use super::{arrivals, relay};
-use crate::support::{
+use postrider_proto::v1::{ProviderCondition, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     problems::{listed, problems},
     setup::Setup,
 };
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::{arrivals, relay};
 
 /// An API that gives this answer to every request, except that it accepts emails to `good.example`.
 async fn api(status: StatusCode, answer: Value) -> (String, AbortOnDropHandle<std::io::Result<()>>) {
@@ -106,7 +106,7 @@ async fn invalid_emails_do_not_stop_the_only_provider() {
     }
     until("it is failing", || is_failing(&app, "only")).await;
     listed(&app, "PROVIDER_FAILING", |_| true).await;
-    let critical = postrider::proto::v1::ProblemSeverity::Critical;
+    let critical = postrider_proto::v1::ProblemSeverity::Critical;
     assert_eq!(Vec::from_iter(problems(&app).await.into_iter().filter(|problem| problem.severity() == critical)), []);
     assert_eq!(history_of(&app, email_to("ada@good.example"), Status::SuccessSent).await, ["1 ATTEMPT only ACCEPTED"]);
     until("it works", || async { !is_failing(&app, "only").await }).await;

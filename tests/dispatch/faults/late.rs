@@ -1,17 +1,15 @@
 //! Late outcomes: a process is suspended while it waits for an answer, and another reclaims its message.
 
-use postrider::{
-    devtools::sandbox::http::{Fault, HttpServer},
-    proto::v1::{GetStatusResponse, Status},
-};
-
-use super::{arrivals, gateway};
-use crate::support::{
+use postrider_devtools::sandbox::http::{Fault, HttpServer};
+use postrider_proto::v1::{GetStatusResponse, Status};
+use postrider_test_support::{
     caller::{PATIENCE, email_to, history},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::{arrivals, gateway};
 
 /// Two processes on one database. The second has reclaimed a message of the first, which does not know it yet.
 struct Reclaimed {

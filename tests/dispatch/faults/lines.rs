@@ -3,17 +3,12 @@
 
 use std::net::SocketAddr;
 
-use postrider::{
-    devtools::sandbox::{
-        http::{Fault, HttpServer},
-        smtp::{SmtpOptions, SmtpServer, SmtpTls},
-    },
-    proto::v1::{Attachment, GetStatusResponse, Priority, SendEmailRequest, Status},
+use postrider_devtools::sandbox::{
+    http::{Fault, HttpServer},
+    smtp::{SmtpOptions, SmtpServer, SmtpTls},
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
-
-use super::{arrivals, gateway, relay};
-use crate::support::{
+use postrider_proto::v1::{Attachment, GetStatusResponse, Priority, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{Caller, email_to, emails, held, history, until},
     certificates::TestCa,
     line::Line,
@@ -22,6 +17,9 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer, say},
 };
+use rand::{Rng, SeedableRng, rngs::StdRng};
+
+use super::{arrivals, gateway, relay};
 
 const ACCEPTED: &str = "1 ATTEMPT first ACCEPTED";
 

@@ -3,11 +3,9 @@
 use std::{fs, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{devtools::sandbox::smtp::SmtpServer, proto::v1::Status};
-use serde_json::json;
-
-use super::relay;
-use crate::support::{
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, held, history},
     certificates::TestCa,
@@ -21,6 +19,9 @@ use crate::support::{
     setup::Setup,
     token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };
+use serde_json::json;
+
+use super::relay;
 
 fn answer(body: &str) -> Behaviour {
     Behaviour::Answer(response(200, "Content-Type: application/json\r\n", body))

@@ -21,7 +21,7 @@ mod unknown;
 mod uploads;
 mod waiting;
 
-use postrider::devtools::sandbox::{
+use postrider_devtools::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
     smtp::{SmtpOptions, SmtpServer},

@@ -1,8 +1,7 @@
 //! Several recipients: each has its own outcome, and only the unfinished ones are offered again.
 
-use postrider::proto::v1::{GetStatusResponse, Mailbox, RecipientState, SendEmailRequest, Status};
-
-use crate::support::{
+use postrider_proto::v1::{GetStatusResponse, Mailbox, RecipientState, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history},
     http_peer::{Behaviour, HttpPeer, response},

@@ -3,14 +3,9 @@
 use std::{net::SocketAddr, time::Duration};
 
 use futures_util::{StreamExt, future::join_all, stream};
-use postrider::{
-    devtools::sandbox::smtp::SmtpServer,
-    proto::v1::{GetStatusResponse, OutcomeClass, Problem, ProblemSeverity, ProviderCondition, Status},
-};
-use tokio::{sync::Mutex, time::sleep};
-
-use super::relay;
-use crate::support::{
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_proto::v1::{GetStatusResponse, OutcomeClass, Problem, ProblemSeverity, ProviderCondition, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{at, email_to, history, until},
     postfix::Postfix,
@@ -18,6 +13,9 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
+use tokio::{sync::Mutex, time::sleep};
+
+use super::relay;
 
 const UNKNOWN_WORDS: &str = "the moon is in the wrong phase";
 

@@ -1,19 +1,17 @@
 //! What a dispatcher does after an unknown outcome, if delivery events show that the provider has the email.
 
-use postrider::{
-    devtools::sandbox::smtp,
-    email::delivery::DeliveryEventKind,
-    proto::v1::{Mailbox, SendEmailRequest, Status},
-};
-
-use super::relay;
-use crate::support::{
+use postrider_devtools::sandbox::smtp;
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_proto::v1::{Mailbox, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, held, history},
     events::reports::{event, record},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
+
+use super::relay;
 
 const ADA: &str = "ada@example.net";
 const BOB: &str = "bob@example.net";

@@ -1,8 +1,7 @@
 //! Retries of failed messages by an operator.
 
-use postrider::proto::v1::Status;
-
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     setup::Setup,

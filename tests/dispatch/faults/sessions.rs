@@ -1,17 +1,17 @@
 //! The only relay fails on one connection or at one of its addresses, with default timeouts.
 
-use postrider::proto::v1::Status;
-use tempfile::NamedTempFile;
-use tokio::{net::TcpListener, task::JoinSet};
-
-use super::lines::{assert_sent_at_first_attempt, attempts, only_relay};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, emails},
     postgres::Database,
     process::Process,
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer, say},
 };
+use tempfile::NamedTempFile;
+use tokio::{net::TcpListener, task::JoinSet};
+
+use super::lines::{assert_sent_at_first_attempt, attempts, only_relay};
 
 #[tokio::test]
 #[ignore = "slow"]

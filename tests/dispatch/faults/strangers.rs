@@ -1,17 +1,16 @@
 //! Refusals with words that a recipient or a receiver has chosen: other emails are not held up.
 
 use axum::{Json, Router, http::StatusCode};
-use postrider::proto::v1::{ProviderCondition, Status};
-use serde_json::json;
-use tokio::net::TcpListener;
-use tokio_util::task::AbortOnDropHandle;
-
-use crate::support::{
+use postrider_proto::v1::{ProviderCondition, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history, until},
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
+use serde_json::json;
+use tokio::net::TcpListener;
+use tokio_util::task::AbortOnDropHandle;
 
 /// A relay that gives this reply to every recipient outside `example.net`.
 async fn refusing_relay(reply: &'static str) -> SmtpPeer {

@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{SendEmailRequest, Status},
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{at, email_to, history, until},
+    setup::Setup,
 };
 use prost_types::Timestamp;
 use time::OffsetDateTime;
 
 use super::gateway;
-use crate::support::{
-    app::TestApp,
-    caller::{at, email_to, history, until},
-    setup::Setup,
-};
 
 fn from_now(milliseconds: u64) -> Option<Timestamp> {
     let time = OffsetDateTime::now_utc() + Duration::from_millis(milliseconds);
@@ -90,7 +88,11 @@ async fn a_message_that_waits_for_a_busy_provider_expires() {
     let app = TestApp::start(&setup).await;
     gateway.set_fault(Fault::Hold).unwrap();
     let slow = app.send(email_to("slow@example.net")).await;
-    gateway.inbox().wait_until(|inbox| inbox.count() == 1, crate::support::caller::PATIENCE).await.expect("taken");
+    gateway
+        .inbox()
+        .wait_until(|inbox| inbox.count() == 1, postrider_test_support::caller::PATIENCE)
+        .await
+        .expect("taken");
     let behind = app.send(expiring("behind@example.net", 3_000)).await;
     // The provider becomes free only after the expiry.
     let in_time = "pending where expire_at > now() - interval '1 second'";

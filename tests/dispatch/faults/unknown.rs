@@ -1,19 +1,17 @@
 //! Unknown outcomes: another provider is not asked immediately, and a duplicate is risked only if the request allows
 //! it.
 
-use postrider::{
-    devtools::sandbox::{http, smtp},
-    proto::v1::Status,
-};
-
-use super::{arrivals, gateway, relay};
-use crate::support::{
+use postrider_devtools::sandbox::{http, smtp};
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, held, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
 };
+
+use super::{arrivals, gateway, relay};
 
 fn accepted() -> Behaviour {
     Behaviour::Answer(response(200, "content-type: application/json\r\n", r#"{"id":"g-1"}"#))

@@ -2,9 +2,16 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{SendEmailRequest, Status},
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
+    caller::{email_to, emails, held, until},
+    http_peer::{Behaviour, HttpPeer, response},
+    line::Line,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 use super::{
@@ -14,15 +21,6 @@ use super::{
         with_attachment, with_defaults,
     },
     relay,
-};
-use crate::support::{
-    caller::{email_to, emails, held, until},
-    http_peer::{Behaviour, HttpPeer, response},
-    line::Line,
-    postgres::Database,
-    process::Process,
-    setup::Setup,
-    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 /// More than the buffers of a connection hold.

@@ -1,14 +1,15 @@
 //! While no provider is available, messages wait without using rounds, and continue by themselves.
 
-use postrider::{devtools::sandbox::http, proto::v1::Status};
-
-use super::gateway;
-use crate::support::{
+use postrider_devtools::sandbox::http;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
+
+use super::gateway;
 
 #[tokio::test]
 async fn behind_an_open_circuit_messages_wait_without_using_rounds() {

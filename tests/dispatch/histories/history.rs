@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use postrider::email::message::{Priority, UnknownOutcome};
+use postrider_email::message::{Priority, UnknownOutcome};
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random, seq::IndexedRandom};
 
 pub const SECOND: Duration = Duration::from_secs(1);

@@ -10,7 +10,7 @@ mod world;
 
 use std::{collections::BTreeMap, env, ops::Range, time::Duration};
 
-use postrider::email::delivery::Status;
+use postrider_email::delivery::Status;
 
 use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
 

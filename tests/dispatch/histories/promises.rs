@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use postrider::email::{
+use postrider_email::{
     delivery::{OutcomeClass, Status},
     message::UnknownOutcome,
 };

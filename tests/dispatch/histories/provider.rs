@@ -4,13 +4,11 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use postrider::{
-    email::delivery::{
-        Check, CheckStep, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName,
-        ProviderSignal as Signal, SenderDomains, StepResult, Verdict,
-    },
-    provider::{Capabilities, Provider, SendRequest},
+use postrider_email::delivery::{
+    Check, CheckStep, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName, ProviderSignal as Signal,
+    SenderDomains, StepResult, Verdict,
 };
+use postrider_provider::{Capabilities, Provider, SendRequest};
 use tokio::time::{Instant, sleep};
 
 use super::history::{Account, DAY, Email, Fault, Flaw, Kind, Limiter, MINUTE, SECOND};

@@ -5,24 +5,20 @@ use std::{mem, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use postrider::{
-    config::{self, Events},
-    dispatch::chain::{AttemptLog, ManagedProviders, Proceed},
-    email::{
-        delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
-        message::{Clock, MessageId, RecipientIndex},
-    },
-    operations::{checks::should_check, operator::ProviderSummary},
-    provider::{
-        Provider,
-        health::{
-            Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure, FailureKind,
-            FinishedCheck, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
-            demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
-        },
-    },
-    store::ProviderRecord,
+use postrider_config::{self as config, Events};
+use postrider_dispatch::chain::{AttemptLog, ManagedProviders, Proceed};
+use postrider_email::{
+    delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
+    message::{Clock, MessageId, RecipientIndex},
 };
+use postrider_health::{
+    Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure, FailureKind,
+    FinishedCheck, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
+    demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
+};
+use postrider_operations::{checks::should_check, operator::ProviderSummary};
+use postrider_provider::Provider;
+use postrider_store::ProviderRecord;
 use time::{Date, OffsetDateTime};
 use tokio::{sync::Notify, time::sleep};
 

@@ -3,18 +3,18 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use postrider::{
-    config::{self, Dispatch, Events, HttpProvider, ProviderKind, Retry},
-    dispatch::{
-        chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer},
-        dispatcher::BlockReasonTracker,
-    },
-    email::{
-        delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
-        message::{self, ClientId, Clock, Message, RecipientIndex},
-    },
-    provider::{Provider, health::registry::ProviderRegistry},
+use postrider_config::{self as config, Dispatch, Events, HttpProvider, ProviderKind, Retry};
+use postrider_dispatch::{
+    chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer},
+    dispatcher::BlockReasonTracker,
 };
+use postrider_email::{
+    delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
+    message::{self, ClientId, Clock, Message, RecipientIndex},
+};
+use postrider_health::registry::ProviderRegistry;
+use postrider_provider::Provider;
+use postrider_test_support::specimen::mailbox;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random};
 use time::{OffsetDateTime, macros::datetime};
 use tokio::{
@@ -28,7 +28,6 @@ use super::{
     provider::{Adapter, Call},
     records::{Records, RoundLog, Shown},
 };
-use crate::support::specimen::mailbox;
 
 pub const START: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
 

@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{Inbox, http::Fault},
-    proto::v1::{ProviderMode, SendEmailRequest, Status},
-};
-
-use super::{gateway, passed_over, taken_by};
-use crate::support::{
+use postrider_devtools::sandbox::{Inbox, http::Fault};
+use postrider_proto::v1::{ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, emails, history},
     setup::Setup,
 };
+
+use super::{gateway, passed_over, taken_by};
 
 /// Gives the first provider one slot. No call counts as slow, since that would add a spare slot.
 fn with_one_slot(setup: Setup) -> Setup {

@@ -2,15 +2,13 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{SendEmailRequest, Status},
-};
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{app::TestApp, caller::email_to, postgres::Database, setup::Setup};
 use tonic::Code;
 use tonic_types::StatusExt as _;
 
 use super::{gateway, passed_over, relay, status};
-use crate::support::{app::TestApp, caller::email_to, postgres::Database, setup::Setup};
 
 fn large(address: &str) -> SendEmailRequest {
     let mut request = email_to(address);
@@ -58,7 +56,7 @@ async fn a_message_that_no_provider_supports_is_refused_with_the_field_and_the_r
 
     let id = app.send_as("photos", large("ada@example.net")).await;
     let sent = || async { app.database.count(&format!("outbox where id = '{id}' and status = 'SUCCESS_SENT'")).await };
-    crate::support::caller::until("it is sent", || async { sent().await == 1 }).await;
+    postrider_test_support::caller::until("it is sent", || async { sent().await == 1 }).await;
     assert_eq!(roomy.inbox().count(), 1);
     app.finish().await;
 }

@@ -2,18 +2,13 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    email::delivery::ProviderName,
-    proto::v1::{
-        Mailbox, Priority, ProviderCondition, SendEmailRequest, Status, TestAlertsRequest, TestProviderRequest,
-        operator_service_client::OperatorServiceClient,
-    },
+use postrider_devtools::sandbox::http::Fault;
+use postrider_email::delivery::ProviderName;
+use postrider_proto::v1::{
+    Mailbox, Priority, ProviderCondition, SendEmailRequest, Status, TestAlertsRequest, TestProviderRequest,
+    operator_service_client::OperatorServiceClient,
 };
-use time::{OffsetDateTime, Time};
-
-use super::{gateway, passed_over, status, taken_by};
-use crate::support::{
+use postrider_test_support::{
     caller::{Caller, PATIENCE, email_to, emails, history, until},
     chat::Chat,
     postgres::Database,
@@ -23,6 +18,9 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use time::{OffsetDateTime, Time};
+
+use super::{gateway, passed_over, status, taken_by};
 
 const LIMIT: &str = "providers.small.messages_per_day";
 const WARNING: &str = "PROVIDER_DAILY_LIMIT";

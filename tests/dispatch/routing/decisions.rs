@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::http::Fault,
-    proto::v1::{Priority, SendEmailRequest, SetLaneModeRequest, Status},
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::{Priority, SendEmailRequest, SetLaneModeRequest, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{at, email_to, history},
+    setup::Setup,
 };
 use prost_types::Timestamp;
 use time::OffsetDateTime;
 
 use super::{gateway, passed_over, relay, status};
-use crate::support::{
-    app::TestApp,
-    caller::{at, email_to, history},
-    setup::Setup,
-};
 
 #[tokio::test]
 async fn each_attempt_shows_the_providers_skipped_before_it_and_why() {

@@ -2,23 +2,21 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::delivery::{EventCause, ProviderName},
-    proto::v1::{
-        self as pb, GetOverviewRequest, ProviderCondition, ProviderMode, Status,
-        operator_service_client::OperatorServiceClient,
-    },
-    provider::health::{Demotion, DemotionReason, DemotionScope},
+use postrider_email::delivery::{EventCause, ProviderName};
+use postrider_health::{Demotion, DemotionReason, DemotionScope};
+use postrider_proto::{
+    v1 as pb,
+    v1::{GetOverviewRequest, ProviderCondition, ProviderMode, Status, operator_service_client::OperatorServiceClient},
 };
-
-use super::{gateway, passed_over, taken_by};
-use crate::support::{
+use postrider_test_support::{
     caller::{email_to, until},
     postgres::Database,
     process::Process,
     setup::Setup,
     web::WebPort,
 };
+
+use super::{gateway, passed_over, taken_by};
 
 #[tokio::test]
 async fn a_demotion_moves_emails_and_is_shown_until_an_operator_ends_it() {

@@ -7,13 +7,14 @@ use std::{
 
 use axum::{Json, Router, http::StatusCode, routing::post};
 use futures_util::future::join_all;
-use postrider::{config::KeyHash, devtools::sandbox::smtp::SmtpServer};
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_test_support::{app::TestApp, caller::until, documents::blocks, setup::Setup, smtp_client::SmtpClient};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::relay;
-use crate::support::{app::TestApp, caller::until, documents::blocks, setup::Setup, smtp_client::SmtpClient};
 
 const KEY: &str = "postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4";
 const DAILY_LIMIT: i64 = 25;

@@ -1,9 +1,7 @@
 //! A mailing waits for a rate limit, and the resets of the same application pass it.
 
-use postrider::proto::v1::{Priority, SendEmailRequest, SetLaneModeRequest, Status};
-
-use super::{gateway, taken_by};
-use crate::support::{
+use postrider_proto::v1::{Priority, SendEmailRequest, SetLaneModeRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, emails, until},
     postgres::Database,
@@ -11,6 +9,8 @@ use crate::support::{
     setup::Setup,
     smtp_client::SmtpClient,
 };
+
+use super::{gateway, taken_by};
 
 const KEY: &str = "postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4";
 

@@ -14,13 +14,11 @@ mod shares;
 mod staging;
 mod unknown;
 
-use postrider::{
-    devtools::sandbox::{
-        http::{Fault, HttpOptions, HttpServer},
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    proto::v1::{GetStatusResponse, SkippedProvider},
+use postrider_devtools::sandbox::{
+    http::{Fault, HttpOptions, HttpServer},
+    smtp::{SmtpOptions, SmtpServer},
 };
+use postrider_proto::v1::{GetStatusResponse, SkippedProvider};
 
 /// A gateway with an inbox of its own.
 async fn gateway(name: &str) -> HttpServer {

@@ -1,14 +1,10 @@
 //! A provider with the setting `from`, in a chain.
 
 use mail_parser::MessageParser;
-use postrider::{
-    devtools::sandbox::events::random_secret,
-    email::message::Requirement,
-    proto::v1::{SendEmailRequest, Status},
-};
-
-use super::{gateway, passed_over, relay, status, taken_by};
-use crate::support::{
+use postrider_devtools::sandbox::events::random_secret;
+use postrider_email::message::Requirement;
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history},
     original::{self, ENVELOPE, MAIL_FROM},
@@ -16,6 +12,8 @@ use crate::support::{
     smtp_client::SmtpClient,
     smtp_peer::SmtpPeer,
 };
+
+use super::{gateway, passed_over, relay, status, taken_by};
 
 const OFFICE: &str = "office@mailbox.example";
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use postrider::proto::v1::{Mailbox, Priority, SendEmailRequest, Status};
+use postrider_proto::v1::{Mailbox, Priority, SendEmailRequest, Status};
+use postrider_test_support::{app::TestApp, caller::email_to, postgres::Database, setup::Setup};
 
 use super::{gateway, status, taken_by};
-use crate::support::{app::TestApp, caller::email_to, postgres::Database, setup::Setup};
 
 fn tagged(address: &str, tag: &str) -> SendEmailRequest {
     let mut request = email_to(address);
@@ -49,7 +49,7 @@ async fn each_message_takes_the_first_route_that_matches() {
         assert_eq!(chain, if expected == "usual" { "default" } else { expected }, "{named}");
     }
     let sent = || async { app.database.count("outbox where status = 'SUCCESS_SENT'").await };
-    crate::support::caller::until("all are sent", || async { sent().await == 9 }).await;
+    postrider_test_support::caller::until("all are sent", || async { sent().await == 9 }).await;
     assert_eq!((usual.inbox().count(), inside.inbox().count(), mass.inbox().count()), (5, 2, 2));
     app.finish().await;
 }
@@ -69,7 +69,7 @@ async fn a_message_stays_in_its_chain_when_the_routes_change() {
     before.finish().await;
     database.end_retry_delays().await;
 
-    old.set_fault(postrider::devtools::sandbox::http::Fault::None).unwrap();
+    old.set_fault(postrider_devtools::sandbox::http::Fault::None).unwrap();
     let after = TestApp::start_on(database, &setup).await;
     let later = after.send(email_to("bob@example.net")).await;
     assert_eq!(taken_by(&after.wait_for(&later, Status::SuccessSent).await), "new");

@@ -6,7 +6,15 @@ use std::{
 };
 
 use axum::{Json, Router, http::StatusCode};
-use postrider::{devtools::sandbox::http::HttpServer, proto::v1::Status};
+use postrider_devtools::sandbox::http::HttpServer;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
+    caller::{emails, history},
+    checks::passing_checks,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+};
 use serde_json::json;
 use tokio::{
     net::TcpListener,
@@ -15,13 +23,6 @@ use tokio::{
 };
 
 use super::gateway;
-use crate::support::{
-    caller::{emails, history},
-    checks::passing_checks,
-    postgres::Database,
-    process::Process,
-    setup::Setup,
-};
 
 /// The API's second. It is short, so that a call which a busy machine delays does not exceed the limit.
 const WINDOW: Duration = Duration::from_millis(750);

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{devtools::sandbox::http::Fault, proto::v1::Status};
-
-use super::{gateway, status, taken_by};
-use crate::support::{
+use postrider_devtools::sandbox::http::Fault;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history},
     setup::Setup,
 };
+
+use super::{gateway, status, taken_by};
 
 /// Long enough for a busy machine: a reclaimed message would have an additional attempt.
 const LEASE: &str = "5m";

@@ -1,12 +1,10 @@
 //! The manual's settings for staging.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{Mailbox, Status},
-};
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{Mailbox, Status};
+use postrider_test_support::{app::TestApp, caller::email_to, documents::blocks, setup::Setup};
 
 use super::taken_by;
-use crate::support::{app::TestApp, caller::email_to, documents::blocks, setup::Setup};
 
 #[tokio::test]
 async fn only_the_domain_of_the_team_reaches_the_real_provider() {

@@ -3,22 +3,20 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    devtools::sandbox::{
-        http::Fault,
-        smtp::{self, Stage},
-    },
-    proto::v1::Status,
+use postrider_devtools::sandbox::{
+    http::Fault,
+    smtp::{self, Stage},
 };
-
-use super::{gateway, passed_over, relay, status};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, held, history},
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+
+use super::{gateway, passed_over, relay, status};
 
 #[tokio::test]
 async fn after_two_unknown_outcomes_of_one_provider_the_next_gets_the_message() {
@@ -95,7 +93,7 @@ async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again
         let killed = Process::start(&database, &setup).await;
         first.set_fault(Fault::Delay(Duration::from_secs(60))).unwrap();
         let id = killed.send(request).await;
-        let arrived = |inbox: &postrider::devtools::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
+        let arrived = |inbox: &postrider_devtools::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
         first.inbox().wait_until(arrived, PATIENCE).await.expect("it is taken");
         killed.kill().await;
         first.set_fault(Fault::None).unwrap();

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::delivery::EventCause::{Account, Authentication, Ip},
-    provider::health::Demotion,
-};
+use postrider_email::delivery::EventCause::{Account, Authentication, Ip};
+use postrider_health::Demotion;
 
 use super::{
     provider::{Effect, Incident, Reporting},

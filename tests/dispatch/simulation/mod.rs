@@ -8,10 +8,8 @@ mod world;
 
 use std::time::Duration;
 
-use postrider::{
-    email::delivery::EventCause::{Account, Authentication, Ip},
-    provider::health::{Demotion, DemotionStrength},
-};
+use postrider_email::delivery::EventCause::{Account, Authentication, Ip};
+use postrider_health::{Demotion, DemotionStrength};
 
 use self::{
     incidents::{BLOCK, CASES, Course, HOSTED_BLOCK, LOSES_A_FIFTH, SILENCE, SUSPENSION, warm_world},

@@ -8,13 +8,11 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    config::Events,
-    email::delivery::{DeliveryEventKind, EventCause},
-    provider::health::demotion::{
-        DecisionInput, DecisionState, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
-        MAX_REPORTS, ReportedEvent, SentEmail, decide,
-    },
+use postrider_config::Events;
+use postrider_email::delivery::{DeliveryEventKind, EventCause};
+use postrider_health::demotion::{
+    DecisionInput, DecisionState, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
+    MAX_REPORTS, ReportedEvent, SentEmail, decide,
 };
 use rand::{RngExt, SeedableRng};
 use time::{OffsetDateTime, macros::datetime};

@@ -2,7 +2,7 @@
 
 use std::{f64::consts::TAU, time::Duration};
 
-use postrider::email::delivery::{DeliveryEventKind, EventCause};
+use postrider_email::delivery::{DeliveryEventKind, EventCause};
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 
 /// A generator whose numbers stay the same in later versions of `rand`.

@@ -3,12 +3,10 @@
 
 use std::{collections::VecDeque, mem, time::Duration};
 
-use postrider::{
-    dispatch::chain::{BetterProvider, MessageTimes},
-    provider::health::{
-        DemotionStrength, UnavailableReason,
-        demotion::{Demotion, DemotionSettings},
-    },
+use postrider_dispatch::chain::{BetterProvider, MessageTimes};
+use postrider_health::{
+    DemotionStrength, UnavailableReason,
+    demotion::{Demotion, DemotionSettings},
 };
 use time::OffsetDateTime;
 use uuid::Uuid;

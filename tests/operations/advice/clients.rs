@@ -1,18 +1,16 @@
 //! Problems of applications: refused emails, loops and webhooks.
 
-use postrider::{
-    config::KeyHash,
-    proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient},
-};
-
-use super::System;
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     events::reports::{delays, of_client, record},
     http_peer::{Behaviour, HttpPeer, response},
     problems::{commands, listed, not_listed},
 };
+
+use super::System;
 
 /// Sends an email as client `shop`, and checks that it is refused.
 async fn refuse(app: &TestApp, request: SendEmailRequest) {

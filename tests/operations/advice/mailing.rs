@@ -1,19 +1,17 @@
 //! What an operator learns about a mailing in the queue, and how the commands and the console stop it.
 
-use postrider::{
-    config::KeyHash,
-    proto::v1::{ProblemSeverity, ProviderMode, SendEmailRequest, Status},
-};
-use time::Duration;
-
-use super::{System, arguments};
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_proto::v1::{ProblemSeverity, ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, until},
     problems::problems,
     program::{postrider, run},
     setup::Setup,
     visitor::Visitor,
 };
+use time::Duration;
+
+use super::{System, arguments};
 
 const KEY: &str = "k3y";
 

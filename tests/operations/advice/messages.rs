@@ -1,13 +1,13 @@
 //! Problems of messages and lanes. Each case has other messages too, which the command must leave out.
 
-use postrider::proto::v1::{ProviderMode, Status};
-use time::Duration;
-
-use super::{System, set_fault};
-use crate::support::{
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     caller::email_to,
     problems::{commands, not_listed},
 };
+use time::Duration;
+
+use super::{System, set_fault};
 
 pub async fn bounced_emails_are_listed(code: &str) {
     let system = System::start().await;

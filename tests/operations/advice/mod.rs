@@ -9,20 +9,17 @@ mod providers;
 
 use std::cell::OnceCell;
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    monitoring::problem::ProblemCode,
-    proto::v1::{Problem, Status},
-};
-use secrecy::ExposeSecret;
-
-use crate::support::{
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_monitoring::problem::ProblemCode;
+use postrider_proto::v1::{Problem, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{emails, until},
     problems::{commands, listed, problems},
     program::{CommandOutput, postrider, run},
     setup::Setup,
 };
+use secrecy::ExposeSecret;
 
 /// Makes a test of each case, which is called with its code.
 macro_rules! cases {

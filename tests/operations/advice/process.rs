@@ -1,10 +1,6 @@
 //! Problems of the database, the stores and the settings.
 
-use secrecy::ExposeSecret;
-use sqlx::{AssertSqlSafe, Row};
-
-use super::{System, arguments};
-use crate::support::{
+use postrider_test_support::{
     caller::email_to,
     faulty_store::FaultyStore,
     http_peer::{Behaviour, HttpPeer, response},
@@ -14,6 +10,10 @@ use crate::support::{
     program::{postrider, run},
     setup::Setup,
 };
+use secrecy::ExposeSecret;
+use sqlx::{AssertSqlSafe, Row};
+
+use super::{System, arguments};
 
 /// A process that repairs nothing by itself.
 fn only_api(setup: Setup) -> Setup {

@@ -1,14 +1,9 @@
 //! Problems of providers and chains.
 
-use postrider::{
-    email::delivery::{EventCause, ProviderName},
-    proto::v1::{Problem, ProviderMode, Status},
-    provider::health::{Demotion, DemotionReason, DemotionScope},
-};
-use time::{Duration, OffsetDateTime};
-
-use super::{System, set_fault};
-use crate::support::{
+use postrider_email::delivery::{EventCause, ProviderName};
+use postrider_health::{Demotion, DemotionReason, DemotionScope};
+use postrider_proto::v1::{Problem, ProviderMode, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     http_peer::{Behaviour, HttpPeer, response},
@@ -16,6 +11,9 @@ use crate::support::{
     setup::Setup,
     slow_provider::{Protocol, SlowProvider},
 };
+use time::{Duration, OffsetDateTime};
+
+use super::{System, set_fault};
 
 /// A fault that sends emails on to the next provider.
 const OUTAGE: &str = "status:mail:451 4.3.0 mail system full";

@@ -1,10 +1,11 @@
 //! `postrider providers test`, and `postrider check-config --connect`.
 
-use postrider::{config::KeyHash, devtools::sandbox::smtp::SmtpServer};
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_test_support::program::{Program, Workspace, run};
 use serde_json::Value;
 
 use super::{FROM, PASSWORD, TO, relay};
-use crate::support::program::{Program, Workspace, run};
 
 /// The providers `good` and `bad`, which has a wrong password.
 fn settings(relay: &SmtpServer) -> String {

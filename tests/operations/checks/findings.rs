@@ -8,15 +8,11 @@ use axum::{
     http::{StatusCode, Uri},
 };
 use parking_lot::Mutex;
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     ProviderCondition::{Failing, Working},
     ProviderMode, SendEmailRequest, Status,
 };
-use serde_json::{Value, json};
-use tokio::{net::TcpListener, task::JoinHandle};
-
-use super::{TO, becomes, gateway, provider, test};
-use crate::support::{
+use postrider_test_support::{
     caller::{Caller, email_to, until},
     postgres::Database,
     problems::listed,
@@ -24,6 +20,10 @@ use crate::support::{
     providers::mappings,
     setup::Setup,
 };
+use serde_json::{Value, json};
+use tokio::{net::TcpListener, task::JoinHandle};
+
+use super::{TO, becomes, gateway, provider, test};
 
 const SHOP: &str = "shop.example";
 const NEWS: &str = "news.example";

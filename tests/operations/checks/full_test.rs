@@ -3,17 +3,10 @@
 use std::sync::Arc;
 
 use mail_parser::{Address, MessageParser, MimeHeaders};
-use postrider::{
-    devtools::sandbox::events::{EventEndpoint, random_secret},
-    email::message::MessageId,
-    proto::v1::{GetTestDeliveryRequest, ProviderCondition::Working, ProviderTest, TestProviderRequest},
-};
-use serde_json::{Value, json};
-use time::OffsetDateTime;
-use tonic::Code;
-
-use super::{FROM, PASSWORD, TO, gateway, operator, provider, relay, with_relay};
-use crate::support::{
+use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
+use postrider_email::message::MessageId;
+use postrider_proto::v1::{GetTestDeliveryRequest, ProviderCondition::Working, ProviderTest, TestProviderRequest};
+use postrider_test_support::{
     app::TestApp,
     caller::Caller,
     http_peer::{Behaviour, HttpPeer, response},
@@ -21,6 +14,11 @@ use crate::support::{
     program::Program,
     setup::Setup,
 };
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+use tonic::Code;
+
+use super::{FROM, PASSWORD, TO, gateway, operator, provider, relay, with_relay};
 
 async fn full_test(service: &Caller, provider: &str, from: &str, to: &str) -> Result<ProviderTest, tonic::Status> {
     let request = TestProviderRequest { provider: provider.into(), from: from.into(), to: to.into(), full: true };

@@ -7,22 +7,19 @@ mod regular;
 mod sender_domains;
 mod test_emails;
 
-use postrider::{
-    devtools::sandbox::{
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    },
-    proto::v1::{
-        ListProvidersRequest, ListProvidersResponse, Provider, ProviderCondition, ProviderTest, TestProviderRequest,
-        operator_service_client::OperatorServiceClient,
-    },
+use postrider_devtools::sandbox::{
+    http::{HttpOptions, HttpServer},
+    smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
-use tonic::transport::Channel;
-
-use crate::support::{
+use postrider_proto::v1::{
+    ListProvidersRequest, ListProvidersResponse, Provider, ProviderCondition, ProviderTest, TestProviderRequest,
+    operator_service_client::OperatorServiceClient,
+};
+use postrider_test_support::{
     caller::{Caller, until},
     setup::Setup,
 };
+use tonic::transport::Channel;
 
 const FROM: &str = "shop@example.com";
 const TO: &str = "ops@example.org";

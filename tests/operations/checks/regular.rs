@@ -2,15 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     CircuitState,
     ProviderCondition::{Failing, Unknown, Working},
     ProviderMode, SendEmailRequest, Status,
 };
-use tokio::time::{Instant, sleep};
-
-use super::{FROM, PASSWORD, TO, becomes, gateway, list, provider, relay, test, with_relay};
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     http_peer::{Behaviour, HttpPeer, response},
@@ -19,6 +16,9 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use tokio::time::{Instant, sleep};
+
+use super::{FROM, PASSWORD, TO, becomes, gateway, list, provider, relay, test, with_relay};
 
 fn checked_every(interval: &str) -> Setup {
     Setup::new().set("checks.interval", interval)

@@ -1,15 +1,15 @@
 //! Checks whose answer tells the state of the account's sender domains.
 
-use postrider::proto::v1::ProviderCondition::{self, Failing, Unknown, Working};
-use serde_json::{Value, json};
-
-use super::{provider, test};
-use crate::support::{
+use postrider_proto::v1::ProviderCondition::{self, Failing, Unknown, Working};
+use postrider_test_support::{
     app::TestApp,
     http_peer::{Behaviour, HttpPeer, response},
     problems::problems,
     setup::Setup,
 };
+use serde_json::{Value, json};
+
+use super::{provider, test};
 
 /// Checks a provider once for each answer. Each row has the domain for which it must then be failing, if any.
 async fn assert_failing_domains(setup: Setup, kind: &str, rows: &[(Value, Option<&str>)]) {

@@ -2,28 +2,26 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    config,
-    devtools::sandbox::{
-        events::{EventEndpoint, random_secret},
-        http::HttpServer,
-    },
-    email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-    proto::v1::{
-        AddSuppressionRequest, EraseMessagesRequest,
-        ProviderCondition::{Failing, Working},
-        ProviderMode,
-    },
-    store::EventRecorder,
+use postrider_config as config;
+use postrider_devtools::sandbox::{
+    events::{EventEndpoint, random_secret},
+    http::HttpServer,
+};
+use postrider_email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
+use postrider_proto::v1::{
+    AddSuppressionRequest, EraseMessagesRequest,
+    ProviderCondition::{Failing, Working},
+    ProviderMode,
+};
+use postrider_store::EventRecorder;
+use postrider_test_support::{
+    app::TestApp, caller::until, events::signing, json_caller::client_builder, postgres::Database, setup::Setup,
 };
 use serde_json::json;
 use time::OffsetDateTime;
 use tonic::Code;
 
 use super::{FROM, PASSWORD, TO, becomes, gateway, list, operator, provider, relay, test, with_relay};
-use crate::support::{
-    app::TestApp, caller::until, events::signing, json_caller::client_builder, postgres::Database, setup::Setup,
-};
 
 /// A service that receives the events of its provider `gateway`.
 fn with_events(gateway: &HttpServer, secret: &str) -> Setup {

@@ -3,17 +3,14 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use postrider::{
-    config::Roles,
-    email::{
-        delivery::{OutcomeClass, ProviderName, TestAddresses},
-        message::MessageId,
-    },
-    provider::health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings},
-    store::{DemotionCheck, Member, TestEmailAnswer},
+use postrider_config::Roles;
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, TestAddresses},
+    message::MessageId,
 };
-
-use crate::support::{
+use postrider_health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings};
+use postrider_store::{DemotionCheck, Member, TestEmailAnswer};
+use postrider_test_support::{
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
 };

@@ -1,27 +1,21 @@
 //! The deliveries, bounces and complaints of the last 7 days: in the store, the commands and the console.
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::{
-        Inbox,
-        http::{HttpOptions, HttpServer},
-    },
-    email::{
-        delivery::{
-            Bounce, BounceReason,
-            DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered},
-            IncomingEvent, ProviderName,
-        },
-        message::MessageId,
-    },
-    proto::v1::Status,
-    store::{DeliveryCounts, StatisticsWriter},
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
 };
-use serde_json::{Value, json};
-use time::OffsetDateTime;
-
-use super::reports::{command, setup};
-use crate::support::{
+use postrider_email::{
+    delivery::{
+        Bounce, BounceReason,
+        DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered},
+        IncomingEvent, ProviderName,
+    },
+    message::MessageId,
+};
+use postrider_proto::v1::Status;
+use postrider_store::{DeliveryCounts, StatisticsWriter};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, until},
     events::reports::{delays, message, record},
@@ -30,6 +24,10 @@ use crate::support::{
     setup::Setup,
     visitor::Visitor,
 };
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+
+use super::reports::{command, setup};
 
 fn events(message_id: &str, provider: &str, kind: DeliveryEventKind, count: usize) -> Vec<IncomingEvent> {
     let mut events = delays(message_id, 0..count);

@@ -2,32 +2,29 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config,
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    email::{
-        delivery::{
-            Bounce, BounceReason, DeliveryEvent,
-            DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered, Unsubscribed},
-            IncomingEvent, ProviderName,
-        },
-        message::{EmailAddress, MessageId},
+use postrider_config as config;
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_email::{
+    delivery::{
+        Bounce, BounceReason, DeliveryEvent,
+        DeliveryEventKind::{self, Bounced, Complained, Delayed, Delivered, Unsubscribed},
+        IncomingEvent, ProviderName,
     },
-    proto::v1::{
-        EventKind, GetStatusResponse, Mailbox, Status, WatchStatusRequest, email_service_client::EmailServiceClient,
-    },
-    store::{EventRecorder, EventRetention},
+    message::{EmailAddress, MessageId},
 };
-use serde_json::Value;
-use time::{OffsetDateTime, macros::datetime};
-
-use crate::support::{
+use postrider_proto::v1::{
+    EventKind, GetStatusResponse, Mailbox, Status, WatchStatusRequest, email_service_client::EmailServiceClient,
+};
+use postrider_store::{EventRecorder, EventRetention};
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     postgres::Database,
     program::{postrider, run},
     setup::Setup,
 };
+use serde_json::Value;
+use time::{OffsetDateTime, macros::datetime};
 
 const ADA: &str = "ada@example.net";
 const BOB: &str = "Bob@example.net";

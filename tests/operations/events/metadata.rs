@@ -6,23 +6,13 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        EraseMessagesRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
-        operator_service_client::OperatorServiceClient,
-    },
-    server::sql_intake,
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    EraseMessagesRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
+    operator_service_client::OperatorServiceClient,
 };
-use serde_json::{Value, json};
-use uuid::Uuid;
-
-use super::{
-    reports::{command, setup},
-    stream::{next, open, read},
-    webhooks::{answer, posting_to, queued, with_webhook},
-};
-use crate::support::{
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     events::reports::{delays, record},
@@ -33,6 +23,14 @@ use crate::support::{
     program::run,
     setup::Setup,
     smtp_client::SmtpClient,
+};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::{
+    reports::{command, setup},
+    stream::{next, open, read},
+    webhooks::{answer, posting_to, queued, with_webhook},
 };
 
 const ADA: &str = "ada@example.net";

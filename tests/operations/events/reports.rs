@@ -1,8 +1,7 @@
 //! Settings, commands and the removal of events, for the tests of streams and webhooks.
 
+use postrider_test_support::{postgres::Database, program::postrider, setup::Setup};
 use tokio::process::Command;
-
-use crate::support::{postgres::Database, program::postrider, setup::Setup};
 
 /// Settings with a provider that is never called, since each message is scheduled for tomorrow.
 pub fn setup() -> Setup {

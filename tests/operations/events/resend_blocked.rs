@@ -2,23 +2,17 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::KeyHash,
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
-        message::EmailAddress,
-    },
-    proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient},
-    provider::health::{
-        ProviderMode,
-        demotion::{Demotion, DemotionReason, DemotionScope},
-    },
+use postrider_config::KeyHash;
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
+    message::EmailAddress,
 };
-use serde_json::json;
-use time::OffsetDateTime;
-
-use super::{reports::command, stream::read, webhooks::with_webhook};
-use crate::support::{
+use postrider_health::{
+    ProviderMode,
+    demotion::{Demotion, DemotionReason, DemotionScope},
+};
+use postrider_proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     events::reports::{delays, of_client, record},
@@ -28,6 +22,10 @@ use crate::support::{
     providers::{brevo, resend, sendgrid},
     setup::Setup,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+
+use super::{reports::command, stream::read, webhooks::with_webhook};
 
 async fn accepting_peer() -> HttpPeer {
     HttpPeer::start(&[Behaviour::Answer(response(200, "Content-Type: application/json\r\n", r#"{"id": "1"}"#))]).await

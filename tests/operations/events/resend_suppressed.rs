@@ -1,17 +1,15 @@
 //! The event `email.suppressed` of a webhook in Resend's format.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{AddSuppressionRequest, Status, operator_service_client::OperatorServiceClient},
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{AddSuppressionRequest, Status, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{
+    http_peer::HttpPeer, postgres::Database, process::Process, setup::Setup, smtp_client::SmtpClient,
 };
 use serde_json::{Value, json};
 
 use super::{
     suppression::email,
     webhooks::{answer, queued, with_webhook},
-};
-use crate::support::{
-    http_peer::HttpPeer, postgres::Database, process::Process, setup::Setup, smtp_client::SmtpClient,
 };
 
 const GONE: &str = "gone@example.net";

@@ -1,12 +1,9 @@
 //! The events of the test providers, as a user of `postrider dev` sees them.
 
-use postrider::{
-    devtools::sandbox::events::{EventEndpoint, random_secret},
-    primitives::webhook_secret::WebhookSecret,
-    proto::v1::{BounceReason, DeliveryEventKind, GetStatusResponse, ProviderMode, Status},
-};
-
-use crate::support::{
+use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
+use postrider_primitives::webhook_secret::WebhookSecret;
+use postrider_proto::v1::{BounceReason, DeliveryEventKind, GetStatusResponse, ProviderMode, Status};
+use postrider_test_support::{
     caller::{Caller, email_to, until},
     dev::Dev,
     http_peer::{Behaviour, HttpPeer, response},

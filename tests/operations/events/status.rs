@@ -6,27 +6,16 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use postrider::{
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
-        message::ClientId,
-    },
-    proto::v1::{
-        ListFailedWebhooksRequest, Priority, RecipientState, SendEmailRequest, SetLaneModeRequest, Status,
-        StatusEventKind, StreamEventsRequest, StreamedEvent, operator_service_client::OperatorServiceClient,
-    },
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause},
+    message::ClientId,
 };
-use serde_json::{Value, json};
-use tokio::time::timeout;
-
-use super::{
-    reports::{command, setup},
-    stream::{Events, next, open, read, read_all, reason},
-    suppression::{email, suppress},
-    webhooks::{answer, id_of, posting_to, queued, with_webhook},
+use postrider_proto::v1::{
+    ListFailedWebhooksRequest, Priority, RecipientState, SendEmailRequest, SetLaneModeRequest, Status, StatusEventKind,
+    StreamEventsRequest, StreamedEvent, operator_service_client::OperatorServiceClient,
 };
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, PATIENCE, email_to, emails, until},
     documents::blocks,
@@ -37,6 +26,15 @@ use crate::support::{
     process::Process,
     program::{run, run_with_input},
     setup::Setup,
+};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::{
+    reports::{command, setup},
+    stream::{Events, next, open, read, read_all, reason},
+    suppression::{email, suppress},
+    webhooks::{answer, id_of, posting_to, queued, with_webhook},
 };
 
 fn asking(cursor: &str) -> StreamEventsRequest {

@@ -3,14 +3,22 @@
 use std::{process::Stdio, time::Instant};
 
 use futures_util::future::join_all;
-use postrider::{
-    config::Suppression,
-    devtools::sandbox::postgres::Mode,
-    proto::v1::{
-        DeliveryEventKind, StreamEventsRequest, StreamEventsResponse, StreamedEvent,
-        email_service_client::EmailServiceClient,
-    },
-    store::EventRecorder,
+use postrider_config::Suppression;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_proto::v1::{
+    DeliveryEventKind, StreamEventsRequest, StreamEventsResponse, StreamedEvent,
+    email_service_client::EmailServiceClient,
+};
+use postrider_store::EventRecorder;
+use postrider_test_support::{
+    app::TestApp,
+    caller::{PATIENCE, until},
+    events::reports::{delays, message, of_client, record},
+    own_server::own_server,
+    postgres::Database,
+    process::Process,
+    program::run,
+    web::WebPort,
 };
 use serde_json::Value;
 use tokio::{
@@ -22,16 +30,6 @@ use tonic::{Status, Streaming, transport::Endpoint};
 use tonic_types::StatusExt as _;
 
 use super::reports::{command, remove, setup};
-use crate::support::{
-    app::TestApp,
-    caller::{PATIENCE, until},
-    events::reports::{delays, message, of_client, record},
-    own_server::own_server,
-    postgres::Database,
-    process::Process,
-    program::run,
-    web::WebPort,
-};
 
 pub(super) type Events = Streaming<StreamEventsResponse>;
 

@@ -1,16 +1,14 @@
 //! Which addresses a process remembers as undelivered. Time passes by moving the stored times back.
 
-use postrider::{
-    config::Settings,
-    email::{delivery::EventCause, message::EmailAddress},
-    provider::health::undelivered::{MAX_ADDRESSES, UndeliveredAddresses, UndeliveredEmail},
-    store::{ErasureMode, UndeliveredReader},
-};
+use postrider_config::Settings;
+use postrider_email::{delivery::EventCause, message::EmailAddress};
+use postrider_health::undelivered::{MAX_ADDRESSES, UndeliveredAddresses, UndeliveredEmail};
+use postrider_store::{ErasureMode, UndeliveredReader};
+use postrider_test_support::{events::signing::SECRET, setup::Setup, statements::StatementCounter};
 use time::{Duration, OffsetDateTime};
 use uuid::Uuid;
 
 use super::demotion_check::East;
-use crate::support::{events::signing::SECRET, setup::Setup, statements::StatementCounter};
 
 /// A process for which the deliveries of `east` are watched, and those of `west` are not.
 struct Reading {

@@ -2,20 +2,15 @@
 
 use std::time::Duration;
 
-use postrider::{
-    devtools::sandbox::{
-        events::{EventEndpoint, random_secret},
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    email::{delivery::OutcomeClass, message::MessageId},
-    proto::v1::Status,
-    store::ReportCheck,
+use postrider_devtools::sandbox::{
+    events::{EventEndpoint, random_secret},
+    http::{HttpOptions, HttpServer},
+    smtp::{SmtpOptions, SmtpServer},
 };
-use serde_json::json;
-
-use super::demotion_check::East;
-use crate::support::{
+use postrider_email::{delivery::OutcomeClass, message::MessageId};
+use postrider_proto::v1::Status;
+use postrider_store::ReportCheck;
+use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
@@ -23,6 +18,9 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::json;
+
+use super::demotion_check::East;
 
 const HOUR: Duration = Duration::from_secs(3600);
 

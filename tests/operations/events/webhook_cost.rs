@@ -2,17 +2,11 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::Pooling,
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    email::message::ClientId,
-    store::WebhookSelection,
-};
-use secrecy::ExposeSecret as _;
-use serde_json::json;
-
-use super::webhooks::{answer, queued, with_webhook};
-use crate::support::{
+use postrider_config::Pooling;
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_email::message::ClientId;
+use postrider_store::WebhookSelection;
+use postrider_test_support::{
     caller::emails,
     events::reports::{delays, record},
     http_peer::HttpPeer,
@@ -25,6 +19,10 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use secrecy::ExposeSecret as _;
+use serde_json::json;
+
+use super::webhooks::{answer, queued, with_webhook};
 
 const EMAILS: usize = 20;
 

@@ -8,20 +8,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-use postrider::{
-    config::{self, KeyHash, Pooling},
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEventKind},
-        message::ClientId,
-    },
-    proto::v1::{ListFailedWebhooksRequest, operator_service_client::OperatorServiceClient},
-    store::{EventBody, WebhookOutcome, WebhookSelection},
+use postrider_config::{self as config, KeyHash, Pooling};
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEventKind},
+    message::ClientId,
 };
-use serde_json::{Value, json};
-use tokio::process::Command;
-
-use super::reports::{command, remove, setup};
-use crate::support::{
+use postrider_proto::v1::{ListFailedWebhooksRequest, operator_service_client::OperatorServiceClient};
+use postrider_store::{EventBody, WebhookOutcome, WebhookSelection};
+use postrider_test_support::{
     app::TestApp,
     caller::until,
     certificates::certificates,
@@ -37,6 +31,10 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::reports::{command, remove, setup};
 
 const SECRET: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25zIHRvZGF5Li4u";
 const PREVIOUS: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25lZCBiZWZvcmUu";
@@ -385,7 +383,7 @@ async fn resends_format_is_posted_as_documented() {
     assert_eq!(request.json(), expected);
     let [event, time, signature] =
         ["svix-id", "svix-timestamp", "svix-signature"].map(|it| request.header(it).unwrap());
-    assert!(postrider::primitives::webhook_secret::WebhookSecret::parse(SECRET).unwrap().verifies(
+    assert!(postrider_primitives::webhook_secret::WebhookSecret::parse(SECRET).unwrap().verifies(
         signature,
         event,
         time.parse().unwrap(),

@@ -1,13 +1,11 @@
 //! What an operator sees of a partly sent email, and can do about it.
 
-use postrider::{
-    config::Retention,
-    proto::v1::{Mailbox, Status},
-    store::RetentionJob,
-};
+use postrider_config::Retention;
+use postrider_proto::v1::{Mailbox, Status};
+use postrider_store::RetentionJob;
+use postrider_test_support::problems::{commands, listed, not_listed};
 
 use super::{ACCESS_DENIED, ARCHIVE, Further, GREYLISTED, INVOICES, Kind, Shop, customer, invoice};
-use crate::support::problems::{commands, listed, not_listed};
 
 async fn shop() -> Shop {
     Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await

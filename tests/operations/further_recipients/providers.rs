@@ -3,15 +3,15 @@
 use std::sync::{Arc, Mutex};
 
 use axum::{Json, Router, routing::post};
-use postrider::devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_test_support::{
+    setup::Setup,
+    smtp_peer::{Script, SmtpPeer},
+};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::CUSTOMERS;
-use crate::support::{
-    setup::Setup,
-    smtp_peer::{Script, SmtpPeer},
-};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

@@ -1,27 +1,23 @@
 //! A service that sends invoices, and what its operator can see and do.
 
-use postrider::{
-    config::KeyHash,
-    email::delivery::DeliveryEventKind,
-    proto::v1::{Mailbox, RecipientState, SendEmailRequest},
+use postrider_config::KeyHash;
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_proto::v1::{Mailbox, RecipientState, SendEmailRequest};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{email_to, until},
+    events::reports::{event, record},
+    problems::problems,
+    program::{CommandOutput, run},
+    setup::Setup,
+    visitor::Visitor,
 };
 
 use super::{
     ARCHIVE, CUSTOMERS, Further,
     providers::{Kind, Provider},
 };
-use crate::{
-    operations::events::reports::command,
-    support::{
-        app::TestApp,
-        caller::{email_to, until},
-        events::reports::{event, record},
-        problems::problems,
-        program::{CommandOutput, run},
-        setup::Setup,
-        visitor::Visitor,
-    },
-};
+use crate::events::reports::command;
 
 pub struct Shop {
     pub app: TestApp,

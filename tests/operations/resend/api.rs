@@ -1,16 +1,16 @@
 //! `ResendMessage`.
 
 use futures_util::future::join_all;
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     Attachment, EraseMessagesRequest, GetMessageRequest, MessageFilter, MessageIds, MessageSelection, Priority,
     ResendMessageRequest, RetryMessagesRequest, SendEmailRequest, Status, message_selection::Selection,
 };
+use postrider_test_support::caller::{email_to, until};
 use time::{OffsetDateTime, format_description::well_known::Rfc2822};
 
 use super::{
     ADA, BOB, HIDDEN, OTHER, System, again, assert_refused, described, headers, operator, resend, to_three, with_key,
 };
-use crate::support::caller::{email_to, until};
 
 pub(super) fn in_an_hour() -> Option<prost_types::Timestamp> {
     Some(prost_types::Timestamp { seconds: OffsetDateTime::now_utc().unix_timestamp() + 3_600, nanos: 0 })

@@ -1,25 +1,23 @@
 //! `ResendMessages`, `postrider resend` with filters, and the rule that a recipient gets one such copy at most.
 
 use futures_util::future::join_all;
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ProviderMode, ResendMessageRequest,
-        ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
-    },
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ProviderMode, ResendMessageRequest,
+    ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
+};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{email_to, emails, until},
+    setup::Setup,
+    slow_provider::{Protocol, SlowProvider},
+    smtp_client::SmtpClient,
 };
 use serde_json::Value;
 
 use super::{
     ADA, BOB, HIDDEN, OTHER, System, again, api::in_an_hour, assert_refused, cli::run_as, described, headers, operator,
     resend, to_three, with_key,
-};
-use crate::support::{
-    app::TestApp,
-    caller::{email_to, emails, until},
-    setup::Setup,
-    slow_provider::{Protocol, SlowProvider},
-    smtp_client::SmtpClient,
 };
 
 const HAS_A_COPY: &str = "RESEND_REFUSED: a recipient has a copy already";

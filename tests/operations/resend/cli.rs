@@ -1,13 +1,13 @@
 //! `postrider resend`, and `status` and `watch` with the key of an operator.
 
-use serde_json::{Value, json};
-
-use super::{ADA, OTHER, System};
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     program::{CommandOutput, postrider, run},
 };
+use serde_json::{Value, json};
+
+use super::{ADA, OTHER, System};
 
 pub(super) async fn run_as(app: &TestApp, key: &str, line: &str) -> CommandOutput {
     run(postrider(line.split(' ').chain(["--address", app.url(), "--api-key", key, "--timeout", "120"]))).await

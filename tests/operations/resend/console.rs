@@ -1,12 +1,12 @@
 //! The page `resend`, and what the scope `support` may do in the console.
 
-use postrider::proto::v1::Status;
-
-use super::{ADA, BOB, OTHER, System, to_three};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::email_to,
     visitor::{Answer, Visitor},
 };
+
+use super::{ADA, BOB, OTHER, System, to_three};
 
 fn copy_of(answer: &Answer) -> &str {
     answer.header("location").strip_prefix("message?id=").unwrap_or_else(|| panic!("{}", answer.text()))

@@ -7,18 +7,15 @@ mod console;
 mod submitted;
 mod timing;
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        AddSuppressionRequest, Mailbox, ResendMessageRequest, ResendMessageResponse, SendEmailRequest, Status,
-        operator_service_client::OperatorServiceClient,
-    },
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    AddSuppressionRequest, Mailbox, ResendMessageRequest, ResendMessageResponse, SendEmailRequest, Status,
+    operator_service_client::OperatorServiceClient,
 };
+use postrider_test_support::{app::TestApp, caller::email_to, setup::Setup};
 use tonic::{Request, transport::Channel};
 use tonic_types::StatusExt as _;
-
-use crate::support::{app::TestApp, caller::email_to, setup::Setup};
 
 const ADA: &str = "ada@example.org";
 const BOB: &str = "bob@example.org";

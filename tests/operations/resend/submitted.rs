@@ -1,7 +1,8 @@
 //! Copies of emails that were submitted by SMTP.
 
+use postrider_test_support::smtp_client::SmtpClient;
+
 use super::{ADA, BOB, HIDDEN, OTHER, System, again, headers, resend};
-use crate::support::smtp_client::SmtpClient;
 
 const HEAD: &str = "DKIM-Signature: v=1; d=shop.example; h=from:to:date:message-id; b=AA==\r\n\
     From: billing@shop.example\r\nTo: ada@example.org\r\nCc: Bob <bob@example.org>\r\nSubject: Invoice\r\n\

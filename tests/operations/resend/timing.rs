@@ -2,16 +2,16 @@
 
 use std::time::SystemTime;
 
-use postrider::{
-    email::delivery::DeliveryEventKind,
-    proto::v1::{MessageFilter, ProviderMode, ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, Status},
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_proto::v1::{
+    MessageFilter, ProviderMode, ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, Status,
 };
-
-use super::{ADA, BOB, HIDDEN, OTHER, System, again, operator, resend, to_three};
-use crate::support::{
+use postrider_test_support::{
     caller::{email_to, until},
     events::reports::{event, record},
 };
+
+use super::{ADA, BOB, HIDDEN, OTHER, System, again, operator, resend, to_three};
 
 async fn report(system: &System, id: &str, kind: DeliveryEventKind, address: &str) {
     record(&system.app.database, vec![event(id.parse().unwrap(), "relay", kind, address)]).await;

@@ -1,7 +1,8 @@
 //! The example in Go. A second program follows its message by a stream.
 
+use postrider_test_support::installed::{GO, installed};
+
 use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, path_with_postrider, run_with};
-use crate::support::installed::{GO, installed};
 
 #[tokio::test]
 #[ignore = "needs go"]

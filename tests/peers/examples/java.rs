@@ -3,15 +3,24 @@
 use std::{cell::Cell, fs, net::SocketAddr};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use postrider::{
-    devtools::sandbox::{
-        http::{Fault, HttpOptions, HttpServer},
-        inbox::Inbox,
-        postgres::Postgres,
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    proto::v1::Status,
-    server::sql_intake,
+use postrider_devtools::sandbox::{
+    http::{Fault, HttpOptions, HttpServer},
+    inbox::Inbox,
+    postgres::Postgres,
+    smtp::{SmtpOptions, SmtpServer},
+};
+use postrider_proto::v1::Status;
+use postrider_server::sql_intake;
+use postrider_test_support::{
+    caller::{PATIENCE, until},
+    dev::Dev,
+    documents::{blocks, read},
+    own_server::own_server,
+    port::ReservedPort,
+    postgres::Database,
+    process::Process,
+    program::{postrider, run, terminate},
+    setup::Setup,
 };
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
@@ -20,20 +29,7 @@ use tempfile::NamedTempFile;
 use tokio::process::{Child, Command};
 
 use super::{Example, KEY, OtherHost, Service, invoice_with_archive, path_with_postrider, rendered_pdf};
-use crate::{
-    monitoring::collector::{self, Received, attribute},
-    support::{
-        caller::{PATIENCE, until},
-        dev::Dev,
-        documents::{blocks, read},
-        own_server::own_server,
-        port::ReservedPort,
-        postgres::Database,
-        process::Process,
-        program::{postrider, run, terminate},
-        setup::Setup,
-    },
-};
+use crate::monitoring::collector::{self, Received, attribute};
 
 const README: &str = "deploy/examples/java/README.md";
 const PDF: &[u8] = b"%PDF-1.7\n";

@@ -1,7 +1,8 @@
 //! The example in Node.js, and its tests, which `docs/develop.md` shows.
 
+use postrider_test_support::program::run;
+
 use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, path_with_postrider, run_with};
-use crate::support::program::run;
 
 #[tokio::test]
 #[ignore = "needs node"]

@@ -5,10 +5,10 @@
 
 use std::{env, fs};
 
+use postrider_test_support::documents::read;
 use tokio::process::Command;
 
 use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, run_with};
-use crate::support::documents::read;
 
 const TARGET: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/..");
 
@@ -65,16 +65,17 @@ fn in_our_target(command: &mut Command) -> &mut Command {
     command
 }
 
-/// Adds Postrider's manifest to the workspace of the example, so that Cargo selects the same versions, features and
-/// profile. Postrider itself is not compiled.
+/// Adds `tests/base` to the workspace of the example, so that Cargo selects the same versions, features and profile.
+/// That crate itself is not compiled.
 fn share_dependencies(example: &Example) {
-    example.add("Cargo.lock", "Cargo.lock");
-    for file in ["Cargo.toml", "build.rs", "src/lib.rs", "src/main.rs", "tests/main.rs"] {
-        example.add(file, format!("postrider/{file}"));
+    for file in ["Cargo.lock", "tests/base/Cargo.toml", "src/proto/Cargo.toml"] {
+        example.add(file, file);
     }
-    let (manifest, ours) = (example.folder.join("Cargo.toml"), read("Cargo.toml"));
-    let profiles = &ours[ours.find("[profile.").expect("the profiles are last")..];
-    let members = "members = [\"postrider\"]\ndefault-members = [\".\", \"postrider\"]\n";
+    let manifest = example.folder.join("Cargo.toml");
+    let ours = read("Cargo.toml");
+    let package = &ours[..ours.find("[workspace]").expect("it follows the fields of all packages")];
+    let shared = &ours[ours.find("[workspace.dependencies]").expect("the shared tables are last")..];
+    let members = "members = [\"tests/base\"]\ndefault-members = [\".\", \"tests/base\"]\n";
     // Its last line is `[workspace]`.
-    fs::write(&manifest, format!("{}{members}{profiles}", read(&manifest))).expect("it is written");
+    fs::write(&manifest, format!("{}{members}{package}{shared}", read(&manifest))).expect("it is written");
 }

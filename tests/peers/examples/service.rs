@@ -8,7 +8,12 @@ use std::{
     },
 };
 
-use postrider::{config::KeyHash, devtools::sandbox::http::HttpServer};
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::http::HttpServer;
+use postrider_test_support::{
+    program::{Program, Workspace},
+    web::Metrics,
+};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use sqlx::PgPool;
 use tokio::{
@@ -19,10 +24,6 @@ use tokio::{
 use tokio_util::task::AbortOnDropHandle;
 
 use super::gateway;
-use crate::support::{
-    program::{Program, Workspace},
-    web::Metrics,
-};
 
 pub(super) const KEY: &str = "the-key-of-billing";
 

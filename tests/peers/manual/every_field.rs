@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use postrider::proto::DESCRIPTORS;
+use postrider_proto::DESCRIPTORS;
+use postrider_test_support::documents::blocks;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 use serde_json::Value;
-
-use crate::support::documents::blocks;
 
 #[test]
 fn the_request_has_every_field_of_the_proto() {

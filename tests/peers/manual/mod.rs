@@ -6,16 +6,16 @@ mod every_field;
 mod reader;
 mod receivers;
 
-use serde_json::{Value, json};
-
-use self::reader::Reader;
-use crate::support::{
+use postrider_test_support::{
     dev::Dev,
     documents::{all_blocks, blocks, read},
     http_peer::{Behaviour, HttpPeer, response},
     json_caller::{JsonAnswer, client_builder},
     program::terminate,
 };
+use serde_json::{Value, json};
+
+use self::reader::Reader;
 
 /// The last page ends with a request that lets a provider fail.
 const PAGES: [&str; 5] = ["README.md", "docs/sending.md", "docs/smtp.md", "docs/sql.md", "docs/develop.md"];

@@ -2,14 +2,14 @@
 
 use std::{env, fs};
 
+use postrider_test_support::{
+    caller::until, dev::Dev, installed::installed, json_caller::client_builder, program::run_with_input,
+};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::{assert_shows, word_after};
-use crate::{
-    peers::foreign,
-    support::{caller::until, dev::Dev, installed::installed, json_caller::client_builder, program::run_with_input},
-};
+use crate::peers::foreign;
 
 /// What a reader of the manual has at hand.
 pub(super) struct Reader<'a> {

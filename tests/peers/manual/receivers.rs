@@ -1,6 +1,14 @@
 //! The receivers of webhooks that `docs/events.md` links to.
 
-use postrider::primitives::webhook_secret::WebhookSecret;
+use postrider_primitives::webhook_secret::WebhookSecret;
+use postrider_test_support::{
+    caller::PATIENCE,
+    documents::{blocks, read},
+    http_peer::Received,
+    installed::PYTHON,
+    json_caller::client_builder,
+    program::run,
+};
 use serde_json::Value;
 use time::OffsetDateTime;
 use tokio::{
@@ -9,17 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{
-    peers::foreign,
-    support::{
-        caller::PATIENCE,
-        documents::{blocks, read},
-        http_peer::Received,
-        installed::PYTHON,
-        json_caller::client_builder,
-        program::run,
-    },
-};
+use crate::peers::foreign;
 
 const PAGE: &str = "docs/events.md";
 const HEADERS: [&str; 3] = ["webhook-id", "webhook-timestamp", "webhook-signature"];

@@ -6,6 +6,10 @@
 use std::path::PathBuf;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
+use postrider_test_support::{
+    installed::{GO, PYTHON, installed, repository},
+    program::{Program, run, run_with_input},
+};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -18,13 +22,7 @@ use super::{
     Folder, HTML, KEY, ONLY_THE_RELAY, RECIPIENTS, SENDER, SUBJECT, Security, TEXT, arrived, content, eml, pdf, port,
     relay, settings,
 };
-use crate::{
-    peers::gateway,
-    support::{
-        installed::{GO, PYTHON, installed, repository},
-        program::{Program, run, run_with_input},
-    },
-};
+use crate::peers::gateway;
 
 pub(super) const BOTH: &[Security] = &[Security::StartTls, Security::Implicit];
 

@@ -6,11 +6,9 @@ use std::{process::Stdio, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders};
-use postrider::{config::KeyHash, devtools::sandbox::smtp::SmtpServer};
-use serde_json::{Map, Value, json};
-
-use super::{Folder, KEY, arrived, relay};
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_test_support::{
     app::TestApp,
     http_peer::{Behaviour, HttpPeer, Received},
     installed::{PYTHON, installed, repository},
@@ -22,6 +20,9 @@ use crate::support::{
     smtp_client::SmtpClient,
     token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };
+use serde_json::{Map, Value, json};
+
+use super::{Folder, KEY, arrived, relay};
 
 const RECIPIENT: &str = "ada@example.com";
 

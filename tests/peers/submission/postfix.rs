@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
-use postrider::devtools::sandbox::postgres::Mode;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_test_support::{
+    own_server::own_server,
+    postfix::Postfix,
+    postgres::Database,
+    program::{Workspace, run},
+};
 
 use super::{
     Folder, KEY, ONLY_THE_RELAY, RECIPIENTS, Security, arrived,
     clients::{BOTH, curl, sends},
     eml, port, relay,
-};
-use crate::support::{
-    own_server::own_server,
-    postfix::Postfix,
-    postgres::Database,
-    program::{Workspace, run},
 };
 
 #[tokio::test]

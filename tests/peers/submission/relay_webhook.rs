@@ -2,13 +2,7 @@
 
 use std::net::SocketAddr;
 
-use serde_json::json;
-
-use super::{
-    Folder,
-    resets::{LINK, marking_recipe, run_django},
-};
-use crate::support::{
+use postrider_test_support::{
     caller::until,
     documents::blocks,
     events::{
@@ -20,6 +14,12 @@ use crate::support::{
     process::Process,
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
+};
+use serde_json::json;
+
+use super::{
+    Folder,
+    resets::{LINK, marking_recipe, run_django},
 };
 
 const EMAIL_ID: &str = "1vQm2X-4o5NDgrpK7d-8hTz";

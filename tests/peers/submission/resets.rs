@@ -1,15 +1,15 @@
 //! An unchanged Django, whose password resets the operator marks as the manual says. All timers have their defaults.
 
-use postrider::devtools::sandbox::smtp::SmtpServer;
-
-use super::{Folder, KEY, SENDER, Security, arrived, content, port, relay};
-use crate::support::{
+use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_test_support::{
     caller::{PATIENCE, until},
     documents::blocks,
     installed::{PYTHON, repository},
     program::{Program, run},
     smtp_client::SmtpClient,
 };
+
+use super::{Folder, KEY, SENDER, Security, arrived, content, port, relay};
 
 const HELP_DESK_KEY: &str = "postrider_0d6e1b7c3f9a4852b6c0e4d8a2f71935";
 pub(super) const LINK: &str = "http://shop.example/reset/";

@@ -1,15 +1,15 @@
 //! Signatures of the client verify at the provider, under Postrider's own DKIM signature.
 
-use postrider::devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_test_support::{
+    dkim::Keys,
+    installed::installed,
+    program::{Program, run, run_with_input},
+};
 
 use super::{
     Folder, KEY, ONLY_THE_RELAY, RECIPIENTS, SENDER, Security, arrived, clients::curl, content, eml, port, relay,
     settings,
-};
-use crate::support::{
-    dkim::Keys,
-    installed::installed,
-    program::{Program, run, run_with_input},
 };
 
 #[tokio::test]

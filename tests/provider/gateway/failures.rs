@@ -1,7 +1,8 @@
 //! Outcomes without a response.
 
+use postrider_test_support::port::ReservedPort;
+
 use super::*;
-use crate::support::port::ReservedPort;
 
 #[tokio::test]
 async fn trickling_headers_are_ended_by_the_timeout() {

@@ -1,12 +1,12 @@
 //! Basic authentication, access tokens and client certificates.
 
-use postrider::config::Pem;
-
-use super::*;
-use crate::support::{
+use postrider_config::Pem;
+use postrider_test_support::{
     certificates::TestCa,
     token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };
+
+use super::*;
 
 #[tokio::test]
 async fn a_username_and_a_password_are_sent_as_basic_authentication() {

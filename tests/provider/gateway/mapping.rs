@@ -66,7 +66,7 @@ async fn a_request_has_the_mapped_path_headers_and_body_and_only_the_offered_rec
     message.email.tags.clear();
     message.email.to.push(mailbox(Some("Bob"), "bob@example.org"));
     message.email.attachments =
-        vec![crate::support::specimen::attachment("a.pdf", "application/pdf", None, vec![1; 4])];
+        vec![postrider_test_support::specimen::attachment("a.pdf", "application/pdf", None, vec![1; 4])];
     let outcome = provider.send(send_request(message, &[1])).await;
     assert_eq!(outcome.provider_message_id.as_deref(), Some("1"));
 
@@ -99,7 +99,8 @@ async fn a_mistake_in_a_request_sends_nothing_and_leaves_the_email_to_the_next_p
     let mut message = to_ada();
     // The blind copy goes to the sender, whose address is in the request anyway.
     message.email.bcc = vec![message.email.from.clone()];
-    message.email.attachments = vec![crate::support::specimen::attachment("a.pdf", "application/pdf", None, vec![1])];
+    message.email.attachments =
+        vec![postrider_test_support::specimen::attachment("a.pdf", "application/pdf", None, vec![1])];
     let table = [
         ("{body: {from, bcc, attachments}}", "leaves out recipient 1 of 2"),
         ("{body: {from, to, attachments}}", "leaves out recipient 2 of 2"),
@@ -218,7 +219,7 @@ async fn a_mapping_reads_lists_and_texts_but_takes_no_login_page_for_success() {
 
 #[tokio::test]
 async fn a_check_posts_no_email() {
-    use postrider::email::delivery::StepResult::*;
+    use postrider_email::delivery::StepResult::*;
     let check = "def check: {path: \"/account\"};";
     let (get_url, get_account) = ("GET /v1/emails?tenant=7 HTTP/1.1", "GET /account HTTP/1.1");
     let table = [

@@ -1,7 +1,5 @@
 //! The adapter for a mail gateway (kind `http`), against a peer over real HTTP.
 
-#![allow(clippy::unwrap_used, clippy::print_stderr)]
-
 mod answers;
 mod failures;
 mod logins;
@@ -13,20 +11,17 @@ mod tls;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
-        message::{Email, Message, UnknownOutcome},
-    },
-    provider::{HttpApiProvider, Provider, SendRequest, gateway},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
+    message::{Email, Message, UnknownOutcome},
 };
-use tokio::time::Instant;
-
-use crate::support::{
+use postrider_provider::{HttpApiProvider, Provider, SendRequest, gateway};
+use postrider_test_support::{
     http_peer::{Behaviour, HttpPeer, response},
     specimen::{TRACEPARENT, mailbox, message, send_request},
 };
+use tokio::time::Instant;
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 

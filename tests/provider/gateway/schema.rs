@@ -2,8 +2,9 @@
 
 use std::{io::Write, process::Stdio};
 
+use postrider_test_support::installed::PYTHON;
+
 use super::*;
-use crate::support::installed::PYTHON;
 
 #[tokio::test]
 #[ignore = "needs python"]

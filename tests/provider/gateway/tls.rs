@@ -1,7 +1,8 @@
 //! Verification of the gateway's certificate.
 
+use postrider_test_support::certificates::{Pair, TestCa, certificates};
+
 use super::*;
-use crate::support::certificates::{Pair, TestCa, certificates};
 
 async fn outcome_with(certified: &str, trusted: bool) -> Outcome {
     let (ca, config) = certificates(certified);

@@ -2,16 +2,9 @@
 
 use std::{collections::BTreeMap, iter, net::SocketAddr, sync::Arc, time::Duration};
 
-use postrider::{
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    proto::v1::{ProviderCondition, Status},
-};
-use tempfile::NamedTempFile;
-use tokio::net::TcpSocket;
-use tokio_rustls::TlsAcceptor;
-
-use super::{Behaviour, HttpPeer};
-use crate::support::{
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_proto::v1::{ProviderCondition, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{emails, history, until},
     certificates::{Pair, TestCa},
@@ -20,6 +13,11 @@ use crate::support::{
     smtp_peer::{Script, SmtpPeer, say},
     token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer},
 };
+use tempfile::NamedTempFile;
+use tokio::net::TcpSocket;
+use tokio_rustls::TlsAcceptor;
+
+use super::{Behaviour, HttpPeer};
 
 /// The settings of the backups, and a part of the problem that each must be shown with.
 struct Backups {

@@ -1,17 +1,15 @@
 //! The request by which each kind of HTTP API is checked, and what its own responses mean.
 
-use postrider::{
-    config::{ApiService, MailgunRegion},
-    devtools::sandbox::http::{Fault, HttpOptions, HttpServer},
-    email::delivery::Check,
+use postrider_config::{ApiService, MailgunRegion};
+use postrider_devtools::sandbox::http::{Fault, HttpOptions, HttpServer};
+use postrider_email::delivery::Check;
+use postrider_test_support::{
+    checks::{detail, steps},
+    providers::{JSON, KEY, Way, api, brevo, gateway, mailgun, postmark, resend, sendgrid, ses, subject::Subject},
 };
 use serde_json::json;
 
 use super::{Behaviour, HttpPeer, build, health, response};
-use crate::support::{
-    checks::{detail, steps},
-    providers::{JSON, KEY, Way, api, brevo, gateway, mailgun, postmark, resend, sendgrid, ses, subject::Subject},
-};
 
 const MAILGUN_WITH_DOMAIN: Subject = Subject {
     settings: |way: &Way| {

@@ -8,12 +8,14 @@ mod rows;
 use std::time::Duration;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    email::{
-        delivery::Outcome,
-        message::{Message, UnknownOutcome},
-    },
-    provider::Provider,
+use postrider_email::{
+    delivery::Outcome,
+    message::{Message, UnknownOutcome},
+};
+use postrider_provider::Provider;
+use postrider_test_support::{
+    clock::skip_time,
+    providers::{Way, postmark, subject::SUBJECTS},
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -23,10 +25,6 @@ use tokio::{
 
 use self::rows::ROWS;
 use super::{Behaviour, HttpPeer, build, carried_by_all, health, send_request, summary, to_one};
-use crate::support::{
-    clock::skip_time,
-    providers::{Way, postmark, subject::SUBJECTS},
-};
 
 #[tokio::test]
 async fn every_adapter_passes_every_row() {
@@ -146,7 +144,7 @@ async fn send(account: &dyn Provider, unknown_outcome: UnknownOutcome) -> Outcom
 
 /// One line for an outcome that is the same for all recipients.
 fn uniform(outcome: &Outcome) -> String {
-    let verdict = |(_, verdict): &(_, postrider::email::delivery::Verdict)| {
+    let verdict = |(_, verdict): &(_, postrider_email::delivery::Verdict)| {
         format!("{} {} {}", verdict.class.as_str(), verdict.scope.as_str(), verdict.code)
     };
     let mut verdicts: Vec<String> = outcome.verdicts.iter().map(verdict).collect();

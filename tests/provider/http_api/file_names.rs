@@ -2,9 +2,9 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mail_parser::{MessageParser, MimeHeaders};
+use postrider_test_support::{providers::subject::SUBJECTS, specimen::attachment};
 
 use super::{sent, to_one};
-use crate::support::{providers::subject::SUBJECTS, specimen::attachment};
 
 /// The name of the first file of an email, as a mail program reads it.
 fn name_in(email: &[u8]) -> Option<String> {

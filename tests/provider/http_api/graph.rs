@@ -10,20 +10,20 @@ use base64::{
     prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD},
 };
 use mail_parser::{Address, MessageParser};
-use postrider::email::message::mime;
-use serde_json::{Value, json};
-
-use super::{
-    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent, summary, to_one,
-    verdicts::assert_verdicts_for,
-};
-use crate::support::{
+use postrider_email::message::mime;
+use postrider_test_support::{
     providers::{
         JSON, Way,
         graph::{SHARED_TOKEN_URL, SUBJECT, account, error, refusal},
     },
     specimen::mailbox,
     token_server::{MAILBOX, SCOPE},
+};
+use serde_json::{Value, json};
+
+use super::{
+    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent, summary, to_one,
+    verdicts::assert_verdicts_for,
 };
 
 const DENIED: &str = "Access is denied. Check credentials and try again.";

@@ -1,23 +1,21 @@
 //! The adapter for Mailgun: its requests, and the outcomes of responses.
 
 use mail_parser::{MessageParser, MimeHeaders};
-use postrider::{
-    config::{ApiService, MailgunRegion},
-    email::message::{Message, mime},
-};
-
-use super::{
-    Behaviour, HttpPeer, Received, all_recipients, build, carried_by_all, response, send_request, sent, summary,
-    to_one,
-    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
-};
-use crate::support::{
+use postrider_config::{ApiService, MailgunRegion};
+use postrider_email::message::{Message, mime};
+use postrider_test_support::{
     checks::detail,
     providers::{
         JSON, Way, api,
         mailgun::{SUBJECT, refusal},
     },
     specimen::message as everything,
+};
+
+use super::{
+    Behaviour, HttpPeer, Received, all_recipients, build, carried_by_all, response, send_request, sent, summary,
+    to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 
 /// The fields of the form in order, read by a third-party parser.

@@ -8,15 +8,10 @@ mod mandrill;
 mod smtp2go;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::email::message::Message;
-use proptest::{collection::vec, prelude::*, sample::select};
-use serde_json::Value;
-use tokio::runtime::Runtime;
-
-use super::{Behaviour, HttpPeer, Received, build, carried_by_all, health, response, send_request, to_one};
-use crate::support::{
+use postrider_email::message::Message;
+use postrider_test_base::generated;
+use postrider_test_support::{
     checks::steps,
-    generated,
     providers::{
         JSON, Way,
         mappings::{self, email_in},
@@ -24,6 +19,11 @@ use crate::support::{
     },
     specimen::{attachment, mailbox},
 };
+use proptest::{collection::vec, prelude::*, sample::select};
+use serde_json::Value;
+use tokio::runtime::Runtime;
+
+use super::{Behaviour, HttpPeer, Received, build, carried_by_all, health, response, send_request, to_one};
 
 /// An email with every kind of recipient, a small file and an image.
 fn with_every_field() -> Message {

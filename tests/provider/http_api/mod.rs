@@ -1,7 +1,5 @@
 //! The adapters of HTTP APIs, each with a test server that implements the provider's API over real HTTP.
 
-#![allow(clippy::unwrap_used, clippy::print_stderr)]
-
 mod brevo;
 mod broken_backups;
 mod checks;
@@ -27,21 +25,18 @@ mod verdicts;
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, ProviderSignal},
-        message::Message,
-    },
-    provider::{Provider, registry},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, ProviderSignal},
+    message::Message,
 };
-use serde_json::Value;
-
-use crate::support::{
+use postrider_provider::{Provider, registry};
+use postrider_test_support::{
     http_peer::{Behaviour, HttpPeer, Received, response},
     providers::{self, Way, subject::Subject},
     specimen::{mailbox, message, send_request},
 };
+use serde_json::Value;
 
 fn build(settings: &config::Provider) -> Arc<dyn Provider> {
     registry::build("account", settings).expect("valid settings")

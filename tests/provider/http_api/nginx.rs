@@ -1,10 +1,11 @@
 //! A real nginx between the service and the provider, which answers with its own pages when the provider is gone.
 
-use super::{build, carried_by_all, send_request};
-use crate::support::{
+use postrider_test_support::{
     nginx::Nginx,
     providers::{Way, subject::SUBJECTS},
 };
+
+use super::{build, carried_by_all, send_request};
 
 /// The outcome of each adapter, with that path before the provider's own.
 async fn outcomes(nginx: &Nginx, path: &str) -> Vec<String> {

@@ -1,19 +1,17 @@
 //! The setting `from` at every HTTP API.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{
-    config,
-    email::{delivery::OutcomeClass, message::Requirement},
-};
-
-use super::{Behaviour, HttpPeer, Received, all_recipients, build, send_request, summary, to_one};
-use crate::support::{
+use postrider_config as config;
+use postrider_email::{delivery::OutcomeClass, message::Requirement};
+use postrider_test_support::{
     original,
     providers::{
         Way, graph,
         subject::{SUBJECTS, Subject},
     },
 };
+
+use super::{Behaviour, HttpPeer, Received, all_recipients, build, send_request, summary, to_one};
 
 const OFFICE: &str = "office@mailbox.example";
 

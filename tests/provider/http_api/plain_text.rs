@@ -1,13 +1,13 @@
 //! Text that a provider could take for HTML or for a template stays text.
 
-use postrider::email::message::Requirement;
-use serde_json::{Value, json};
-
-use super::{Behaviour, HttpPeer, build, send_request, sent, summary, to_one};
-use crate::support::{
+use postrider_email::message::Requirement;
+use postrider_test_support::{
     original,
     providers::{Way, brevo},
 };
+use serde_json::{Value, json};
+
+use super::{Behaviour, HttpPeer, build, send_request, sent, summary, to_one};
 
 /// The text and the HTML that Brevo gets for an email with these.
 async fn bodies_at_brevo(text: Option<&str>, html: Option<&str>) -> [Value; 2] {

@@ -1,19 +1,19 @@
 //! The adapter for Postmark: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::email::message::EmailHeader;
-use serde_json::json;
-
-use super::{
-    carried_by_all, sent, take, to_one,
-    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
-};
-use crate::support::{
+use postrider_email::message::EmailHeader;
+use postrider_test_support::{
     providers::{
         JSON,
         postmark::{SUBJECT, refusal},
     },
     specimen::{attachment, mailbox},
+};
+use serde_json::json;
+
+use super::{
+    carried_by_all, sent, take, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 
 #[tokio::test]

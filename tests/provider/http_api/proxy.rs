@@ -2,21 +2,13 @@
 
 use std::{fs, sync::Arc, time::Duration};
 
-use postrider::{
-    config::{self, OAuth, ProviderKind, SmtpTls},
-    email::{
-        delivery::{Outcome, OutcomeClass, ProviderSignal},
-        message::{Message, UnknownOutcome},
-    },
-    proto::v1::Status,
+use postrider_config::{self as config, OAuth, ProviderKind, SmtpTls};
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, ProviderSignal},
+    message::{Message, UnknownOutcome},
 };
-use serde_json::json;
-use tempfile::NamedTempFile;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use tokio_rustls::{TlsAcceptor, rustls::ServerConfig};
-
-use super::{Behaviour, HttpPeer, build, response, send_request, summary, to_one};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     aws::{Aws, IDENTITY},
     caller::{email_to, history},
@@ -32,6 +24,12 @@ use crate::support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
 };
+use serde_json::json;
+use tempfile::NamedTempFile;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use tokio_rustls::{TlsAcceptor, rustls::ServerConfig};
+
+use super::{Behaviour, HttpPeer, build, response, send_request, summary, to_one};
 
 /// A CA, and its certificate in a file.
 struct Trust(TestCa, NamedTempFile);

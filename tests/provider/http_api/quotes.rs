@@ -4,24 +4,22 @@
 use std::sync::{Arc, Mutex};
 
 use axum::{Router, body::Bytes, http::StatusCode};
-use postrider::{
-    email::{
-        delivery::ProviderSignal,
-        message::{EmailAddress, Mailbox},
-    },
-    provider::Provider,
+use postrider_email::{
+    delivery::ProviderSignal,
+    message::{EmailAddress, Mailbox},
+};
+use postrider_provider::Provider;
+use postrider_test_base::generated;
+use postrider_test_support::{
+    providers::{Way, subject::SUBJECTS},
+    smtp_peer::{Script, SmtpPeer},
+    specimen::send_request,
 };
 use proptest::{collection::vec, prelude::*, sample::select};
 use serde_json::json;
 use tokio::{net::TcpListener, runtime::Runtime};
 
 use super::{build, to_one};
-use crate::support::{
-    generated,
-    providers::{Way, subject::SUBJECTS},
-    smtp_peer::{Script, SmtpPeer},
-    specimen::send_request,
-};
 
 /// Words with which providers report a fault of our account, quota, rate or sender domain.
 const PHRASES: &[&str] = &[
@@ -164,7 +162,7 @@ fn no_stranger_made_by_machine_changes_what_a_relay_says_about_itself() {
     let script =
         Script::default().answering(move |line| line.starts_with("RCPT").then(|| current.lock().unwrap().clone()));
     let peer = runtime.block_on(SmtpPeer::start(vec![script; 1_000]));
-    let relay = crate::provider::smtp::provider(&crate::provider::smtp::settings(peer.address));
+    let relay = crate::smtp::provider(&crate::smtp::settings(peer.address));
 
     generated::check(300, (strangers(), select(SMTP_REPLIES), ANY_TEXT), |(stranger, (text, expected), noise)| {
         let text = stranger.quoted_in(text);

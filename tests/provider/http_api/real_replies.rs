@@ -17,26 +17,22 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass},
-        message::Message,
-    },
-    provider::{Provider, SendRequest},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass},
+    message::Message,
+};
+use postrider_provider::{Provider, SendRequest};
+use postrider_test_support::{
+    providers::{Way, graph, subject::SUBJECTS},
+    smtp_peer::{Script, SmtpPeer, say},
+    specimen::mailbox,
 };
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Behaviour, HttpPeer, build, health, response, send_request, to_one};
-use crate::{
-    provider::smtp,
-    support::{
-        providers::{Way, graph, subject::SUBJECTS},
-        smtp_peer::{Script, SmtpPeer, say},
-        specimen::mailbox,
-    },
-};
+use crate::smtp;
 
 const KINDS: [&str; 8] = ["brevo", "graph", "mailgun", "postmark", "resend", "sendgrid", "ses", "smtp"];
 

@@ -1,18 +1,18 @@
 //! The adapter for Resend: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use serde_json::json;
-
-use super::{
-    Behaviour, HttpPeer, all_recipients, build, carried_by_all, send_request, sent, take, to_one,
-    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
-};
-use crate::support::{
+use postrider_test_support::{
     providers::{
         JSON, Way,
         resend::{SUBJECT, refusal},
     },
     specimen::attachment,
+};
+use serde_json::json;
+
+use super::{
+    Behaviour, HttpPeer, all_recipients, build, carried_by_all, send_request, sent, take, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 
 #[tokio::test]

@@ -7,20 +7,18 @@
 use std::process::Stdio;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    config::{ApiService, SesAccount},
-    email::message::{EmailHeader, Mailbox, Message},
-};
-use serde_json::{Value, json};
-use tokio::process::Command;
-
-use super::{Behaviour, HttpPeer, Received, mailgun, sent, take};
-use crate::support::{
+use postrider_config::{ApiService, SesAccount};
+use postrider_email::message::{EmailHeader, Mailbox, Message};
+use postrider_test_support::{
     installed::{PYTHON, installed, repository},
     program::{CommandOutput, run, run_with_input},
     providers::{self, KEY, Way, api, brevo, graph, mappings, postmark, resend, sendgrid, ses, subject::Subject},
     specimen::{attachment, mailbox, message},
 };
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::{Behaviour, HttpPeer, Received, mailgun, sent, take};
 
 const NODE_MODULES: &str = "target/peers/npm-providers/node_modules";
 

@@ -1,10 +1,10 @@
 //! Which providers get the header Sender of a request.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::email::message::EmailHeader;
+use postrider_email::message::EmailHeader;
+use postrider_test_support::providers::subject::SUBJECTS;
 
 use super::{sent, to_one};
-use crate::support::providers::subject::SUBJECTS;
 
 #[tokio::test]
 async fn the_header_sender_is_left_out_only_where_it_is_not_taken() {

@@ -1,15 +1,15 @@
 //! A service with a provider of one of these kinds, from `SendEmail` to `GetStatus`.
 
-use postrider::proto::v1::{GetStatusResponse, Mailbox, RecipientState, SendEmailRequest, Status};
-
-use super::{Behaviour, HttpPeer, response};
-use crate::support::{
+use postrider_proto::v1::{GetStatusResponse, Mailbox, RecipientState, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history},
     providers::JSON,
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
 };
+
+use super::{Behaviour, HttpPeer, response};
 
 const ANNA: &str = "anna@example.net";
 const BORIS: &str = "boris@example.net";

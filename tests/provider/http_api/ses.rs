@@ -3,19 +3,10 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    config::{ApiService, SesAccount},
-    email::message::mime,
-    proto::v1::Status,
-};
-use serde_json::json;
-use sha2::{Digest, Sha256};
-
-use super::{
-    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent,
-    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
-};
-use crate::support::{
+use postrider_config::{ApiService, SesAccount};
+use postrider_email::message::mime;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     aws::{Aws, IDENTITY},
     caller::email_to,
     postgres::Database,
@@ -26,6 +17,13 @@ use crate::support::{
     },
     setup::Setup,
     specimen::message as everything,
+};
+use serde_json::json;
+use sha2::{Digest, Sha256};
+
+use super::{
+    Behaviour, HttpPeer, Received, build, carried_by_all, response, send_request, sent,
+    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 
 fn hex(bytes: &[u8]) -> String {

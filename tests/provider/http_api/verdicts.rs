@@ -1,9 +1,9 @@
 //! Checks the outcomes of responses, over real HTTP.
 
-use postrider::email::message::{Message, UnknownOutcome};
+use postrider_email::message::{Message, UnknownOutcome};
+use postrider_test_support::providers::{Way, subject::Subject};
 
 use super::{Behaviour, HttpPeer, all_recipients, build, response, send_request, summary, to_one};
-use crate::support::providers::{Way, subject::Subject};
 
 /// A response (status, headers, body) and the summary of the expected outcome.
 pub type Row<'a> = (u16, &'a str, &'a str, &'a str);

@@ -3,11 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{OutcomeClass, ProviderSignal},
-    provider::{Provider, smtp::SmtpProvider},
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_provider::{Provider, smtp::SmtpProvider};
+use postrider_test_support::caller::until;
 use tokio::{
     sync::Barrier,
     time::{sleep, timeout},
@@ -17,7 +16,6 @@ use super::{
     classes, message, provider, send, settings,
     smtp_peer::{Script, SmtpPeer, say},
 };
-use crate::support::caller::until;
 
 async fn send_burst(relay: &SmtpProvider, count: usize) {
     for outcome in join_all((0..count).map(|_| relay.send(message()))).await {

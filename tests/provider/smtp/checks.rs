@@ -4,11 +4,14 @@ use std::{sync::Arc, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use futures_util::future::join_all;
-use postrider::{
-    config::{SmtpProvider as Settings, SmtpTls},
-    devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
-    email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
-    provider::Provider,
+use postrider_config::{SmtpProvider as Settings, SmtpTls};
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer};
+use postrider_email::delivery::{Check, HealthCause, OutcomeClass, ProviderSignal};
+use postrider_provider::Provider;
+use postrider_test_support::{
+    certificates::TestCa,
+    checks::{detail, steps},
+    small_relay::SmallRelay,
 };
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_rustls::TlsAcceptor;
@@ -17,11 +20,6 @@ use super::{
     message, provider, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
-};
-use crate::support::{
-    certificates::TestCa,
-    checks::{detail, steps},
-    small_relay::SmallRelay,
 };
 
 fn with_login(settings: Settings) -> Settings {

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{OutcomeClass, ProviderSignal},
-    provider::Provider,
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_provider::Provider;
 use tokio::time::Instant;
 
 use super::{

@@ -3,11 +3,9 @@
 use std::{os::unix::fs::PermissionsExt, path::PathBuf, sync::Arc};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::{
-    config::{SmtpAuth, SmtpProvider as Settings, SmtpTls},
-    email::delivery::{OutcomeClass, ProviderName, ProviderSignal},
-    provider::{Provider, smtp::SmtpProvider},
-};
+use postrider_config::{SmtpAuth, SmtpProvider as Settings, SmtpTls};
+use postrider_email::delivery::{OutcomeClass, ProviderName, ProviderSignal};
+use postrider_provider::{Provider, smtp::SmtpProvider};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use rustls::server::WebPkiClientVerifier;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};

@@ -1,24 +1,22 @@
 //! MIME emails: their form by the server's extensions, and their envelope.
 
-use postrider::{
-    email::{
-        delivery::OutcomeClass,
-        message::{
-            EmailAddress, Message,
-            Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers},
-        },
+use postrider_email::{
+    delivery::OutcomeClass,
+    message::{
+        EmailAddress, Message,
+        Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers},
     },
-    provider::Provider as _,
+};
+use postrider_provider::Provider as _;
+use postrider_test_support::{
+    original::{self, MAIL_FROM},
+    specimen::send_request,
 };
 
 use super::{
     classes, provider, send, settings,
     signing::unstuffed,
     smtp_peer::{Script, SmtpPeer, say},
-};
-use crate::support::{
-    original::{self, MAIL_FROM},
-    specimen::send_request,
 };
 
 /// A server that offers these extensions on its first connection.

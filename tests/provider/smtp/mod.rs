@@ -23,18 +23,15 @@ mod smuggling;
 mod tokens;
 mod verdicts;
 
-use crate::support::smtp_peer;
-
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass, ProviderName},
-        message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex},
-    },
-    provider::{Provider, SendRequest, smtp::SmtpProvider},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, ProviderName},
+    message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex},
 };
+use postrider_provider::{Provider, SendRequest, smtp::SmtpProvider};
+use postrider_test_support::smtp_peer;
 use secrecy::SecretString;
 use time::OffsetDateTime;
 use tokio::time::Instant;

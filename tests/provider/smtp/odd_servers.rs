@@ -1,6 +1,7 @@
 //! Working servers with unusual behaviour: emails are sent through them all the same.
 
-use postrider::{email::delivery::OutcomeClass, provider::Provider};
+use postrider_email::delivery::OutcomeClass;
+use postrider_provider::Provider;
 
 use super::{
     impatient, message, message_to, provider, send, settings,

@@ -1,17 +1,15 @@
 //! The adapter with aiosmtpd, a third-party server.
 
-use postrider::{
-    config::{SmtpAuth, SmtpProvider as Settings, SmtpTls},
-    email::{
-        delivery::{OutcomeClass, ProviderName},
-        message::mime,
-    },
-    provider::{Provider, smtp::SmtpProvider},
+use postrider_config::{SmtpAuth, SmtpProvider as Settings, SmtpTls};
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName},
+    message::mime,
 };
+use postrider_provider::{Provider, smtp::SmtpProvider};
+use postrider_test_support::aiosmtpd::{Aiosmtpd, CREDENTIALS};
 use secrecy::SecretString;
 
 use super::{classes, message, message_to, settings, verdict};
-use crate::support::aiosmtpd::{Aiosmtpd, CREDENTIALS};
 
 #[tokio::test]
 #[ignore = "needs python"]

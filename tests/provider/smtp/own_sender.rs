@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    config::{self, ProviderKind},
-    email::{
-        delivery::{OutcomeClass, StepResult},
-        message::Requirement,
-    },
-    provider::{Provider, registry},
+use postrider_config::{self as config, ProviderKind};
+use postrider_email::{
+    delivery::{OutcomeClass, StepResult},
+    message::Requirement,
 };
+use postrider_provider::{Provider, registry};
+use postrider_test_support::{checks::detail, dkim::Keys, original, specimen::send_request};
 
 use super::{
     message, settings,
@@ -17,7 +16,6 @@ use super::{
     smtp_peer::{Script, SmtpPeer, say},
     verdict,
 };
-use crate::support::{checks::detail, dkim::Keys, original, specimen::send_request};
 
 const OFFICE: &str = "office@mailbox.example";
 
@@ -105,9 +103,9 @@ async fn a_check_fails_only_if_the_relay_refuses_the_address_as_a_sender() {
 #[tokio::test]
 async fn the_header_sender_of_a_request_is_removed() {
     let peer = SmtpPeer::mailbox(OFFICE).await;
-    let mut message = crate::support::specimen::message();
+    let mut message = postrider_test_support::specimen::message();
     let (name, value) = ("Sender".into(), "app@shop.example".into());
-    message.email.headers.push(postrider::email::message::EmailHeader { name, value });
+    message.email.headers.push(postrider_email::message::EmailHeader { name, value });
     let outcome = relay(OFFICE, settings(peer.address)).send(send_request(message, &[0])).await;
     assert_eq!(verdict(&outcome).0, OutcomeClass::Accepted);
     assert!(!String::from_utf8_lossy(&peer.seen().stored[0]).contains("app@shop.example"));

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{Outcome, OutcomeClass, ProviderSignal},
-    provider::{Patience, Provider, SendRequest, smtp::SmtpProvider},
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
+use postrider_provider::{Patience, Provider, SendRequest, smtp::SmtpProvider};
+use postrider_test_support::clock::skip_time;
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -14,7 +13,6 @@ use super::{
     smtp_peer::{Action, Script, ServerLog, SmtpPeer},
     verdict,
 };
-use crate::support::clock::skip_time;
 
 const BEFORE_CONTENT: Duration = Duration::from_secs(30);
 const AFTER_CONTENT: Duration = Duration::from_secs(60);

@@ -1,9 +1,7 @@
 //! Pipelining: which commands are sent together, and which command each reply belongs to.
 
-use postrider::{
-    email::delivery::{OutcomeClass, ProviderSignal},
-    provider::{Provider, smtp::SmtpProvider},
-};
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_provider::{Provider, smtp::SmtpProvider};
 
 use super::{
     classes, impatient, message, message_to, provider, settings,

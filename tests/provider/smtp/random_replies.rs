@@ -10,7 +10,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use postrider::{email::delivery::OutcomeClass, provider::Provider};
+use postrider_email::delivery::OutcomeClass;
+use postrider_provider::Provider;
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     net::{TcpListener, TcpStream},

@@ -1,14 +1,10 @@
 //! The adapter with Debian's postfix: TLS and authentication, refusals, and delivery.
 
-use postrider::{
-    config::{SmtpProvider as Settings, SmtpTls},
-    email::delivery::{OutcomeClass, ProviderSignal},
-    proto::v1::Status,
-    provider::Provider,
-};
-
-use super::{classes, message_from_to, provider, settings, verdict};
-use crate::support::{
+use postrider_config::{SmtpProvider as Settings, SmtpTls};
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_proto::v1::Status;
+use postrider_provider::Provider;
+use postrider_test_support::{
     caller::email_to,
     postfix::Postfix,
     postfix_daemons::{GreylistingPolicy, SaslServer},
@@ -16,6 +12,8 @@ use crate::support::{
     process::Process,
     setup::Setup,
 };
+
+use super::{classes, message_from_to, provider, settings, verdict};
 
 /// Settings for it, over TLS.
 fn secured(postfix: &Postfix) -> Settings {

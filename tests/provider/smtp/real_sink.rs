@@ -1,15 +1,13 @@
 //! The adapter with the faults of smtp-sink: the same cases as with the scripted server, from a third-party server.
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{
-        OutcomeClass::{self, *},
-        ProviderSignal,
-    },
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{
+    OutcomeClass::{self, *},
+    ProviderSignal,
 };
+use postrider_test_support::smtp_sink::SmtpSink;
 
 use super::{impatient, message, message_to, send, settings, verdict};
-use crate::support::smtp_sink::SmtpSink;
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };

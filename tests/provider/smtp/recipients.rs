@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    email::{
-        delivery::{OutcomeClass, ProviderSignal},
-        message::{EmailAddress, mime},
-    },
-    provider::Provider,
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderSignal},
+    message::{EmailAddress, mime},
 };
+use postrider_provider::Provider;
 
 use super::{
     classes, message, message_to, provider, send, settings,

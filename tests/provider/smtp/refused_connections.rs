@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{OutcomeClass, ProviderSignal},
-    provider::Provider,
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_provider::Provider;
+use postrider_test_support::small_relay::SmallRelay;
 use tokio::time::timeout;
 
 use super::{classes, message, provider, settings};
-use crate::support::small_relay::SmallRelay;
 
 const LONG: Duration = Duration::from_secs(60);
 

@@ -2,11 +2,9 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{OutcomeClass, ProviderSignal},
-    provider::{Provider, smtp::SmtpProvider},
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{OutcomeClass, ProviderSignal};
+use postrider_provider::{Provider, smtp::SmtpProvider};
 
 use super::{
     classes, message, message_from_to, message_to, provider, send, settings,

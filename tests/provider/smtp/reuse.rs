@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::OutcomeClass,
-    provider::{Provider, smtp::SmtpProvider},
-};
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::OutcomeClass;
+use postrider_provider::{Provider, smtp::SmtpProvider};
 
 use super::{
     impatient, message, provider, settings,

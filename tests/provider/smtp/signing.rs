@@ -3,17 +3,15 @@
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use bytes::Bytes;
-use postrider::{
-    config::{Dkim, SmtpProvider as Settings, SmtpTls},
-    email::{
-        delivery::{OutcomeClass, ProviderName},
-        message::{Attachment, EmailHeader, Mailbox, Requirement},
-    },
-    provider::{Provider, SendRequest, smtp::SmtpProvider},
+use postrider_config::{Dkim, SmtpProvider as Settings, SmtpTls};
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName},
+    message::{Attachment, EmailHeader, Mailbox, Requirement},
 };
+use postrider_provider::{Provider, SendRequest, smtp::SmtpProvider};
+use postrider_test_support::{dkim::Keys, original, postfix::Postfix, specimen::send_request};
 
 use super::{message_from_to, mime_email::relay_with, provider, settings, smtp_peer::SmtpPeer, verdict};
-use crate::support::{dkim::Keys, original, postfix::Postfix, specimen::send_request};
 
 fn both_hold() -> Vec<(String, bool)> {
     vec![("ed".to_owned(), true), ("rsa".to_owned(), true)]

@@ -5,18 +5,16 @@
 use std::{io, process::Command};
 
 use bytes::Bytes;
-use postrider::{
-    config::{SmtpProvider as Settings, SmtpTls},
-    email::{delivery::OutcomeClass, message::Attachment},
-    provider::{Provider, SendRequest},
-};
+use postrider_config::{SmtpProvider as Settings, SmtpTls};
+use postrider_email::{delivery::OutcomeClass, message::Attachment};
+use postrider_provider::{Provider, SendRequest};
+use postrider_test_support::postfix::Postfix;
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
 };
 
 use super::{message_from_to, provider, settings, verdict};
-use crate::support::postfix::Postfix;
 
 /// Sequences that some servers take for the end of the data.
 const ENDS: [&str; 8] = ["\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r\n.\r", "\r.\r\n", "\n\n.\n\n", "\r\n.\r\n"];
@@ -80,7 +78,7 @@ fn in_attachment(request: &mut SendRequest, payload: String) {
     });
 }
 
-fn email(request: &mut SendRequest) -> &mut postrider::email::message::Email {
+fn email(request: &mut SendRequest) -> &mut postrider_email::message::Email {
     &mut std::sync::Arc::make_mut(&mut request.message).email
 }
 

@@ -3,19 +3,11 @@
 use std::{collections::BTreeMap, iter, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use postrider::{
-    config::{OAuth, SmtpAuth, SmtpProvider as Settings},
-    email::delivery::{Outcome, OutcomeClass, ProviderName, ProviderSignal},
-    proto::v1::Status,
-    provider::{Provider, smtp::SmtpProvider},
-};
-
-use super::{
-    message, settings,
-    smtp_peer::{Script, SmtpPeer, say},
-    verdict,
-};
-use crate::support::{
+use postrider_config::{OAuth, SmtpAuth, SmtpProvider as Settings};
+use postrider_email::delivery::{Outcome, OutcomeClass, ProviderName, ProviderSignal};
+use postrider_proto::v1::Status;
+use postrider_provider::{Provider, smtp::SmtpProvider};
+use postrider_test_support::{
     caller::{email_to, history},
     checks::steps,
     http_peer::{Behaviour, HttpPeer, response},
@@ -23,6 +15,12 @@ use crate::support::{
     process::Process,
     setup::Setup,
     token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer, TokenServerMode},
+};
+
+use super::{
+    message, settings,
+    smtp_peer::{Script, SmtpPeer, say},
+    verdict,
 };
 
 const HOUR: Duration = Duration::from_secs(60 * 60);

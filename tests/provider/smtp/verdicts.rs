@@ -3,16 +3,14 @@
 //! Every row is tested with a server that supports pipelining and with one that does not. Both must have the same
 //! outcome.
 
-use postrider::{
-    config::SmtpProvider as Settings,
-    email::delivery::{
-        Outcome,
-        OutcomeClass::{self, *},
-        OutcomeScope::{self, *},
-        ProviderSignal,
-    },
-    provider::Provider,
+use postrider_config::SmtpProvider as Settings;
+use postrider_email::delivery::{
+    Outcome,
+    OutcomeClass::{self, *},
+    OutcomeScope::{self, *},
+    ProviderSignal,
 };
+use postrider_provider::Provider;
 
 use super::{
     impatient, message, message_to, provider, settings,

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use postrider::proto::v1::{WatchStatusRequest, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{WatchStatusRequest, email_service_client::EmailServiceClient};
+use postrider_test_support::{
+    caller::{PATIENCE, until},
+    service::service_with,
+};
 use prost::Message as _;
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 use tonic::Code;
@@ -12,10 +16,6 @@ use super::{
     admit, assert_authenticated, email,
     http2::{begin, connect},
     keyed, lazy, reason, unknown_message, with_key,
-};
-use crate::support::{
-    caller::{PATIENCE, until},
-    service::service_with,
 };
 
 #[tokio::test]

@@ -7,7 +7,11 @@ use h2::{
     SendStream,
     client::{ResponseFuture, SendRequest},
 };
-use postrider::proto::v1::email_service_client::EmailServiceClient;
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::{
+    caller::PATIENCE,
+    service::{Service, service_with},
+};
 use prost::Message as _;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -18,10 +22,6 @@ use tonic::{Code, Status, codegen::http::Request};
 use tonic_types::StatusExt as _;
 
 use super::{admit, assert_authenticated, email, keyed, lazy, reason, unknown_message, with_key};
-use crate::support::{
-    caller::PATIENCE,
-    service::{Service, service_with},
-};
 
 async fn guarded() -> Service {
     service_with(|settings| admit(settings, "billing", keyed("billing-key"))).await

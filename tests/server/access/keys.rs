@@ -1,11 +1,13 @@
 //! API keys and scopes: who may make which call, and who sees which messages.
 
-use postrider::{
-    config::{Client, ClientScope, KeyHash},
-    proto::v1::{
-        AddSuppressionRequest, BatchGetStatusRequest, CancelEmailRequest, GetStatusRequest, SendEmailRequest,
-        WatchStatusRequest, email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
-    },
+use postrider_config::{Client, ClientScope, KeyHash};
+use postrider_proto::v1::{
+    AddSuppressionRequest, BatchGetStatusRequest, CancelEmailRequest, GetStatusRequest, SendEmailRequest,
+    WatchStatusRequest, email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
+};
+use postrider_test_support::{
+    caller::until,
+    service::{Service, service_with},
 };
 use tokio_stream::StreamExt as _;
 use tonic::{Code, Request, Status, Streaming, client::Grpc, codegen::http::uri::PathAndQuery, transport::Channel};
@@ -19,10 +21,6 @@ use tonic_types::StatusExt as _;
 
 use super::{
     admit, assert_authenticated, email, keyed, lazy, reason, scoped, unknown_message, with_key, with_metadata,
-};
-use crate::support::{
-    caller::until,
-    service::{Service, service_with},
 };
 
 async fn shop() -> Service {
@@ -219,7 +217,7 @@ async fn support_may_make_the_calls_of_inspect_and_two_more() {
     let may = async |path: &str, key| {
         call(lazy(&service), path, key).await.is_none_or(|it| it.code() != Code::PermissionDenied)
     };
-    let files = <prost_types::FileDescriptorSet as prost::Message>::decode(postrider::proto::DESCRIPTORS).unwrap().file;
+    let files = <prost_types::FileDescriptorSet as prost::Message>::decode(postrider_proto::DESCRIPTORS).unwrap().file;
     let mut further = Vec::new();
     for part in files.iter().flat_map(|file| &file.service) {
         for method in &part.method {
@@ -335,5 +333,5 @@ async fn messages_of_another_client_are_not_found() {
 
     let still = client.get_status(with_key(GetStatusRequest { message_id: id }, "orders-key")).await;
     let still = still.expect("its own").into_inner();
-    assert_ne!(still.status(), postrider::proto::v1::Status::Canceled);
+    assert_ne!(still.status(), postrider_proto::v1::Status::Canceled);
 }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use postrider::proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_test_support::service::{Service, service_with};
 use tokio_stream::StreamExt as _;
 use tonic::{
     Code, Request,
@@ -17,7 +18,6 @@ use tonic_reflection::pb::v1::{
 };
 
 use super::{admit, email, keyed, lazy, reason, with_key};
-use crate::support::service::{Service, service_with};
 
 const MEGABYTE: usize = 1024 * 1024;
 

@@ -9,18 +9,15 @@ mod tls;
 
 use std::collections::BTreeSet;
 
-use postrider::{
-    config::{Client, ClientScope, KeyHash, Settings},
-    proto::v1::{Email, GetStatusRequest, GetStatusResponse, Mailbox, SendEmailRequest},
-};
+use postrider_config::{Client, ClientScope, KeyHash, Settings};
+use postrider_proto::v1::{Email, GetStatusRequest, GetStatusResponse, Mailbox, SendEmailRequest};
+use postrider_test_support::service::Service;
 use tonic::{
     Code, Request, Status,
     metadata::AsciiMetadataValue,
     transport::{Channel, Endpoint},
 };
 use tonic_types::StatusExt as _;
-
-use crate::support::service::Service;
 
 /// A client with that key and the default scopes.
 fn keyed(key: &str) -> Client {

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use postrider::proto::v1::email_service_client::EmailServiceClient;
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::service::{Service, service};
 use tokio::{
     net::TcpStream,
     time::{sleep, timeout},
@@ -16,7 +17,6 @@ use super::{
     http2::{begin, connect, connect_raw},
     lazy, reason, unknown_message,
 };
-use crate::support::service::{Service, service};
 
 /// The maximum time of a shutdown without calls in progress: far less than the time limit of a call.
 const SOON: Duration = Duration::from_secs(10);

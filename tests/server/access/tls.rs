@@ -2,9 +2,17 @@
 
 use std::{fs, path::PathBuf, time::Duration};
 
-use postrider::{
-    config::{Client, KeyHash, Settings},
-    proto::v1::email_service_client::EmailServiceClient,
+use postrider_config::{Client, KeyHash, Settings};
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::{
+    caller::PATIENCE,
+    certificates::{Pair, TestCa},
+    json_caller::{client_builder, email},
+    postgres::Database,
+    process::Process,
+    program::address,
+    service::{Service, service_with},
+    setup::Setup,
 };
 use reqwest::Version;
 use serde_json::json;
@@ -20,16 +28,6 @@ use tonic::{
 };
 
 use super::{admit, assert_authenticated, keyed, reason, unknown_message, with_key};
-use crate::support::{
-    caller::PATIENCE,
-    certificates::{Pair, TestCa},
-    json_caller::{client_builder, email},
-    postgres::Database,
-    process::Process,
-    program::address,
-    service::{Service, service_with},
-    setup::Setup,
-};
 
 /// The files of a server's certificates.
 struct Files {

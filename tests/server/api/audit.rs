@@ -1,9 +1,14 @@
 //! Which calls of operators are recorded in the audit log, and how.
 
-use postrider::{
-    email::delivery::{self, OutcomeClass},
-    proto::v1::{self as pb, MessageFilter},
-    store::{AuditEntry, AuditFilter},
+use postrider_email::delivery::{self, OutcomeClass};
+use postrider_proto::{v1 as pb, v1::MessageFilter};
+use postrider_store::{AuditEntry, AuditFilter};
+use postrider_test_support::{
+    app::TestApp,
+    caller::until,
+    postgres::Database,
+    service::{Service, service},
+    setup::Setup,
 };
 use tonic::Code;
 
@@ -12,13 +17,6 @@ use super::{
     refused, request,
     selection::{ids, matching},
     with_metadata, wrong_fields,
-};
-use crate::support::{
-    app::TestApp,
-    caller::until,
-    postgres::Database,
-    service::{Service, service},
-    setup::Setup,
 };
 
 /// All entries, oldest first.

@@ -1,14 +1,14 @@
 //! `SendEmailBatch`.
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     BatchItemError, SendEmailBatchRequest, SendEmailRequest, SendEmailResponse, Status,
     email_service_client::EmailServiceClient, send_email_batch_result::Result as Item,
 };
+use postrider_test_support::service::{service, service_with, service_without_database};
 use prost_types::Timestamp;
 use tonic::{Code, transport::Channel};
 
 use super::{client, keyed, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::service::{service, service_with, service_without_database};
 
 type Answer = Result<SendEmailResponse, Box<BatchItemError>>;
 
@@ -215,7 +215,8 @@ async fn requests_beyond_the_queue_limit_wait_and_are_then_refused_one_by_one() 
     sqlx::raw_sql("lock table message").execute(&mut *lock).await.unwrap();
     let unlock = async {
         let waits = "pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'";
-        crate::support::caller::until("a commit waits", || async { service.database.count(waits).await > 0 }).await;
+        postrider_test_support::caller::until("a commit waits", || async { service.database.count(waits).await > 0 })
+            .await;
         tokio::time::sleep(std::time::Duration::from_secs(12)).await;
         lock.commit().await.unwrap();
     };

@@ -2,18 +2,16 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::{
-    email::{delivery::OutcomeClass, message::MessageId},
-    proto::v1::{CancelEmailRequest, EventKind, GetStatusRequest, SendEmailRequest, Status},
-    store::SettleResult,
+use postrider_email::{delivery::OutcomeClass, message::MessageId};
+use postrider_proto::v1::{CancelEmailRequest, EventKind, GetStatusRequest, SendEmailRequest, Status};
+use postrider_store::SettleResult;
+use postrider_test_support::{
+    outbox::{attempt, claim, settlement},
+    service::{Service, service, service_without_database},
 };
 use tonic::Code;
 
 use super::{client, refused, request, with_metadata, wrong_fields};
-use crate::support::{
-    outbox::{attempt, claim, settlement},
-    service::{Service, service, service_without_database},
-};
 
 fn off(message_id: impl ToString) -> CancelEmailRequest {
     CancelEmailRequest { message_id: message_id.to_string() }

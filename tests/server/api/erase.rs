@@ -5,27 +5,25 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    email::{
-        delivery::{Attempt, OutcomeClass, ProviderName, Verdict},
-        message::RecipientIndex,
-    },
-    proto::v1::{
-        Attachment, CancelEmailRequest, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
-        GetMessageRequest, GetStatusRequest, Header, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection,
-        RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy, message_selection::Selection,
-    },
-    store::SettleResult,
+use postrider_email::{
+    delivery::{Attempt, OutcomeClass, ProviderName, Verdict},
+    message::RecipientIndex,
+};
+use postrider_proto::v1::{
+    Attachment, CancelEmailRequest, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
+    GetMessageRequest, GetStatusRequest, Header, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection,
+    RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy, message_selection::Selection,
+};
+use postrider_store::SettleResult;
+use postrider_test_support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service},
 };
 
 use super::{
     client, mailbox,
     messages::{operator, round, send},
     request, wrong_fields,
-};
-use crate::support::{
-    outbox::{Draft, attempt, claim, settlement},
-    service::{Service, service},
 };
 
 const ANNA: &str = "anna@example.org";

@@ -2,14 +2,14 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::proto::v1::{Lane, ListLanesRequest, Priority, SendEmailRequest, SetLaneModeRequest};
+use postrider_proto::v1::{Lane, ListLanesRequest, Priority, SendEmailRequest, SetLaneModeRequest};
+use postrider_test_support::service::{Service, service};
 
 use super::{
     client,
     messages::{operator, send},
     request, with_metadata,
 };
-use crate::support::service::{Service, service};
 
 async fn lanes(service: &Service) -> Vec<Lane> {
     operator(service).await.list_lanes(ListLanesRequest {}).await.expect("listed").into_inner().lanes

@@ -9,18 +9,18 @@ use std::{
 
 use bytes::Bytes;
 use http_body::Frame;
-use postrider::proto::v1::{Attachment, BatchGetStatusRequest, SendEmailRequest};
+use postrider_proto::v1::{Attachment, BatchGetStatusRequest, SendEmailRequest};
+use postrider_test_support::{
+    caller::PATIENCE,
+    json_caller::{JsonAnswer, JsonCaller},
+    service::{Service, service_with},
+};
 use prost::Message as _;
 use serde_json::json;
 use tokio::{net::TcpStream, sync::mpsc, task::JoinHandle, time::timeout};
 use tonic::{Code, codec::CompressionEncoding};
 
 use super::{client, refused, request};
-use crate::support::{
-    caller::PATIENCE,
-    json_caller::{JsonAnswer, JsonCaller},
-    service::{Service, service_with},
-};
 
 const MEGABYTE: usize = 1024 * 1024;
 

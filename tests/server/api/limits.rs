@@ -2,17 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use postrider::{
-    config::{self, ClientPolicy, ClientScope, KeyHash, Settings},
-    proto::v1::{
-        GetStatusRequest, SendEmailBatchRequest, SendEmailBatchResult, SendEmailRequest,
-        send_email_batch_result::Result as Item,
-    },
+use postrider_config::{self as config, ClientPolicy, ClientScope, KeyHash, Settings};
+use postrider_proto::v1::{
+    GetStatusRequest, SendEmailBatchRequest, SendEmailBatchResult, SendEmailRequest,
+    send_email_batch_result::Result as Item,
 };
+use postrider_test_support::service::{Service, service_with};
 use tonic::{Code, Request};
 
 use super::{client, keyed, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::service::{Service, service_with};
 
 /// A client whose API key is its name.
 fn known(name: &str) -> (String, config::Client) {

@@ -5,25 +5,23 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::{
-    email::{
-        delivery::{Next, OutcomeClass as Class, ProviderName},
-        message::{MessageId, RecipientIndex},
-    },
-    proto::v1::{
-        GetMessageRequest, ListMessagesRequest, MessageFilter, MessageSummary, OutcomeClass, Priority,
-        SendEmailRequest, Status, UnknownOutcomePolicy, operator_service_client::OperatorServiceClient,
-    },
-    store::{SettleResult, Settlement},
+use postrider_email::{
+    delivery::{Next, OutcomeClass as Class, ProviderName},
+    message::{MessageId, RecipientIndex},
+};
+use postrider_proto::v1::{
+    GetMessageRequest, ListMessagesRequest, MessageFilter, MessageSummary, OutcomeClass, Priority, SendEmailRequest,
+    Status, UnknownOutcomePolicy, operator_service_client::OperatorServiceClient,
+};
+use postrider_store::{SettleResult, Settlement};
+use postrider_test_support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service, service_without_database},
 };
 use prost_types::Timestamp;
 use tonic::{Code, transport::Channel};
 
 use super::{client, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::{
-    outbox::{Draft, attempt, claim, settlement},
-    service::{Service, service, service_without_database},
-};
 
 pub async fn operator(service: &Service) -> OperatorServiceClient<Channel> {
     OperatorServiceClient::new(service.channel().await)
@@ -46,7 +44,7 @@ pub async fn round(service: &Service, provider: &str, class: Class, next: Option
 }
 
 /// A failed status, which needs manual action.
-pub fn person(status: postrider::email::delivery::Status) -> Option<Next> {
+pub fn person(status: postrider_email::delivery::Status) -> Option<Next> {
     Some(Next::Failed { status, open: vec![RecipientIndex(0)] })
 }
 
@@ -277,7 +275,7 @@ async fn get_message_returns_the_whole_message() {
     let email = request.email.as_mut().expect("an email");
     email.bcc = vec![mailbox("archive@example.com", "")];
     email.metadata = [("order".to_owned(), "7".to_owned())].into();
-    email.attachments = vec![postrider::proto::v1::Attachment {
+    email.attachments = vec![postrider_proto::v1::Attachment {
         filename: "invoice.txt".into(),
         content_type: "text/plain".into(),
         content: "In full.".into(),
@@ -285,10 +283,10 @@ async fn get_message_returns_the_whole_message() {
     }];
     let id = send(&service, request.clone()).await;
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
-    let skip = postrider::email::delivery::Skip {
+    let skip = postrider_email::delivery::Skip {
         provider: ProviderName::new("first"),
         reason: "circuit is open".into(),
-        until: postrider::email::delivery::SkipEnd::Never,
+        until: postrider_email::delivery::SkipEnd::Never,
         cause: None,
     };
     let mut tried = attempt("primary", &[Class::MessageRejected, Class::MessageRejected]);
@@ -305,7 +303,7 @@ async fn get_message_returns_the_whole_message() {
     assert!(mime.contains(&format!("Message-ID: <{id}@example.com>\r\n")), "{mime}");
     assert!(!mime.contains("archive@example.com"), "{mime}");
     let message = service.database.outbox.contents(&[id.parse().expect("an id")]).await.expect("read").remove(0).1;
-    assert_eq!(mime.as_bytes(), postrider::email::message::mime::render(&message.expect("whole")).expect("MIME"));
+    assert_eq!(mime.as_bytes(), postrider_email::message::mime::render(&message.expect("whole")).expect("MIME"));
 }
 
 #[tokio::test]

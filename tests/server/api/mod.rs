@@ -20,11 +20,10 @@ mod status;
 mod statuses;
 mod watch;
 
-use postrider::proto::v1::{Email, Mailbox, SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{Email, Mailbox, SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_test_support::service::Service;
 use tonic::{Code, Request, Status, metadata::AsciiMetadataValue, transport::Channel};
 use tonic_types::{ErrorDetails, StatusExt as _};
-
-use crate::support::service::Service;
 
 async fn client(service: &Service) -> EmailServiceClient<Channel> {
     EmailServiceClient::new(service.channel().await)

@@ -1,11 +1,11 @@
 //! `GetOverview`: the outbox in numbers.
 
-use postrider::proto::v1::{
+use postrider_proto::v1::{
     GetOverviewRequest, GetOverviewResponse, Priority, Status, operator_service_client::OperatorServiceClient,
 };
+use postrider_test_support::service::{Service, service, service_without_database};
 
 use super::{client, request};
-use crate::support::service::{Service, service, service_without_database};
 
 async fn overview(service: &Service) -> GetOverviewResponse {
     let mut operator = OperatorServiceClient::new(service.channel().await);

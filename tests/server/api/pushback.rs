@@ -2,16 +2,10 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::postgres::Mode,
-    proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient},
-};
-use prost::Message as _;
-use tonic::{Code, Request, Status};
-use tonic_types::StatusExt as _;
-
-use crate::support::{
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_test_support::{
     caller::email_to,
     documents::read,
     own_server::own_server,
@@ -20,6 +14,9 @@ use crate::support::{
     program::{NOBODY, Program},
     setup::Setup,
 };
+use prost::Message as _;
+use tonic::{Code, Request, Status};
+use tonic_types::StatusExt as _;
 
 fn pushback(error: &Status) -> &str {
     error.metadata().get("grpc-retry-pushback-ms").expect("a pushback").to_str().unwrap()
@@ -114,7 +111,7 @@ async fn an_endless_request_is_not_read_for_the_whole_call_timeout() {
 fn the_service_config_retries_the_calls_of_applications_and_those_that_only_read() {
     let config: serde_json::Value = serde_json::from_str(&read("proto/service-config.json")).unwrap();
     let (mut unary, mut streams) = (Vec::new(), Vec::new());
-    for file in prost_types::FileDescriptorSet::decode(postrider::proto::DESCRIPTORS).unwrap().file {
+    for file in prost_types::FileDescriptorSet::decode(postrider_proto::DESCRIPTORS).unwrap().file {
         for (service, method) in file.service.iter().flat_map(|s| s.method.iter().map(move |method| (s, method))) {
             let only_reads = ["List", "Get", "Export"].iter().any(|verb| method.name().starts_with(verb));
             if service.name() == "EmailService" || only_reads {

@@ -1,27 +1,25 @@
 //! The conditions of a filter that hold for one recipient, and what a list says about bounces and copies.
 
-use postrider::{
-    email::delivery::{
-        Attempt, EventCause,
-        OutcomeClass::{Accepted, Declined, RecipientRejected},
-        ProviderName,
-    },
-    operations::status::matching_recipients,
-    proto::{
-        v1 as pb,
-        v1::{ListMessagesRequest, MessageFilter, SendEmailRequest},
-    },
-    store::{DeliveryFilter, Filter, LastProvider},
+use postrider_email::delivery::{
+    Attempt, EventCause,
+    OutcomeClass::{Accepted, Declined, RecipientRejected},
+    ProviderName,
+};
+use postrider_operations::status::matching_recipients;
+use postrider_proto::{
+    v1 as pb,
+    v1::{ListMessagesRequest, MessageFilter, SendEmailRequest},
+};
+use postrider_store::{DeliveryFilter, Filter, LastProvider};
+use postrider_test_support::{
+    outbox::{attempt, claim, settlement},
+    service::{Service, service},
 };
 
 use super::{
     mailbox,
     messages::{operator, send},
     request, wrong_fields,
-};
-use crate::support::{
-    outbox::{attempt, claim, settlement},
-    service::{Service, service},
 };
 
 /// An event of the provider `primary`: the index of its recipient, its kind and its cause, each as SQL.

@@ -1,12 +1,12 @@
 //! Errors for refused requests.
 
-use postrider::proto::v1::{Attachment, GetStatusRequest, SendEmailRequest};
+use postrider_proto::v1::{Attachment, GetStatusRequest, SendEmailRequest};
+use postrider_test_support::service::{service, service_with, service_without_database};
 use prost_types::Timestamp;
 use tonic::{Code, Request, client::Grpc, codec::CompressionEncoding, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;
 
 use super::{client, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::service::{service, service_with, service_without_database};
 
 #[tokio::test]
 async fn all_wrong_fields_are_named_together() {

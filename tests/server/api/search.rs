@@ -1,22 +1,20 @@
 //! `ListMessages` with `search` and `delivery`.
 
-use postrider::{
-    email::delivery::OutcomeClass,
-    proto::v1::{
-        Attachment, DeliveryEventKind, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
-        MessageSummary, SendEmailRequest, Status,
-    },
-    store::ContentPurge,
+use postrider_email::delivery::OutcomeClass;
+use postrider_proto::v1::{
+    Attachment, DeliveryEventKind, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
+    MessageSummary, SendEmailRequest, Status,
+};
+use postrider_store::ContentPurge;
+use postrider_test_support::{
+    caller::until,
+    service::{Service, service},
 };
 
 use super::{
     mailbox,
     messages::{operator, round, send},
     request, wrong_fields,
-};
-use crate::support::{
-    caller::until,
-    service::{Service, service},
 };
 
 fn email(recipients: &[&str], subject: &str) -> SendEmailRequest {

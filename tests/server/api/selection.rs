@@ -2,26 +2,24 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::{
-    email::{
-        delivery::{self, OutcomeClass},
-        message::MessageId,
-    },
-    proto::v1::{
-        CancelMessagesRequest, DeliveryFilter, EventCause, EventKind, GetStatusRequest, MessageFilter, MessageIds,
-        MessageSelection, RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy,
-        message_selection::Selection,
-    },
+use postrider_email::{
+    delivery::{self, OutcomeClass},
+    message::MessageId,
+};
+use postrider_proto::v1::{
+    CancelMessagesRequest, DeliveryFilter, EventCause, EventKind, GetStatusRequest, MessageFilter, MessageIds,
+    MessageSelection, RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy,
+    message_selection::Selection,
+};
+use postrider_test_support::{
+    outbox::{Draft, attempt, claim, settlement},
+    service::{Service, service},
 };
 
 use super::{
     client,
     messages::{operator, person, round, send},
     request, wrong_fields,
-};
-use crate::support::{
-    outbox::{Draft, attempt, claim, settlement},
-    service::{Service, service},
 };
 
 pub fn ids(ids: &[&str]) -> Option<MessageSelection> {
@@ -169,12 +167,12 @@ async fn a_retried_message_without_attempts_is_untried_again() {
     let service = service().await;
     let id = send(&service, request()).await;
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
-    let nobody = postrider::email::delivery::Next::Failed {
+    let nobody = postrider_email::delivery::Next::Failed {
         status: delivery::Status::FailedNotRetryable,
-        open: vec![postrider::email::message::RecipientIndex(0)],
+        open: vec![postrider_email::message::RecipientIndex(0)],
     };
     let usual = settlement(&claimed, 1, vec![]);
-    let settlement = postrider::store::Settlement { next: nobody, ..usual };
+    let settlement = postrider_store::Settlement { next: nobody, ..usual };
     service.database.outbox.settle(&[settlement]).await.expect("settled");
     assert_eq!(retry(&service, ids(&[&id]), false).await, 1);
     assert_eq!(status_of(&service, &id).await, Status::NotYetSent);
@@ -190,7 +188,7 @@ async fn a_retry_after_an_unknown_outcome_asks_the_same_provider_first() {
     assert_eq!(retry(&service, ids(&[&id]), true).await, 1);
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
     assert_eq!(claimed.provider.as_str(), "second");
-    assert_eq!(claimed.state.unknown_outcome, postrider::email::message::UnknownOutcome::Resend);
+    assert_eq!(claimed.state.unknown_outcome, postrider_email::message::UnknownOutcome::Resend);
     assert!(claimed.state.unknown_since.is_some(), "it is still recorded that it may have been sent");
 }
 
@@ -323,7 +321,7 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
         MessageFilter { delivery: DeliveryFilter::Bounced.into(), ..any() },
         MessageFilter { cause: EventCause::Ip.into(), ..any() },
         MessageFilter { provider: "p".into(), ..any() },
-        MessageFilter { last_outcome: postrider::proto::v1::OutcomeClass::MessageRejected.into(), ..any() },
+        MessageFilter { last_outcome: postrider_proto::v1::OutcomeClass::MessageRejected.into(), ..any() },
         MessageFilter { accepted_after: Some(after), accepted_before: Some(before), ..any() },
     ] {
         assert_eq!(dry_runs(&service, matching(filter.clone())).await, [1, 1, 1, 0], "{filter:?}");

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::proto::v1::{GetStatusRequest, SendEmailRequest, Status};
+use postrider_proto::v1::{GetStatusRequest, SendEmailRequest, Status};
+use postrider_test_support::service::{service, service_with};
 use tonic::Code;
 
 use super::{client, keyed, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::service::{service, service_with};
 
 #[tokio::test]
 async fn an_accepted_email_is_found_by_its_id() {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use postrider::proto::v1::GetStatusRequest;
+use postrider_proto::v1::GetStatusRequest;
+use postrider_test_support::service::service;
 use prost::Message as _;
 use prost_types::FileDescriptorProto;
 use tokio_stream::StreamExt as _;
@@ -11,7 +12,6 @@ use tonic_health::pb::{HealthCheckRequest, health_check_response::ServingStatus,
 use tonic_reflection::pb::{v1, v1alpha};
 
 use super::{client, keyed, request};
-use crate::support::service::service;
 
 const SERVICES: [&str; 3] = ["", "postrider.v1.EmailService", "postrider.v1.OperatorService"];
 

@@ -2,14 +2,12 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::{
-    email::message::MessageId,
-    proto::v1::{GetStatusRequest, GetStatusResponse, RecipientState, SendEmailRequest, Status},
-};
+use postrider_email::message::MessageId;
+use postrider_proto::v1::{GetStatusRequest, GetStatusResponse, RecipientState, SendEmailRequest, Status};
+use postrider_test_support::service::{Service, service};
 use tonic::Code;
 
 use super::{client, mailbox, refused, request, with_metadata, wrong_fields};
-use crate::support::service::{Service, service};
 
 fn ask(message_id: impl ToString) -> GetStatusRequest {
     GetStatusRequest { message_id: message_id.to_string() }

@@ -2,19 +2,17 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::message::MessageId,
-    proto::v1::{
-        BatchGetStatusRequest, GetStatusRequest, SendEmailBatchRequest, send_email_batch_result::Result as Item,
-    },
+use postrider_email::message::MessageId;
+use postrider_proto::v1::{
+    BatchGetStatusRequest, GetStatusRequest, SendEmailBatchRequest, send_email_batch_result::Result as Item,
+};
+use postrider_test_support::{
+    service::{Service, service, service_without_database},
+    statements::StatementCounter,
 };
 use tonic::Code;
 
 use super::{client, refused, request, with_metadata, wrong_fields};
-use crate::support::{
-    service::{Service, service, service_without_database},
-    statements::StatementCounter,
-};
 
 async fn send(service: &Service, count: usize) -> Vec<String> {
     let batch = SendEmailBatchRequest { requests: vec![request(); count] };

@@ -2,27 +2,25 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::{
-        delivery::{Next, OutcomeClass},
-        message::MessageId,
-    },
-    proto::v1::{
-        CancelEmailRequest, GetStatusRequest, GetStatusResponse, Status, WatchStatusRequest, WatchStatusResponse,
-        email_service_client::EmailServiceClient,
-    },
-    store::{Outbox, SettleResult},
+use postrider_email::{
+    delivery::{Next, OutcomeClass},
+    message::MessageId,
 };
-use tokio::time::timeout;
-use tonic::{Code, Streaming, transport::Channel};
-
-use super::{client, refused, request, statuses::make_unreadable, with_metadata, wrong_fields};
-use crate::support::{
+use postrider_proto::v1::{
+    CancelEmailRequest, GetStatusRequest, GetStatusResponse, Status, WatchStatusRequest, WatchStatusResponse,
+    email_service_client::EmailServiceClient,
+};
+use postrider_store::{Outbox, SettleResult};
+use postrider_test_support::{
     caller::{PATIENCE, until},
     outbox::{Draft, attempt, claim, settlement},
     service::{Service, service, service_with, service_without_database},
     statements::StatementCounter,
 };
+use tokio::time::timeout;
+use tonic::{Code, Streaming, transport::Channel};
+
+use super::{client, refused, request, statuses::make_unreadable, with_metadata, wrong_fields};
 
 type Changes = Streaming<WatchStatusResponse>;
 
@@ -107,7 +105,7 @@ async fn a_watch_ends_at_a_final_status() {
     let mut changes = watch(&mut client, expired).await;
     assert_eq!(next(&mut changes).await.status(), Status::InProcess);
     let mut settlement = settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::Unavailable])]);
-    settlement.next = Next::Finished(postrider::email::delivery::Status::Expired);
+    settlement.next = Next::Finished(postrider_email::delivery::Status::Expired);
     service.database.outbox.settle(&[settlement]).await.expect("settled");
     assert_eq!(next(&mut changes).await.status(), Status::Expired);
     ended(&mut changes).await;

@@ -3,11 +3,11 @@
 use std::{io::Write as _, process::Stdio};
 
 use flate2::Crc;
-use postrider::proto::v1::Attachment;
+use postrider_proto::v1::Attachment;
+use postrider_test_support::installed::PYTHON;
 use tokio::process::Command;
 
 use super::{Case, case, file, refuse};
-use crate::support::installed::PYTHON;
 
 /// The first bytes of a Windows program.
 pub const WINDOWS_PROGRAM: &[u8] = b"MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0\xb8\0\0\0\0\0\0\0@\0\0\0";

@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
-use postrider::{
-    devtools::sandbox::{
-        Inbox,
-        inbox::InboxLimits,
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest, SendEmailResponse},
+use postrider_devtools::sandbox::{
+    Inbox,
+    inbox::InboxLimits,
+    smtp::{SmtpOptions, SmtpServer},
 };
+use postrider_proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest, SendEmailResponse};
+use postrider_test_base::generated;
+use postrider_test_support::{caller::until, program::Program};
 use proptest::{
     collection::{btree_map, vec},
     option,
@@ -31,7 +31,6 @@ use tonic::{
 use tonic_types::StatusExt as _;
 
 use super::wrong_fields;
-use crate::support::{caller::until, generated, program::Program};
 
 /// The number of requests for one seed.
 const CASES: u32 = 1_000;

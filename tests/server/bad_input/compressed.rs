@@ -5,16 +5,16 @@ use std::io::Write as _;
 
 use flate2::{Compression, write::GzEncoder};
 use futures_util::future::join_all;
+use postrider_test_support::{
+    json_caller::client_builder,
+    program::{NOBODY, Program, Workspace},
+};
 use prost::Message as _;
 use reqwest::{RequestBuilder, StatusCode};
 use serde_json::json;
 use tonic::Code;
 
 use super::case;
-use crate::support::{
-    json_caller::client_builder,
-    program::{NOBODY, Program, Workspace},
-};
 
 const MEGABYTE: usize = 1024 * 1024;
 const CALLERS: usize = 100;

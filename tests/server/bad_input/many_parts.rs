@@ -4,10 +4,9 @@
 use std::{collections::HashMap, io::Write as _};
 
 use flate2::{Compression, write::GzEncoder};
-use postrider::{
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    proto::DESCRIPTORS,
-};
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_proto::DESCRIPTORS;
+use postrider_test_support::program::{NOBODY, Program};
 use proptest::{
     collection::vec,
     prelude::*,
@@ -25,7 +24,6 @@ use tokio::runtime::Handle;
 use tonic::Code;
 
 use super::{case, client, goes_on};
-use crate::support::program::{NOBODY, Program};
 
 const MEGABYTE: usize = 1024 * 1024;
 
@@ -47,7 +45,7 @@ async fn serve_with(providers: &str) -> Program {
         4 * REQUEST_BYTES
     );
     // The settings that every test needs have a section of that name too.
-    let workspace = crate::support::program::Workspace::new("").await;
+    let workspace = postrider_test_support::program::Workspace::new("").await;
     workspace.write(
         "postrider.toml",
         format!("{limits}[telemetry]\nlog_format = \"json\"\n[checks]\ninterval = \"0s\"\n{providers}"),
@@ -220,7 +218,7 @@ async fn many_such_concurrent_requests_stay_within_the_memory_limit() {
     let idle = program.peak_memory();
     let mut email = case("", &[], |_, _| {}).request;
     email.email.as_mut().expect("an email").attachments = vec![Default::default(); 50];
-    let batch = postrider::proto::v1::SendEmailBatchRequest { requests: vec![email; 1_000] }.encode_to_vec();
+    let batch = postrider_proto::v1::SendEmailBatchRequest { requests: vec![email; 1_000] }.encode_to_vec();
     let path = "/postrider.v1.EmailService/SendEmailBatch";
     let calls = (0..60).map(|_| post(&http, &program, path, &batch));
     let answers = futures_util::future::join_all(calls).await;

@@ -11,14 +11,13 @@ mod wire;
 
 use std::time::{Duration, SystemTime};
 
-use postrider::proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest};
+use postrider_proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest};
+use postrider_test_support::program::{NOBODY, Program};
 use prost_types::Timestamp;
 use tonic::{Code, Request, Status, transport::Channel};
 use tonic_types::StatusExt as _;
 
-use crate::support::program::{NOBODY, Program};
-
-type Client = postrider::proto::v1::email_service_client::EmailServiceClient<Channel>;
+type Client = postrider_proto::v1::email_service_client::EmailServiceClient<Channel>;
 
 /// The idempotency key of every invalid request. It must be unused afterwards.
 const KEY: &str = "invoice-4711";

@@ -1,10 +1,10 @@
 //! Bytes that are not a request, over plain HTTP/2.
 
+use postrider_test_support::program::{NOBODY, Program};
 use prost::Message as _;
 use tonic::Code;
 
 use super::{case, client, goes_on};
-use crate::support::program::{NOBODY, Program};
 
 /// Posts a body to SendEmail, framed as one gRPC message, and returns the gRPC status.
 async fn post(http: &reqwest::Client, program: &Program, message: &[u8]) -> i32 {

@@ -3,16 +3,9 @@
 use std::sync::Arc;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{
-    proto::v1::{SendEmailResponse, Status},
-    server::sql_intake,
-};
-use prost::Message as _;
-use serde_json::{Value, json};
-use uuid::Uuid;
-
-use super::SEND;
-use crate::support::{
+use postrider_proto::v1::{SendEmailResponse, Status};
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     intake_source::reading_by,
@@ -23,6 +16,11 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use prost::Message as _;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::SEND;
 
 const GET_MESSAGE: &str = "OperatorService/GetMessage";
 

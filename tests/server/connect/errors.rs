@@ -1,16 +1,16 @@
 //! Who may call, and how calls fail.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD_NO_PAD};
+use postrider_test_support::{
+    caller::PATIENCE,
+    json_caller::{JsonAnswer, JsonCaller, email},
+    service::{service, service_with, service_without_database},
+};
 use prost::Message as _;
 use reqwest::Method;
 use serde_json::json;
 
 use super::{KEY, SEND, admit};
-use crate::support::{
-    caller::PATIENCE,
-    json_caller::{JsonAnswer, JsonCaller, email},
-    service::{service, service_with, service_without_database},
-};
 
 #[tokio::test]
 async fn an_error_has_every_detail_as_protobuf_and_as_json() {

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use futures_util::future::select_all;
-use tokio::{io::AsyncWriteExt as _, time::timeout};
-
-use super::{KEY, SEND, Socket, admit, head, request};
-use crate::support::{
+use postrider_test_support::{
     caller::PATIENCE,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{Service, service, service_with},
 };
+use tokio::{io::AsyncWriteExt as _, time::timeout};
+
+use super::{KEY, SEND, Socket, admit, head, request};
 
 const AUTHORIZATION: &str = "Authorization: Bearer billing-key";
 const EXPECT: &str = "Expect: 100-continue";

@@ -4,7 +4,12 @@ use std::{future::poll_fn, io::Write as _, time::Duration};
 
 use flate2::{Compression, write::GzEncoder};
 use futures_util::future::join_all;
-use postrider::proto::v1::email_service_client::EmailServiceClient;
+use postrider_proto::v1::email_service_client::EmailServiceClient;
+use postrider_test_support::{
+    caller::{PATIENCE, email_to, until},
+    json_caller::{JsonAnswer, JsonCaller, email},
+    service::{Service, service_with},
+};
 use prost::Message as _;
 use serde_json::{Value, json};
 use tokio::{
@@ -14,11 +19,6 @@ use tokio::{
 use tonic::{Code, codec::CompressionEncoding};
 
 use super::{SEND, Socket, head, request};
-use crate::support::{
-    caller::{PATIENCE, email_to, until},
-    json_caller::{JsonAnswer, JsonCaller, email},
-    service::{Service, service_with},
-};
 
 const LIMIT: usize = 256 * 1024;
 

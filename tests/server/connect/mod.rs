@@ -8,15 +8,14 @@ mod resend_api;
 
 use std::net::SocketAddr;
 
-use postrider::config::{Client, KeyHash, Settings};
+use postrider_config::{Client, KeyHash, Settings};
+use postrider_test_support::{caller::PATIENCE, json_caller::JsonAnswer};
 use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
     net::TcpStream,
     time::timeout,
 };
-
-use crate::support::{caller::PATIENCE, json_caller::JsonAnswer};
 
 const SEND: &str = "EmailService/SendEmail";
 const KEY: &str = "billing-key";

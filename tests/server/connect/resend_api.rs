@@ -1,12 +1,8 @@
 //! The routes of Resend's API.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::config::{ClientScope, KeyHash, Settings};
-use reqwest::{Method, RequestBuilder};
-use serde_json::{Value, json};
-
-use super::{KEY, admit, limits::gzip};
-use crate::support::{
+use postrider_config::{ClientScope, KeyHash, Settings};
+use postrider_test_support::{
     caller::until,
     json_caller::{JsonAnswer, JsonCaller, client_builder},
     postgres::Database,
@@ -15,6 +11,10 @@ use crate::support::{
     service::{Service, service_with},
     setup::Setup,
 };
+use reqwest::{Method, RequestBuilder};
+use serde_json::{Value, json};
+
+use super::{KEY, admit, limits::gzip};
 
 /// A service, and a caller with the key of the client `billing`, which may also inspect messages.
 struct Api {

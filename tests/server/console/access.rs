@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use postrider::proto::v1::{Attachment, ProviderMode, SendEmailRequest, Status};
-
-use super::{KEY, System, column, hashes, open_message, sign_in};
-use crate::support::{
+use postrider_proto::v1::{Attachment, ProviderMode, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     browser::Browser,
     caller::{email_to, emails, until},
@@ -15,6 +13,8 @@ use crate::support::{
     nginx::Nginx,
     visitor::url,
 };
+
+use super::{KEY, System, column, hashes, open_message, sign_in};
 
 /// A second process on the system's database, with a client for each scope. The key of each is its scope.
 pub async fn with_clients(system: &System) -> TestApp {

@@ -1,15 +1,15 @@
 //! The console by keyboard, on a phone, and in dark mode.
 
 use fantoccini::key::Key;
-use postrider::proto::v1::{ProviderMode, Status};
-
-use super::{KEY, System};
-use crate::support::{
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     browser::{Browser, PHONE_WIDTH},
     caller::{email_to, emails, until},
     chromium::Scripts,
     visitor::url,
 };
+
+use super::{KEY, System};
 
 #[tokio::test]
 #[ignore = "needs chromium"]

@@ -1,9 +1,9 @@
 //! The page of an address.
 
-use postrider::proto::v1::Mailbox;
+use postrider_proto::v1::Mailbox;
+use postrider_test_support::visitor::Visitor;
 
 use super::{KEY, System, access::with_clients, email_about};
-use crate::support::visitor::Visitor;
 
 #[tokio::test]
 async fn an_address_has_its_emails_and_its_suppressions_which_an_operator_removes_there() {

@@ -2,15 +2,15 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::proto::v1::{SendEmailRequest, Status};
-
-use super::{BAD_CONTENT, KEY, System, column};
-use crate::support::{
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, held},
     chromium::Scripts,
     visitor::Visitor,
 };
+
+use super::{BAD_CONTENT, KEY, System, column};
 
 const RETRIED: &str = "event where kind = 'RETRIED'";
 

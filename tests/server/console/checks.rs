@@ -1,13 +1,13 @@
 //! What the console says about whether providers work, and its test of a provider.
 
-use postrider::proto::v1::{EraseMessagesRequest, operator_service_client::OperatorServiceClient};
-
-use super::{KEY, System, short};
-use crate::support::{
+use postrider_proto::v1::{EraseMessagesRequest, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{
     caller::{email_to, until},
     postgres::Database,
     visitor::Visitor,
 };
+
+use super::{KEY, System, short};
 
 #[tokio::test]
 async fn an_unused_provider_is_not_called_available_until_it_is_tested() {

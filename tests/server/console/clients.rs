@@ -1,16 +1,14 @@
 //! The emails of each client, and where their figures lead.
 
-use postrider::{
-    email::message::ClientId,
-    proto::v1::SendEmailRequest,
-    store::{ClientCounts, StatisticsWriter},
-};
-
-use super::{KEY, System};
-use crate::support::{
+use postrider_email::message::ClientId;
+use postrider_proto::v1::SendEmailRequest;
+use postrider_store::{ClientCounts, StatisticsWriter};
+use postrider_test_support::{
     caller::{email_to, until},
     visitor::Visitor,
 };
+
+use super::{KEY, System};
 
 /// The targets of the links in a client's row: its name, then each figure that is not zero.
 fn links_of(page: &str, client: &str) -> Vec<String> {

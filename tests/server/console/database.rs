@@ -2,16 +2,16 @@
 
 use std::time::{Duration, Instant};
 
-use reqwest::Method;
-use sqlx::{AssertSqlSafe, Postgres, Transaction};
-
-use super::{KEY, System};
-use crate::support::{
+use postrider_test_support::{
     caller::{emails, until},
     own_server::own_server,
     postgres::Database,
     visitor::Visitor,
 };
+use reqwest::Method;
+use sqlx::{AssertSqlSafe, Postgres, Transaction};
+
+use super::{KEY, System};
 
 /// Blocks all statements on a table until the transaction is dropped.
 async fn lock(system: &System, table: &str) -> Transaction<'static, Postgres> {

@@ -1,21 +1,19 @@
 //! Providers that accept emails and do not deliver them, and sending those emails again.
 
-use postrider::{
-    devtools::sandbox::events::{EventEndpoint, random_secret},
-    email::delivery::{EventCause, ProviderName},
-    proto::v1::{ProviderMode, Status},
-    provider::health::{Demotion, DemotionReason, DemotionScope},
-};
-use time::{Duration, OffsetDateTime, macros::datetime};
-
-use super::{KEY, System, accessibility::check_page, column};
-use crate::support::{
+use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
+use postrider_email::delivery::{EventCause, ProviderName};
+use postrider_health::{Demotion, DemotionReason, DemotionScope};
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
     postgres::Database,
     setup::Setup,
     visitor::Visitor,
 };
+use time::{Duration, OffsetDateTime, macros::datetime};
+
+use super::{KEY, System, accessibility::check_page, column};
 
 const BLOCKED: DemotionReason = DemotionReason::Cause(EventCause::Ip);
 

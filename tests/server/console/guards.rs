@@ -1,14 +1,15 @@
 //! Sessions, form tokens, headers and bad input.
 
-use postrider::{config::Settings, monitoring::telemetry::version};
-use reqwest::Method;
-
-use super::{KEY, System, hashes};
-use crate::support::{
+use postrider_config::Settings;
+use postrider_monitoring::telemetry::version;
+use postrider_test_support::{
     app::TestApp,
     caller::{emails, until},
     visitor::{Answer, Visitor},
 };
+use reqwest::Method;
+
+use super::{KEY, System, hashes};
 
 /// Each action, with fields that make it change something.
 const ACTIONS: [(&str, &str); 10] = [

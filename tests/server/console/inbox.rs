@@ -1,10 +1,7 @@
 //! The inbox of `postrider dev`, and its links to the console.
 
-use postrider::proto::v1::Status;
-use serde_json::json;
-
-use super::accessibility::check_page;
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     browser::Browser,
     caller::email_to,
     chromium::Scripts,
@@ -13,6 +10,9 @@ use crate::support::{
     json_caller::client_builder,
     program::terminate,
 };
+use serde_json::json;
+
+use super::accessibility::check_page;
 
 const SEND: &str = "Send a sample email";
 const LOGO: &str = r#"<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>"#;

@@ -1,13 +1,13 @@
 //! The overview says first whether email is going out, and has one card for each incident.
 
-use postrider::proto::v1::{Priority, SendEmailRequest};
-
-use super::{KEY, System, access::with_clients};
-use crate::support::{
+use postrider_proto::v1::{Priority, SendEmailRequest};
+use postrider_test_support::{
     caller::{email_to, emails, until},
     problems::{listed, problems},
     visitor::Visitor,
 };
+
+use super::{KEY, System, access::with_clients};
 
 async fn sees(visitor: &Visitor, text: &str) {
     until(text, || async { visitor.get("").await.text().contains(text) }).await;

@@ -1,14 +1,15 @@
 //! Pages that keep themselves current: figures, charts, and an outage of the database.
 
-use postrider::{devtools::sandbox::postgres::Mode, proto::v1::ProviderMode};
-
-use super::{OUTAGE, System};
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_proto::v1::ProviderMode;
+use postrider_test_support::{
     caller::{email_to, emails},
     chromium::Scripts,
     own_server::own_server,
     postgres::Database,
 };
+
+use super::{OUTAGE, System};
 
 #[tokio::test]
 #[ignore = "needs chromium"]

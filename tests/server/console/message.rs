@@ -1,22 +1,20 @@
 //! The page of a message: its title, what became of it, its attachments, and suppressed recipients.
 
-use postrider::{
-    config,
-    email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-    proto::v1::{Attachment, Mailbox, Priority, SendEmailRequest, Status},
-    store::EventRecorder,
-};
-use reqwest::Method;
-use time::OffsetDateTime;
-
-use super::{KEY, System, hashes};
-use crate::support::{
+use postrider_config as config;
+use postrider_email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
+use postrider_proto::v1::{Attachment, Mailbox, Priority, SendEmailRequest, Status};
+use postrider_store::EventRecorder;
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     postgres::Database,
     smtp_client::SmtpClient,
     visitor::{Answer, Visitor},
 };
+use reqwest::Method;
+use time::OffsetDateTime;
+
+use super::{KEY, System, hashes};
 
 const ADA: &str = "ada@example.net";
 const VIEWS: &str = "audit_log where action = 'VIEW_CONTENT'";

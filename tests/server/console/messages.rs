@@ -1,15 +1,15 @@
 //! The list of messages and its filters.
 
-use postrider::proto::v1::SendEmailRequest;
-
-use super::{System, column};
-use crate::support::{
+use postrider_proto::v1::SendEmailRequest;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails},
     chromium::Scripts,
     own_server::own_server,
     postgres::Database,
 };
+
+use super::{System, column};
 
 #[tokio::test]
 #[ignore = "needs chromium"]

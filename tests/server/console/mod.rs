@@ -29,18 +29,15 @@ mod webhooks;
 
 use std::sync::Arc;
 
-use postrider::{
-    config::KeyHash,
-    devtools::sandbox::{
-        Inbox,
-        events::{EventEndpoint, random_secret},
-        http::{HttpOptions, HttpServer},
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    proto::v1::{SendEmailRequest, Status},
+use postrider_config::KeyHash;
+use postrider_devtools::sandbox::{
+    Inbox,
+    events::{EventEndpoint, random_secret},
+    http::{HttpOptions, HttpServer},
+    smtp::{SmtpOptions, SmtpServer},
 };
-
-use crate::support::{
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     browser::Browser,
     caller::{email_to, until},

@@ -1,13 +1,13 @@
 //! The pages of providers, lanes and suppressions, and the audit log.
 
-use postrider::proto::v1::{ProviderMode, Status};
-
-use super::{OUTAGE, System, column, open_message};
-use crate::support::{
+use postrider_proto::v1::{ProviderMode, Status};
+use postrider_test_support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
     postgres::Database,
 };
+
+use super::{OUTAGE, System, column, open_message};
 
 /// Waits until the first provider has that mode, and checks which provider gets the next email.
 async fn mode_takes_effect(system: &System, mode: &str, expected: &str) {

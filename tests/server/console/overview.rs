@@ -1,13 +1,13 @@
 //! The overview's chart, and the steps of a new installation.
 
-use postrider::proto::v1::ProviderMode;
-
-use super::{KEY, System, access::with_clients};
-use crate::support::{
+use postrider_proto::v1::ProviderMode;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     visitor::Visitor,
 };
+
+use super::{KEY, System, access::with_clients};
 
 async fn sees(visitor: &Visitor, text: &str) {
     until(text, || async { visitor.get("").await.text().contains(text) }).await;

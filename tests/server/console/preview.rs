@@ -10,18 +10,18 @@ use std::{
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use fantoccini::Locator;
-use postrider::proto::v1::Attachment;
-use serde_json::json;
-use tokio::{io::AsyncWriteExt, net::TcpListener};
-use tokio_util::task::AbortOnDropHandle;
-
-use super::System;
-use crate::support::{
+use postrider_proto::v1::Attachment;
+use postrider_test_support::{
     browser::Browser,
     caller::{email_to, until},
     chromium::Scripts,
     http_peer::{Behaviour, HttpPeer, response},
 };
+use serde_json::json;
+use tokio::{io::AsyncWriteExt, net::TcpListener};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::System;
 
 /// Ways in which HTML contacts the server at `URL`. Some need a click on the element with the class `click`.
 const HOSTILE: [&str; 17] = [

@@ -1,23 +1,21 @@
 //! The list of problems that the console shares with the other front ends.
 
-use postrider::{
-    config::{Reloadable, Settings},
-    dispatch::chain::Chains,
-    intake::{Intake, IntakeRules},
-    monitoring::problem::{Problem, ProblemCode, Severity},
-    net::MemoryBudget,
-    operations::{operator::Operator, status::StatusLookup},
-    provider::health::registry::ProviderRegistry,
-    store::{Notifier, Store},
-};
-
-use super::{KEY, System};
-use crate::support::{
+use postrider_config::{Reloadable, Settings};
+use postrider_dispatch::chain::Chains;
+use postrider_health::registry::ProviderRegistry;
+use postrider_intake::{Intake, IntakeRules};
+use postrider_monitoring::problem::{Problem, ProblemCode, Severity};
+use postrider_net::MemoryBudget;
+use postrider_operations::{operator::Operator, status::StatusLookup};
+use postrider_store::{Notifier, Store};
+use postrider_test_support::{
     caller::{emails, until},
     postgres::Database,
     statements::StatementCounter,
     visitor::Visitor,
 };
+
+use super::{KEY, System};
 
 /// The operator of a process with these settings.
 pub(super) fn operator(store: Store, settings: Settings) -> Operator {

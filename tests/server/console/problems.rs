@@ -5,16 +5,16 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::proto::v1::{Priority, SendEmailRequest, Status};
-
-use super::{KEY, System, column, short};
-use crate::support::{
+use postrider_proto::v1::{Priority, SendEmailRequest, Status};
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, held, until},
     chromium::Scripts,
     postgres::Database,
     visitor::Visitor,
 };
+
+use super::{KEY, System, column, short};
 
 /// For faults that only the HTTP provider has.
 async fn gateway_first() -> System {

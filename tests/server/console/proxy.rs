@@ -1,15 +1,15 @@
 //! Single sign-on: a trusted proxy names the user.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use reqwest::Method;
-
-use super::{System, hashes};
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     documents::blocks,
     nginx::Nginx,
     visitor::{Answer, Visitor},
 };
+use reqwest::Method;
+
+use super::{System, hashes};
 
 const PROXY: (&str, &str) = ("postrider-proxy-key", "key-of-proxy");
 const USER: &str = "x-forwarded-user";

@@ -1,13 +1,13 @@
 //! The search box, the states in the list of messages, and the list on a phone.
 
-use postrider::proto::v1::SendEmailRequest;
-
-use super::{KEY, System, access::with_clients, column, email_about, short};
-use crate::support::{
+use postrider_proto::v1::SendEmailRequest;
+use postrider_test_support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
     visitor::Visitor,
 };
+
+use super::{KEY, System, access::with_clients, column, email_about, short};
 
 /// The IDs of the messages that a page lists.
 async fn listed(visitor: &Visitor, page: &str) -> Vec<String> {

@@ -1,18 +1,12 @@
 //! Problems during which no email fails: complaints, refused events, missing roles, failing cleanups, and the emails
 //! of ended demotions.
 
-use postrider::{
-    devtools::sandbox::events::random_secret,
-    email::delivery::ProviderName,
-    proto::v1::{Problem, ProblemSeverity},
-    provider::health::{Demotion, DemotionReason, DemotionScope},
-    store::Member,
-};
-use serde_json::json;
-use time::OffsetDateTime;
-
-use super::System;
-use crate::support::{
+use postrider_devtools::sandbox::events::random_secret;
+use postrider_email::delivery::ProviderName;
+use postrider_health::{Demotion, DemotionReason, DemotionScope};
+use postrider_proto::v1::{Problem, ProblemSeverity};
+use postrider_store::Member;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     json_caller::client_builder,
@@ -21,6 +15,10 @@ use crate::support::{
     program::{postrider, run},
     setup::Setup,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+
+use super::System;
 
 /// Runs the command that a problem suggests, and returns its output.
 async fn follow_advice(app: &TestApp, problem: &Problem) -> String {

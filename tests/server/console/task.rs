@@ -1,9 +1,9 @@
 //! "The customer did not get the invoice": from the overview to the second email, with the clicks counted.
 
-use postrider::proto::v1::Status;
+use postrider_proto::v1::Status;
+use postrider_test_support::{browser::Browser, caller::until, chromium::Scripts, visitor::url};
 
 use super::{System, access::with_clients, accessibility::check_page, column, sign_in};
-use crate::support::{browser::Browser, caller::until, chromium::Scripts, visitor::url};
 
 const INVOICE: &str = "Invoice 2026-1042";
 

@@ -1,7 +1,8 @@
 //! Times are shown and typed in the browser's zone.
 
+use postrider_test_support::{caller::email_to, chromium::Scripts};
+
 use super::System;
-use crate::support::{caller::email_to, chromium::Scripts};
 
 #[tokio::test]
 #[ignore = "needs chromium"]

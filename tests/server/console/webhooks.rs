@@ -1,7 +1,6 @@
 //! The page of failed webhooks, and their card on the overview.
 
-use super::{KEY, System, accessibility::check_page, column, hashes, short};
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     chromium::Scripts,
@@ -10,6 +9,8 @@ use crate::support::{
     postgres::Database,
     visitor::Visitor,
 };
+
+use super::{KEY, System, accessibility::check_page, column, hashes, short};
 
 /// A system in which three webhooks were given up, their endpoint, which works again, and the message of the first.
 async fn three_given_up() -> (System, HttpPeer, String) {

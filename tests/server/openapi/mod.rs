@@ -10,7 +10,8 @@ mod schemas;
 
 use std::{env, fs};
 
-use postrider::proto::DESCRIPTORS;
+use postrider_proto::DESCRIPTORS;
+use postrider_test_support::documents::{blocks, read};
 use prost_reflect::{DescriptorPool, MethodDescriptor};
 use serde_json::{Value, json};
 
@@ -18,7 +19,6 @@ use self::{
     comments::comment,
     schemas::{Direction, Schemas, add_known_values},
 };
-use crate::support::documents::{blocks, read};
 
 const FILE: &str = "proto/openapi.json";
 

@@ -2,24 +2,18 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use postrider::{
-    config::{Dispatch, IntakeSource, Reloadable, Retention, Settings},
-    devtools::sandbox::{
-        Inbox,
-        http::{HttpOptions, HttpServer},
-    },
-    dispatch::dispatcher::{ExpressPath, ExpressReceiver},
-    email::message::{ClientId, MessageId},
-    intake::{Intake, IntakeRules},
-    proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient},
-    server::sql_intake::{Acceptor, SqlRequest},
-    store::{Notifier, RetentionJob},
+use postrider_config::{Dispatch, IntakeSource, Reloadable, Retention, Settings};
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
 };
-use serde_json::{Value, json};
-use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
-use tonic_types::StatusExt as _;
-
-use crate::support::{
+use postrider_dispatch::dispatcher::{ExpressPath, ExpressReceiver};
+use postrider_email::message::{ClientId, MessageId};
+use postrider_intake::{Intake, IntakeRules};
+use postrider_proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient};
+use postrider_server::sql_intake::{Acceptor, SqlRequest};
+use postrider_store::{Notifier, RetentionJob};
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, until},
     outbox::express_path,
@@ -27,6 +21,9 @@ use crate::support::{
     service::{service, service_with},
     setup::Setup,
 };
+use serde_json::{Value, json};
+use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
+use tonic_types::StatusExt as _;
 
 /// A valid request with this idempotency key, which may be empty.
 pub(super) fn email(key: &str) -> Value {
@@ -34,7 +31,7 @@ pub(super) fn email(key: &str) -> Value {
     json!({"idempotencyKey": key, "email": {"from": from, "to": [to], "subject": "Invoice", "text": "Enclosed."}})
 }
 
-pub(in crate::server) fn called_now(json: impl ToString) -> SqlRequest {
+pub(crate) fn called_now(json: impl ToString) -> SqlRequest {
     called_ago(Duration::ZERO, json)
 }
 
@@ -54,7 +51,7 @@ pub(super) async fn accept_with(database: &Database, settings: &Settings, reques
     requests.iter().map(|request| request.id.to_string()).collect()
 }
 
-pub(in crate::server) async fn accept(database: &Database, requests: &[SqlRequest]) -> Vec<String> {
+pub(crate) async fn accept(database: &Database, requests: &[SqlRequest]) -> Vec<String> {
     accept_with(database, &Settings::default(), requests).await
 }
 

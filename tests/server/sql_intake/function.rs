@@ -2,21 +2,11 @@
 
 use std::{process::Stdio, sync::Arc};
 
-use postrider::{
-    config::IntakeReader,
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    proto::{DESCRIPTORS, v1::Status},
-    server::sql_intake,
-};
-use prost::Message as _;
-use prost_types::FileDescriptorSet;
-use secrecy::ExposeSecret as _;
-use serde_json::{Value, json};
-use sqlx::postgres::PgDatabaseError;
-use tokio::process::Command;
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_config::IntakeReader;
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_proto::{DESCRIPTORS, v1::Status};
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::until,
     database_relay::DatabaseRelay,
@@ -27,6 +17,13 @@ use crate::support::{
     program::run,
     setup::Setup,
 };
+use prost::Message as _;
+use prost_types::FileDescriptorSet;
+use secrecy::ExposeSecret as _;
+use serde_json::{Value, json};
+use sqlx::postgres::PgDatabaseError;
+use tokio::process::Command;
+use uuid::Uuid;
 
 async fn start() -> (TestApp, HttpServer) {
     let gateway = HttpServer::start(HttpOptions::default()).await.unwrap();

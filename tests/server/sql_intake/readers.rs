@@ -2,11 +2,10 @@
 
 use std::{fs, os::unix::fs::MetadataExt as _, path::Path};
 
-use postrider::{config, devtools::sandbox::postgres::Mode, server::sql_intake};
-use secrecy::ExposeSecret as _;
-use sqlx::AssertSqlSafe;
-
-use crate::support::{
+use postrider_config as config;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_server::sql_intake;
+use postrider_test_support::{
     caller::until,
     certificates::TestCa,
     database_relay::DatabaseRelay,
@@ -17,6 +16,8 @@ use crate::support::{
     process::Process,
     program::{postrider, run},
 };
+use secrecy::ExposeSecret as _;
+use sqlx::AssertSqlSafe;
 
 async fn only_commits_count(shop: &Shop) {
     let mut late = shop.sql.begin().await.unwrap();
@@ -217,7 +218,7 @@ async fn a_request_joins_the_trace_that_it_names() {
     let parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     // An invalid value is ignored, as in a header.
     for traceparent in [parent, "none"] {
-        let mut request = crate::support::json_caller::email();
+        let mut request = postrider_test_support::json_caller::email();
         (request["traceparent"], request["tracestate"]) = (traceparent.into(), "shop=1".into());
         database.execute(&format!("select postrider_intake.send_email('{request}')")).await;
     }

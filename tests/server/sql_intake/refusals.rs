@@ -2,21 +2,19 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    config::{Client, Settings},
-    email::message::ClientId,
-    proto::v1::{RecipientState, Status},
-    store::{ContentPurge, StreamSelection},
-};
-use serde_json::{Value, json};
-
-use super::accept::{accept, accept_with, called_now, email, sender};
-use crate::support::{
+use postrider_config::{Client, Settings};
+use postrider_email::message::ClientId;
+use postrider_proto::v1::{RecipientState, Status};
+use postrider_store::{ContentPurge, StreamSelection};
+use postrider_test_support::{
     caller::Caller,
     postgres::Database,
     program::{NOBODY, Program},
     service::service,
 };
+use serde_json::{Value, json};
+
+use super::accept::{accept, accept_with, called_now, email, sender};
 
 /// A valid request with one field set, by its path.
 fn with(key: &str, path: &str, value: Value) -> String {

@@ -2,15 +2,15 @@
 
 use std::process::Stdio;
 
-use postrider::{config::IntakeReader, server::sql_intake};
-use tokio::process::Command;
-
-use crate::support::{
+use postrider_config::IntakeReader;
+use postrider_server::sql_intake;
+use postrider_test_support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},
     problems::{commands, listed},
     process::Process,
 };
+use tokio::process::Command;
 
 /// A source whose log was read by a process that has stopped.
 async fn read_before() -> Shop {

@@ -1,16 +1,17 @@
 //! Sources as teams run them: with row-level security, dumps, unusual settings, a pooler or a standby.
 
-use postrider::{config::Pooling, devtools::sandbox::postgres::Mode, server::sql_intake};
-use secrecy::ExposeSecret as _;
-use sqlx::PgPool;
-
-use crate::support::{
+use postrider_config::Pooling;
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_server::sql_intake;
+use postrider_test_support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},
     pgbouncer::Pgbouncer,
     process::Process,
     standby::{say, standby_of},
 };
+use secrecy::ExposeSecret as _;
+use sqlx::PgPool;
 
 /// Creates a role that can log in, and returns its URL for that database.
 async fn role(shop: &Shop, name: &str, database: &str) -> String {

@@ -1,15 +1,14 @@
 //! What happens to a submitted email up to its commit: headers, duplicates, repairs and policy.
 
-use postrider::proto::v1::{GetMessageRequest, Priority, Status, operator_service_client::OperatorServiceClient};
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_proto::v1::{GetMessageRequest, Priority, Status, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
     smtp_client::SmtpClient,
 };
+use serde_json::{Value, json};
 
 const FROM: &str = "shop@example.com";
 const ADA: &[&str] = &["ada@example.org"];

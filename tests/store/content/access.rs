@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use secrecy::ExposeSecret as _;
-
-use super::TestBed;
-use crate::support::{
+use postrider_test_support::{
     aws::{Aws, IDENTITY},
     bucket::Bucket,
     http_peer::{Behaviour, HttpPeer, response},
@@ -13,6 +10,9 @@ use crate::support::{
     seaweed::READER,
     setup::Setup,
 };
+use secrecy::ExposeSecret as _;
+
+use super::TestBed;
 
 async fn check_config(bed: &TestBed, setup: &Setup) -> CommandOutput {
     let folder = tempfile::tempdir().unwrap();

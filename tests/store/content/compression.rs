@@ -2,14 +2,14 @@
 
 use std::cell::Cell;
 
-use postrider::proto::v1::Status;
-
-use super::{TestBed, first_attachment, incompressible, submit, submit_mime, with_every_way_in};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     invoice::{BODY_WORD, Invoice, SENDER},
 };
+
+use super::{TestBed, first_attachment, incompressible, submit, submit_mime, with_every_way_in};
 
 #[tokio::test]
 async fn emails_of_every_way_in_are_compressed_unless_they_are_small_or_do_not_shrink() {

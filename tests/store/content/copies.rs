@@ -1,21 +1,18 @@
 //! A copy of the server's files deletes nothing while the original runs, and a promoted standby goes on sweeping.
 
 use bytes::Bytes;
-use postrider::{
-    config::Retention,
-    email::message::MessageId,
-    store::{Outbox, RetentionJob, Store},
-};
-use sqlx::{Connection as _, PgConnection};
-use time::{Duration, OffsetDateTime, macros::format_description};
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_config::Retention;
+use postrider_email::message::MessageId;
+use postrider_store::{Outbox, RetentionJob, Store};
+use postrider_test_support::{
     faulty_store::FaultyStore,
     own_server::own_server,
     postgres::Database,
     standby::{say, standby_of},
 };
+use sqlx::{Connection as _, PgConnection};
+use time::{Duration, OffsetDateTime, macros::format_description};
+use uuid::Uuid;
 
 #[tokio::test]
 #[ignore = "slow"]

@@ -3,16 +3,12 @@
 use std::{fs, time::Duration};
 
 use axum::http::StatusCode;
-use postrider::{
-    email::delivery::StepResult,
-    proto::v1::{
-        ListMessagesRequest, Status, email_service_client::EmailServiceClient,
-        operator_service_client::OperatorServiceClient,
-    },
+use postrider_email::delivery::StepResult;
+use postrider_proto::v1::{
+    ListMessagesRequest, Status, email_service_client::EmailServiceClient,
+    operator_service_client::OperatorServiceClient,
 };
-
-use super::TestBed;
-use crate::support::{
+use postrider_test_support::{
     caller::email_to,
     faulty_store::FaultyStore,
     invoice::{Invoice, SENDER},
@@ -20,6 +16,8 @@ use crate::support::{
     process::Process,
     smtp_client::SmtpClient,
 };
+
+use super::TestBed;
 
 /// Accepts invoices without sending them, each into an object of its own. Returns their IDs and objects.
 async fn store_invoices(bed: &TestBed, store: &FaultyStore, count: usize) -> Vec<(String, String)> {

@@ -14,17 +14,13 @@ mod uploads;
 use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    proto::v1::{
-        GetMessageRequest, GetMessageResponse, ResendMessageRequest, SendEmailRequest, Status,
-        operator_service_client::OperatorServiceClient,
-    },
-    server::sql_intake,
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_proto::v1::{
+    GetMessageRequest, GetMessageResponse, ResendMessageRequest, SendEmailRequest, Status,
+    operator_service_client::OperatorServiceClient,
 };
-use uuid::Uuid;
-
-use crate::support::{
+use postrider_server::sql_intake;
+use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, history, until},
     invoice::{Invoice, SENDER, pdf_attachment},
@@ -32,6 +28,7 @@ use crate::support::{
     setup::Setup,
     smtp_client::SmtpClient,
 };
+use uuid::Uuid;
 
 /// A database with the SQL function, a provider, and the settings of services that use both.
 struct TestBed {

@@ -1,16 +1,12 @@
 //! What operators and maintenance do with content is the same wherever it is stored.
 
-use postrider::{
-    config::KeyHash,
-    proto::v1::{
-        EraseMessagesRequest, ListMessagesRequest, ProviderMode, SendEmailRequest,
-        operator_service_client::OperatorServiceClient,
-    },
-    store::ContentPurge,
+use postrider_config::KeyHash;
+use postrider_proto::v1::{
+    EraseMessagesRequest, ListMessagesRequest, ProviderMode, SendEmailRequest,
+    operator_service_client::OperatorServiceClient,
 };
-
-use super::{TestBed, resend, show, submit, submit_mime, with_every_way_in};
-use crate::support::{
+use postrider_store::ContentPurge;
+use postrider_test_support::{
     app::TestApp,
     bucket::Bucket,
     caller::until,
@@ -18,6 +14,8 @@ use crate::support::{
     setup::Setup,
     visitor::Visitor,
 };
+
+use super::{TestBed, resend, show, submit, submit_mime, with_every_way_in};
 
 const FIELDS: Invoice = Invoice(1);
 const SUBMITTED: Invoice = Invoice(2);

@@ -2,12 +2,8 @@
 
 use std::cell::Cell;
 
-use postrider::proto::v1::Status;
-use tonic::Code;
-use tonic_types::StatusExt as _;
-
-use super::{TestBed, resend, send_batch, show, with_every_way_in};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     bucket::Bucket,
     caller::{email_to, history, until},
@@ -18,6 +14,10 @@ use crate::support::{
     socket_relay::SocketRelay,
     web::WebPort,
 };
+use tonic::Code;
+use tonic_types::StatusExt as _;
+
+use super::{TestBed, resend, send_batch, show, with_every_way_in};
 
 /// A service that reaches the store through a relay, and a second one that only accepts and reaches it directly.
 struct System {

@@ -1,12 +1,12 @@
 //! The list of problems has a store that fails, or that is not swept.
 
-use postrider::proto::v1::{Problem, ProblemSeverity, Status};
-
-use super::{TestBed, incompressible};
-use crate::support::{
+use postrider_proto::v1::{Problem, ProblemSeverity, Status};
+use postrider_test_support::{
     faulty_store::FaultyStore,
     problems::{listed, not_listed},
 };
+
+use super::{TestBed, incompressible};
 
 const FAILING: &str = "CONTENT_STORE_FAILING";
 const NOT_SWEPT: &str = "CONTENT_STORE_NOT_SWEPT";

@@ -3,17 +3,15 @@
 use std::collections::BTreeSet;
 
 use futures_util::stream::{self, StreamExt as _};
-use postrider::{
-    config::Retention,
-    email::message::MessageId,
-    proto::v1::Status,
-    store::{Outbox, RetentionJob, StoreError},
-};
+use postrider_config::Retention;
+use postrider_email::message::MessageId;
+use postrider_proto::v1::Status;
+use postrider_store::{Outbox, RetentionJob, StoreError};
+use postrider_test_support::{bucket::Bucket, caller::email_to, invoice::Invoice, process::Process};
 use time::{Duration, OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{TestBed, send_batch};
-use crate::support::{bucket::Bucket, caller::email_to, invoice::Invoice, process::Process};
 
 /// Longer than finished messages are kept.
 const LATER: Duration = Duration::days(9);

@@ -1,14 +1,14 @@
 //! Content that cannot be read: a message waits if that may pass, fails if it is damaged, and is never sent empty.
 
-use postrider::proto::v1::Status;
-
-use super::{TestBed, send_batch, submit};
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     bucket::Bucket,
     caller::{history, until},
     invoice::Invoice,
 };
+
+use super::{TestBed, send_batch, submit};
 
 #[tokio::test]
 async fn compressed_content_that_is_marked_as_plain_is_not_sent() {

@@ -3,20 +3,18 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use postrider::{
-    email::message::MessageId,
-    intake::CommitQueue,
-    store::{NewMessage, Notifier, Outbox},
-};
-
-use super::{TestBed, first_attachment, incompressible, resend, with_every_way_in};
-use crate::support::{
+use postrider_email::message::MessageId;
+use postrider_intake::CommitQueue;
+use postrider_store::{NewMessage, Notifier, Outbox};
+use postrider_test_support::{
     bucket::Bucket,
     caller::email_to,
     invoice::{BODY_WORD, Invoice},
     outbox::Draft,
     postgres::Database,
 };
+
+use super::{TestBed, first_attachment, incompressible, resend, with_every_way_in};
 
 /// The first bytes of every zstd frame (RFC 8878, section 3.1.1).
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];

@@ -2,23 +2,15 @@
 
 use std::{env, path::Path, process::Stdio};
 
-use postrider::{
-    config,
-    devtools::sandbox::{
-        http::{HttpOptions, HttpServer},
-        postgres::Postgres,
-    },
-    email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-    proto::v1::{SendEmailRequest, Status},
-    store::{EventRecorder, Store},
+use postrider_config as config;
+use postrider_devtools::sandbox::{
+    http::{HttpOptions, HttpServer},
+    postgres::Postgres,
 };
-use sqlx::{Connection as _, PgConnection};
-use tempfile::TempDir;
-use time::OffsetDateTime;
-use tokio::process::Command;
-
-use super::server::connect;
-use crate::support::{
+use postrider_email::delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_store::{EventRecorder, Store};
+use postrider_test_support::{
     caller::{email_to, emails, until},
     documents::blocks_under,
     intake_source::{ORDER, Shop, reports},
@@ -29,6 +21,12 @@ use crate::support::{
     visitor::Visitor,
     web::WebPort,
 };
+use sqlx::{Connection as _, PgConnection};
+use tempfile::TempDir;
+use time::OffsetDateTime;
+use tokio::process::Command;
+
+use super::server::connect;
 
 /// A word that only the command for a backup by URL has.
 const DUMP_BY_URL: &str = "--file=postrider.dump";

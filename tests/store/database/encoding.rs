@@ -1,19 +1,19 @@
 //! An outbox in a database that is not UTF-8.
 
-use postrider::{
-    devtools::sandbox::postgres::Postgres,
-    proto::v1::{ListMessagesRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient},
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_proto::v1::{
+    ListMessagesRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient,
 };
-use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-
-use super::server::connect;
-use crate::support::{
+use postrider_test_support::{
     caller::{email_to, emails, history},
     own_server::own_server,
     process::Process,
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
 };
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+
+use super::server::connect;
 
 /// Creates a database, and returns its URL.
 async fn database_in(server: &Postgres, encoding: &str) -> String {

@@ -6,14 +6,9 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use postrider::{
-    devtools::sandbox::postgres::Mode,
-    store::{FaultKind, Store},
-};
-use secrecy::ExposeSecret as _;
-use tokio::time::{sleep, timeout};
-
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_store::{FaultKind, Store};
+use postrider_test_support::{
     caller::{PATIENCE, email_to, emails, until},
     outbox::Draft,
     own_server::own_server,
@@ -22,6 +17,8 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use secrecy::ExposeSecret as _;
+use tokio::time::{sleep, timeout};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_share_the_connections_that_the_server_allows() {
@@ -144,9 +141,9 @@ async fn a_process_starts_on_a_read_only_server_names_the_disk_and_recovers() {
     let setup = Setup::new().http("nobody", "http://127.0.0.1:1/").set("web.listen", "127.0.0.1:0");
     let process = Process::start(&database, &setup.set("retention.days_ahead", 5)).await;
     assert_eq!(WebPort::of(&process).await.get("/readyz?exclude=writes").await.0, 200);
-    let mut problems = crate::support::program::postrider(["problems", "--address", process.url()]);
+    let mut problems = postrider_test_support::program::postrider(["problems", "--address", process.url()]);
     problems.kill_on_drop(true);
-    let problems = crate::support::program::run(problems).await;
+    let problems = postrider_test_support::program::run(problems).await;
     assert!(problems.out.contains("Check its disk"), "{problems:?}");
 
     set_read_only(&database, "off").await;

@@ -2,15 +2,15 @@
 
 use std::net::TcpListener;
 
-use postrider::config;
-
-use super::server::{Server, connect};
-use crate::support::{
+use postrider_config as config;
+use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     intake_source::{ORDER, ORDERS, reading_by},
     process::Process,
     program::{postrider, run},
 };
+
+use super::server::{Server, connect};
 
 /// A method whose proof an unoptimised program computes quickly.
 const BY_PASSWORD: &str = "host all all all password";
@@ -113,7 +113,7 @@ async fn only_the_login_is_taken_from_a_changed_file() {
     let url = server.url("password=a+b");
     let url_file = Some(server.file("url", &url).into());
     let settings = config::Database { url_file, acquire_timeout: PATIENCE, ..Default::default() };
-    let cluster = postrider::store::Store::connect(&settings, &url.into()).await.unwrap().cluster;
+    let cluster = postrider_store::Store::connect(&settings, &url.into()).await.unwrap().cluster;
     server.rows("alter role shop password 'Hemlig'").await;
     for (changed, words) in [
         (server.url("password=Hemlig&dbname=postgres"), "needs a restart"),

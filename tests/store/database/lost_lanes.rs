@@ -1,11 +1,8 @@
 //! A restore under a running process, which remembers lanes that the backup lacks.
 
-use postrider::{
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    proto::v1::{SendEmailRequest, Status},
-};
-
-use crate::support::{
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, until},
     postgres::Database,
     process::Process,

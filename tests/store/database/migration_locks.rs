@@ -1,7 +1,8 @@
 //! A migration that meets the locks of a vacuum or a backup. Its role has no special privileges.
 
+use postrider_test_support::{caller::until, postgres::Database, process::Process, setup::Setup};
+
 use super::server::Server;
-use crate::support::{caller::until, postgres::Database, process::Process, setup::Setup};
 
 /// Undoes a migration that needs an exclusive lock on `pending`.
 const UNDO_MIGRATION: &str = "delete from _sqlx_migrations where version = 11;

@@ -2,19 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    devtools::sandbox::{
-        events::{EventEndpoint, random_secret},
-        http::{HttpOptions, HttpServer},
-    },
-    proto::v1::{SendEmailRequest, Status, StreamEventsRequest, email_service_client::EmailServiceClient},
+use postrider_devtools::sandbox::{
+    events::{EventEndpoint, random_secret},
+    http::{HttpOptions, HttpServer},
 };
-use secrecy::ExposeSecret as _;
-use serde_json::json;
-use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use time::{OffsetDateTime, macros::format_description};
-
-use crate::support::{
+use postrider_proto::v1::{SendEmailRequest, Status, StreamEventsRequest, email_service_client::EmailServiceClient};
+use postrider_test_support::{
     caller::{email_to, until},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
@@ -22,6 +15,10 @@ use crate::support::{
     setup::Setup,
     web::WebPort,
 };
+use secrecy::ExposeSecret as _;
+use serde_json::json;
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use time::{OffsetDateTime, macros::format_description};
 
 /// The statements that wait for a lock on a table of this database.
 const WAITING: &str = "select coalesce(string_agg(query, ';'), '') from pg_locks join pg_stat_activity using (pid) \

@@ -2,17 +2,16 @@
 
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
-use postrider::devtools::sandbox::postgres::Postgres;
-use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use tokio::process::Command;
-
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_test_support::{
     documents::blocks,
     installed::installed,
     other_version::OtherVersion,
     own_server::own_server,
     program::{CommandOutput, postrider, run},
 };
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use tokio::process::Command;
 
 /// Runs a command with the variables that a platform sets.
 async fn run_at(url: &str, arguments: &[&str], schema: &str) -> CommandOutput {

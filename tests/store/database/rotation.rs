@@ -2,10 +2,9 @@
 
 use std::fs;
 
-use postrider::{config::Pooling, proto::v1::Problem};
-
-use super::server::{Server, connect};
-use crate::support::{
+use postrider_config::Pooling;
+use postrider_proto::v1::Problem;
+use postrider_test_support::{
     caller::{email_to, emails, until},
     intake_source::{ORDER, ORDERS, reading_by},
     pgbouncer::Pgbouncer,
@@ -14,6 +13,8 @@ use crate::support::{
     program::{postrider, run},
     setup::Setup,
 };
+
+use super::server::{Server, connect};
 
 /// A server on which `first` and `second` are members of `shop`, the owner of the database.
 struct Site {

@@ -8,16 +8,13 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    config,
-    devtools::sandbox::postgres::{Mode, Postgres},
-    store::Store,
-};
+use postrider_config as config;
+use postrider_devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_store::Store;
+use postrider_test_support::{certificates::Pair, own_server::from_template, program::run};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection, postgres::PgConnectOptions};
 use tempfile::TempDir;
 use tokio::process::Command;
-
-use crate::support::{certificates::Pair, own_server::from_template, program::run};
 
 /// A server with the role and the database `shop`.
 pub struct Server {

@@ -2,10 +2,8 @@
 
 use std::{pin::pin, time::Duration};
 
-use postrider::devtools::sandbox::postgres::{Mode, Postgres};
-use tokio::time::timeout;
-
-use crate::support::{
+use postrider_devtools::sandbox::postgres::{Mode, Postgres};
+use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     intake_source::{ORDER, Shop},
     outbox::Draft,
@@ -16,6 +14,7 @@ use crate::support::{
     smtp_client::SmtpClient,
     standby::standby_of,
 };
+use tokio::time::timeout;
 
 const EMAIL: &str = "From: shop@example.com\r\nTo: ada@example.net\r\nSubject: Hi\r\nMessage-ID: <1@example.com>\r\n\
     Date: Tue, 1 Dec 2026 12:00:00 +0000\r\n\r\nHi\r\n";

@@ -2,20 +2,20 @@
 
 use std::{fs, process::Command};
 
-use postrider::proto::v1::Attachment;
-use rcgen::{
-    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType, IsCa, KeyIdMethod,
-    KeyPair, RevokedCertParams, date_time_ymd,
-};
-
-use super::server::{Server, connect};
-use crate::support::{
+use postrider_proto::v1::Attachment;
+use postrider_test_support::{
     caller::{email_to, until},
     certificates::Pair,
     intake_source::{ORDER, ORDERS, reading_by},
     process::Process,
     program::{CommandOutput, NOBODY, postrider, run},
 };
+use rcgen::{
+    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType, IsCa, KeyIdMethod,
+    KeyPair, RevokedCertParams, date_time_ymd,
+};
+
+use super::server::{Server, connect};
 
 const ONLY_TLS: &str = "hostssl all all all trust";
 const ONLY_PLAIN: &str = "hostnossl all all all trust";

@@ -2,16 +2,16 @@
 
 use std::fs;
 
-use postrider::{config, store::Store};
+use postrider_config as config;
+use postrider_store::Store;
+use postrider_test_support::{
+    caller::PATIENCE,
+    program::{NOBODY, postrider},
+};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream, UnixStream},
     time::timeout,
-};
-
-use crate::support::{
-    caller::PATIENCE,
-    program::{NOBODY, postrider},
 };
 
 /// A server that never answers, and a URL that verifies it.

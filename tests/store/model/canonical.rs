@@ -5,7 +5,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use postrider::email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{OutcomeClass, Status};
 
 use super::{
     dispatcher::{Sender, Stage},

@@ -4,7 +4,7 @@
 
 use std::mem::{Discriminant, discriminant};
 
-use postrider::email::delivery::OutcomeClass;
+use postrider_email::delivery::OutcomeClass;
 use proptest::prelude::*;
 
 use super::{

@@ -1,9 +1,9 @@
 //! A dispatcher with one claimed message: its round through two providers, and what it writes back.
 //!
-//! What happens after a round is decided by `postrider::email::delivery::next`. How the outbox handles a write-back is
+//! What happens after a round is decided by `postrider_email::delivery::next`. How the outbox handles a write-back is
 //! in [`super::record`] and [`super::write_back`].
 
-use postrider::email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{OutcomeClass, Status};
 
 use super::{
     record::Claimed,

@@ -4,7 +4,7 @@
 
 use std::time::Instant;
 
-use postrider::email::delivery::OutcomeClass;
+use postrider_email::delivery::OutcomeClass;
 
 use super::{
     explore::explore,

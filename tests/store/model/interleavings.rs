@@ -8,7 +8,8 @@
 
 use std::{cell::RefCell, collections::BTreeSet, env, str::FromStr};
 
-use postrider::{email::delivery::Status, store::HistoryKind};
+use postrider_email::delivery::Status;
+use postrider_store::HistoryKind;
 use proptest::{
     collection::vec,
     test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner},

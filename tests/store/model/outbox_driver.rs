@@ -8,16 +8,15 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    email::{
-        delivery::{Attempt, Next, OutcomeClass, Status},
-        message::{ClientId, Email, EmailAddress, Mailbox, Message, MessageId, UnknownOutcome},
-    },
-    store::{
-        self, ClaimRequest, LaneClaim, LaneId, Lease, LeaseStatus, NewMessage, Outbox, SettleResult, Settlement,
-        StoreError,
-    },
+use postrider_email::{
+    delivery::{Attempt, Next, OutcomeClass, Status},
+    message::{ClientId, Email, EmailAddress, Mailbox, Message, MessageId, UnknownOutcome},
 };
+use postrider_store::{
+    self as store, ClaimRequest, LaneClaim, LaneId, Lease, LeaseStatus, NewMessage, Outbox, SettleResult, Settlement,
+    StoreError,
+};
+use postrider_test_support::postgres::Database;
 use time::OffsetDateTime;
 
 use super::{
@@ -27,7 +26,6 @@ use super::{
     world::{Action, Response, SENDERS, World},
     write_back::{Held, WriteBack},
 };
-use crate::support::postgres::Database;
 
 /// The client of all messages.
 const CLIENT: &str = "shop";

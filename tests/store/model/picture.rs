@@ -8,12 +8,15 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    email::{
-        delivery::{Next, OutcomeClass, Round, Status},
-        message::RecipientIndex,
-    },
-    store::{RetryOptions, Settlement},
+use postrider_email::{
+    delivery::{Next, OutcomeClass, Round, Status},
+    message::RecipientIndex,
+};
+use postrider_store::{RetryOptions, Settlement};
+use postrider_test_support::{
+    documents::{blocks, read},
+    outbox::{Draft, attempt, claim},
+    postgres::Database,
 };
 
 use super::{
@@ -24,11 +27,6 @@ use super::{
         Setup,
     },
     world::World,
-};
-use crate::support::{
-    documents::{blocks, read},
-    outbox::{Draft, attempt, claim},
-    postgres::Database,
 };
 
 /// The status before and after.

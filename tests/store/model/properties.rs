@@ -1,6 +1,6 @@
 //! What must be true of every state and of every step.
 
-use postrider::email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{OutcomeClass, Status};
 
 use super::{
     canonical::canonical,

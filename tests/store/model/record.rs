@@ -3,10 +3,8 @@
 //! They mirror the rules of the SQL, so that every state can be explored. [`super::interleavings`] checks that both
 //! agree.
 
-use postrider::{
-    email::delivery::{OutcomeClass, Status},
-    store::HistoryKind,
-};
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_store::HistoryKind;
 
 use super::values::{Broken, Deferral, LEASE, Provider, Recipients, Setup, Tick, Try};
 

@@ -1,12 +1,10 @@
 //! Reads the rows of Postgres in the form of the model.
 
-use postrider::{
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::RecipientIndex,
-    },
-    store,
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::RecipientIndex,
 };
+use postrider_store as store;
 use serde_json::Value;
 
 use super::{

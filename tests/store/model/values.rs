@@ -1,9 +1,9 @@
 //! The small values of the model, which are cheap to copy, compare and hash, and their conversion to those of
-//! `postrider::email::delivery`.
+//! `postrider_email::delivery`.
 
 use std::time::Duration;
 
-use postrider::email::{
+use postrider_email::{
     delivery::{
         self, Attempt, DeliveryState, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
         RetryPolicy, Round, Skip, SkipEnd, Status, Verdict, next,

@@ -1,6 +1,6 @@
 //! One message, its dispatchers and providers: their state, and every action that can happen next.
 
-use postrider::email::delivery::Status;
+use postrider_email::delivery::Status;
 
 use super::{
     dispatcher::{Operation, Sender, Stage},

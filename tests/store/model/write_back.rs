@@ -2,10 +2,8 @@
 //!
 //! Like [`super::record`] they mirror the rules of the SQL, with its check of the lease.
 
-use postrider::{
-    email::delivery::{OutcomeClass, Status},
-    store::HistoryKind,
-};
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_store::HistoryKind;
 
 use super::{
     record::{Record, Row, Token},

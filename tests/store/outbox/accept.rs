@@ -2,21 +2,19 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    config,
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::{Attachment, EmailHeader, MessageId},
-    },
-    store::{AcceptResult, NewMessage, Store, StoreError},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::{Attachment, EmailHeader, MessageId},
+};
+use postrider_store::{AcceptResult, NewMessage, Store, StoreError};
+use postrider_test_support::{
+    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
+    postgres::Database,
 };
 use tokio::{sync::Barrier, task::JoinSet};
 
 use super::claimed_one;
-use crate::support::{
-    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
-    postgres::Database,
-};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_calls_with_one_key_store_one_message_and_return_its_id() {

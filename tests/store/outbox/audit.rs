@@ -1,13 +1,10 @@
 //! The audit log in the database: duplicate views, filters and retention.
 
 use futures_util::future::try_join_all;
-use postrider::{
-    config::Retention,
-    email::message::{ClientId, MessageId},
-    store::{Actor, AuditAction, AuditFilter, AuditRetention, AuditSource},
-};
-
-use crate::support::postgres::Database;
+use postrider_config::Retention;
+use postrider_email::message::{ClientId, MessageId};
+use postrider_store::{Actor, AuditAction, AuditFilter, AuditRetention, AuditSource};
+use postrider_test_support::postgres::Database;
 
 fn actor(client: &str, source: AuditSource) -> Actor {
     Actor { client: ClientId::new(client), source }

@@ -1,14 +1,11 @@
 //! Blocked messages are found and released by their block reason.
 
-use postrider::{
-    email::{
-        delivery::{BlockReason, Next, ProviderName, Status},
-        message::{MessageId, RecipientIndex},
-    },
-    store::{ClaimedMessage, Settlement},
+use postrider_email::{
+    delivery::{BlockReason, Next, ProviderName, Status},
+    message::{MessageId, RecipientIndex},
 };
-
-use crate::support::{
+use postrider_store::{ClaimedMessage, Settlement};
+use postrider_test_support::{
     outbox::{Draft, HOUR, claim, settlement_of},
     postgres::Database,
 };

@@ -1,21 +1,19 @@
 //! Cancellation of messages.
 
 use HistoryKind::{Attempt, Canceled, Expired};
-use postrider::{
-    email::{
-        delivery::{Next, OutcomeClass, ProviderName, Status},
-        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
-    },
-    store::{ClaimedMessage, HistoryKind, LeaseStatus, SettleResult},
+use postrider_email::{
+    delivery::{Next, OutcomeClass, ProviderName, Status},
+    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
 };
-
-use super::{claimed_one, let_delays_pass};
-use crate::support::{
+use postrider_store::{ClaimedMessage, HistoryKind, LeaseStatus, SettleResult};
+use postrider_test_support::{
     caller::until,
     outbox::{Draft, HOUR, attempt, claim, settlement, settlement_of},
     postgres::Database,
     statements::StatementCounter,
 };
+
+use super::{claimed_one, let_delays_pass};
 
 async fn cancel(db: &Database, id: MessageId) -> Option<Status> {
     db.outbox.cancel(&[id], None).await.unwrap()[0]

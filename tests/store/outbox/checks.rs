@@ -1,7 +1,8 @@
 //! Constraints of the tables.
 
+use postrider_test_support::{outbox::Draft, postgres::Database};
+
 use super::claimed_one;
-use crate::support::{outbox::Draft, postgres::Database};
 
 /// Invalid changes of a waiting row, and the constraint that refuses each.
 const IMPOSSIBLE: [(&str, &str); 16] = [

@@ -5,26 +5,24 @@ use std::{
     time::Duration,
 };
 
-use postrider::{
-    email::{
-        delivery::{Attempt, DeliveryState, Next, OutcomeClass, ProviderName, Round, Status, next},
-        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
-    },
-    store::{
-        ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneResult, LeaseStatus, MessageStatus,
-        Outbox, Remaining, Store,
-    },
+use postrider_email::{
+    delivery::{Attempt, DeliveryState, Next, OutcomeClass, ProviderName, Round, Status, next},
+    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
+};
+use postrider_store::{
+    ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneResult, LeaseStatus, MessageStatus, Outbox,
+    Remaining, Store,
+};
+use postrider_test_support::{
+    database_relay::DatabaseRelay,
+    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, policy, request, request_of},
+    postgres::Database,
 };
 use sqlx::PgPool;
 use time::OffsetDateTime;
 use tokio::{task::JoinSet, time::sleep};
 
 use super::{begin, claimed_one, let_leases_run_out};
-use crate::support::{
-    database_relay::DatabaseRelay,
-    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, policy, request, request_of},
-    postgres::Database,
-};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_claims_take_each_message_once() {

@@ -2,24 +2,22 @@
 
 use std::{future::Future, time::Duration};
 
-use postrider::{
-    config,
-    devtools::sandbox::postgres::Postgres,
-    email::delivery::OutcomeClass,
-    intake::{CommitQueue, Receipt},
-    store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError},
-};
-use secrecy::ExposeSecret;
-use tokio::time::{sleep, timeout};
-
-use super::begin;
-use crate::support::{
+use postrider_config as config;
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_email::delivery::OutcomeClass;
+use postrider_intake::{CommitQueue, Receipt};
+use postrider_store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError};
+use postrider_test_support::{
     caller::until,
     database_relay::DatabaseRelay,
     outbox::{Draft, HOUR, attempt, claim, settlement},
     own_server::from_template,
     postgres::Database,
 };
+use secrecy::ExposeSecret;
+use tokio::time::{sleep, timeout};
+
+use super::begin;
 
 /// More than the time limits of a statement, of the check of an idle connection and of a new connection together.
 const IN_TIME: Duration = Duration::from_secs(10);

@@ -2,20 +2,18 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::MessageId,
-    },
-    store::{ContentPurge, StoreError},
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::MessageId,
 };
-
-use super::erase::erase;
-use crate::support::{
+use postrider_store::{ContentPurge, StoreError};
+use postrider_test_support::{
     caller::until,
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
 };
+
+use super::erase::erase;
 
 #[tokio::test]
 async fn only_sent_messages_lose_their_content_and_keep_their_record() {

@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::{
-        delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
-        message::RecipientIndex,
-    },
-    store::{HistoryKind, MessageStatus, SettleResult, Settlement},
+use postrider_email::{
+    delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+    message::RecipientIndex,
+};
+use postrider_store::{HistoryKind, MessageStatus, SettleResult, Settlement};
+use postrider_test_support::{
+    outbox::{Draft, HOUR, attempt, claim, settlement, settlement_of},
+    postgres::Database,
 };
 use time::{OffsetDateTime, macros::datetime};
 
 use super::{claimed_one, let_delays_pass, let_leases_run_out};
-use crate::support::{
-    outbox::{Draft, HOUR, attempt, claim, settlement, settlement_of},
-    postgres::Database,
-};
 
 const UNTIL: OffsetDateTime = datetime!(2031-05-06 07:08:09.123456 UTC);
 
@@ -33,7 +31,7 @@ fn attempt_after(skipped: &[Skip], provider: &str, class: OutcomeClass) -> Attem
     Attempt { skipped: skipped.to_vec(), ..attempt(provider, &[class]) }
 }
 
-async fn status(db: &Database, one: &postrider::store::ClaimedMessage) -> MessageStatus {
+async fn status(db: &Database, one: &postrider_store::ClaimedMessage) -> MessageStatus {
     db.outbox.status(&[one.lease.id], None).await.unwrap().remove(0)
 }
 

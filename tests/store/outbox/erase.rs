@@ -1,18 +1,16 @@
 //! Erased data stays erased, whatever else is done with the tables.
 
-use postrider::{
-    config::Retention,
-    email::{delivery::OutcomeClass, message::EmailAddress},
-    store::{ErasureMode, Outbox, RetentionJob, Settlement},
+use postrider_config::Retention;
+use postrider_email::{delivery::OutcomeClass, message::EmailAddress};
+use postrider_store::{ErasureMode, Outbox, RetentionJob, Settlement};
+use postrider_test_support::{
+    outbox::{attempt, claim, settlement},
+    postgres::Database,
 };
 
 use super::{
     retention::retention,
     retirement::{accept_old, old_day},
-};
-use crate::support::{
-    outbox::{attempt, claim, settlement},
-    postgres::Database,
 };
 
 /// Erases an address in the whole outbox, and returns how many messages were erased.

@@ -3,24 +3,21 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};
-use postrider::{
-    config::Dispatch,
-    dispatch::dispatcher::ExpressReceiver,
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::{MessageId, UnknownOutcome},
-    },
-    intake::{CommitQueue, Error, Receipt},
-    store::{AcceptResult, NewMessage, Notifier, StoreError},
+use postrider_config::Dispatch;
+use postrider_dispatch::dispatcher::ExpressReceiver;
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::{MessageId, UnknownOutcome},
 };
-use sqlx::{Postgres, Transaction};
-use time::OffsetDateTime;
-
-use crate::support::{
+use postrider_intake::{CommitQueue, Error, Receipt};
+use postrider_store::{AcceptResult, NewMessage, Notifier, StoreError};
+use postrider_test_support::{
     outbox::{Draft, HOUR, SECOND, attempt, claim, express_path, settlement},
     postgres::Database,
     statements::StatementCounter,
 };
+use sqlx::{Postgres, Transaction};
+use time::OffsetDateTime;
 
 const PLENTY: usize = 64 * 1024 * 1024;
 

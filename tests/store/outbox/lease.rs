@@ -1,18 +1,16 @@
 //! Renewal, release and loss of leases.
 
-use postrider::{
-    email::{
-        delivery::{OutcomeClass, ProviderName, Status},
-        message::{RecipientIndex, UnknownOutcome},
-    },
-    store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult},
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, Status},
+    message::{RecipientIndex, UnknownOutcome},
 };
-
-use super::{claimed_one, let_delays_pass, let_leases_run_out};
-use crate::support::{
+use postrider_store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult};
+use postrider_test_support::{
     outbox::{Draft, HOUR, SECOND, attempt, claim, settlement},
     postgres::Database,
 };
+
+use super::{claimed_one, let_delays_pass, let_leases_run_out};
 
 const HELD: LeaseStatus = LeaseStatus::Held { cancel_requested: false };
 

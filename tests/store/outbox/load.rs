@@ -5,13 +5,13 @@ use std::sync::{
     atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
-use postrider::{email::delivery::OutcomeClass, store::Settlement};
-use tokio::task::JoinSet;
-
-use crate::support::{
+use postrider_email::delivery::OutcomeClass;
+use postrider_store::Settlement;
+use postrider_test_support::{
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
 };
+use tokio::task::JoinSet;
 
 /// Tasks that accept and send messages until they are stopped.
 #[derive(Clone)]

@@ -2,21 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use postrider::{
-    config::Roles,
-    email::{
-        delivery::{ProviderName, Status},
-        message::{ClientId, Priority},
-    },
-    provider::health::LimitShare,
-    store::{DueWork, LaneId, LaneMode, Member, Membership, Notifier},
+use postrider_config::Roles;
+use postrider_email::{
+    delivery::{ProviderName, Status},
+    message::{ClientId, Priority},
 };
-
-use super::{claimed_one, let_leases_run_out};
-use crate::support::{
+use postrider_health::LimitShare;
+use postrider_store::{DueWork, LaneId, LaneMode, Member, Membership, Notifier};
+use postrider_test_support::{
     outbox::{DAY, Draft, HOUR, claim, request},
     postgres::Database,
 };
+
+use super::{claimed_one, let_leases_run_out};
 
 fn presence(roles: &str, chains: &[&str]) -> Member {
     let roles: Roles = roles.parse().unwrap();

@@ -2,17 +2,15 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    email::message::{EmailAddress, Message, Requirement},
-    store::{NewMessage, StoreError},
-};
-
-use super::erase::erase;
-use crate::support::{
+use postrider_email::message::{EmailAddress, Message, Requirement};
+use postrider_store::{NewMessage, StoreError};
+use postrider_test_support::{
     original::{self, MAIL_FROM, STRANGER},
     outbox::Draft,
     postgres::Database,
 };
+
+use super::erase::erase;
 
 fn new_mime_message(db: &Database, message: Message) -> NewMessage {
     let new = Draft::default().new_message(&db.outbox);

@@ -30,12 +30,9 @@ mod statistics;
 mod status_events;
 mod tally;
 
-use postrider::{
-    email::message::RecipientIndex,
-    store::{ClaimedMessage, LeaseStatus},
-};
-
-use crate::support::{
+use postrider_email::message::RecipientIndex;
+use postrider_store::{ClaimedMessage, LeaseStatus};
+use postrider_test_support::{
     outbox::{Draft, claim},
     postgres::Database,
 };

@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::{
-        delivery::OutcomeClass,
-        message::{ClientId, Priority},
-    },
-    store::LaneMode,
+use postrider_email::{
+    delivery::OutcomeClass,
+    message::{ClientId, Priority},
 };
-
-use crate::support::{
+use postrider_store::LaneMode;
+use postrider_test_support::{
     outbox::{Draft, HOUR, attempt, claim, settlement},
     postgres::Database,
 };

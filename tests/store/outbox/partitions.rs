@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config,
-    store::{PartitionStatus, Store},
-};
-use sqlx::Connection;
-use tokio::task::JoinSet;
-
-use crate::support::{
+use postrider_config as config;
+use postrider_store::{PartitionStatus, Store};
+use postrider_test_support::{
     outbox::{DAY, Draft},
     postgres::Database,
 };
+use sqlx::Connection;
+use tokio::task::JoinSet;
 
 const DAYS: &str = "pg_inherits where inhparent in ('message'::regclass, 'event'::regclass)";
 

@@ -2,16 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{
-    config,
-    email::{
-        delivery::{BlockReason, OutcomeClass, Status},
-        message::EmailAddress,
-    },
-    store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{BlockReason, OutcomeClass, Status},
+    message::EmailAddress,
 };
-
-use crate::support::{
+use postrider_store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store};
+use postrider_test_support::{
     outbox::{Draft, HOUR, attempt, claim, settlement},
     postgres::Database,
 };

@@ -2,18 +2,15 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use postrider::{
-    config,
-    email::delivery::OutcomeClass,
-    store::{ClaimRequest, Outbox, Remaining, Settlement, Store},
-};
-use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
-use time::OffsetDateTime;
-
-use crate::support::{
+use postrider_config as config;
+use postrider_email::delivery::OutcomeClass;
+use postrider_store::{ClaimRequest, Outbox, Remaining, Settlement, Store};
+use postrider_test_support::{
     outbox::{Draft, HOUR, attempt, request, settlement},
     postgres::Database,
 };
+use sqlx::{AssertSqlSafe, Connection, PgConnection, Row};
+use time::OffsetDateTime;
 
 /// How many pages of `pending` and its indexes were read, and how many index entries of due messages, including those
 /// of dead rows.

@@ -2,17 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{
-    config::Roles,
-    email::delivery::{HealthCause, ProviderName},
-    provider::health::{
-        Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
-    },
-    store::{Cluster, Member, ProviderTimes},
+use postrider_config::Roles;
+use postrider_email::delivery::{HealthCause, ProviderName};
+use postrider_health::{
+    Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
 };
+use postrider_store::{Cluster, Member, ProviderTimes};
+use postrider_test_support::postgres::Database;
 use time::{Duration, OffsetDateTime};
-
-use crate::support::postgres::Database;
 
 /// Registers a process that sends through those providers.
 async fn is_there(cluster: &Cluster, providers: &[&str]) -> Member {

@@ -1,19 +1,17 @@
 //! Statuses of messages, read by one statement however many they are.
 
-use postrider::{
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::{ClientId, MessageId},
-    },
-    store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::{ClientId, MessageId},
 };
-
-use super::{let_delays_pass, let_leases_run_out};
-use crate::support::{
+use postrider_store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion};
+use postrider_test_support::{
     outbox::{DAY, Draft, HOUR, attempt, claim, request, settlement},
     postgres::Database,
     statements::StatementCounter,
 };
+
+use super::{let_delays_pass, let_leases_run_out};
 
 #[tokio::test]
 async fn statuses_are_returned_only_to_their_client_and_in_the_requested_order() {

@@ -1,18 +1,16 @@
 //! Outcomes whose text the database refuses.
 
-use postrider::{
-    email::{
-        delivery::{Attempt, OutcomeClass, ProviderName},
-        message::RecipientIndex,
-    },
-    store::{LeaseStatus, SettleResult},
+use postrider_email::{
+    delivery::{Attempt, OutcomeClass, ProviderName},
+    message::RecipientIndex,
 };
-
-use super::{begin, claimed_one, let_leases_run_out};
-use crate::support::{
+use postrider_store::{LeaseStatus, SettleResult};
+use postrider_test_support::{
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
 };
+
+use super::{begin, claimed_one, let_leases_run_out};
 
 /// A check on the history, and the code, text and ID that are stored despite it.
 const REFUSALS: [(&str, &str); 2] =

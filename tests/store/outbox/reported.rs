@@ -1,19 +1,17 @@
 //! Delivery events that settle an unknown outcome.
 
-use postrider::{
-    email::{
-        delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
-        message::UnknownOutcome,
-    },
-    store::ClaimedMessage,
+use postrider_email::{
+    delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
+    message::UnknownOutcome,
 };
-
-use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
-use crate::support::{
+use postrider_store::ClaimedMessage;
+use postrider_test_support::{
     events::reports::{event, record},
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
 };
+
+use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
 
 const POLICIES: [UnknownOutcome; 2] = [UnknownOutcome::Resend, UnknownOutcome::Hold];
 

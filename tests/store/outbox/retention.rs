@@ -2,18 +2,13 @@
 
 use std::{cell::Cell, sync::Arc};
 
-use postrider::{
-    config::Retention,
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::{Email, MessageId},
-    },
-    store::{AcceptResult, HistoryKind, Outbox, RetentionJob, RetentionResult},
+use postrider_config::Retention;
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::{Email, MessageId},
 };
-use sqlx::Connection;
-
-use super::let_delays_pass;
-use crate::support::{
+use postrider_store::{AcceptResult, HistoryKind, Outbox, RetentionJob, RetentionResult};
+use postrider_test_support::{
     app::TestApp,
     caller::until,
     outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
@@ -21,6 +16,9 @@ use crate::support::{
     problems::{listed, problems},
     setup::Setup,
 };
+use sqlx::Connection;
+
+use super::let_delays_pass;
 
 /// Creates the partitions of a day in the past.
 pub(super) async fn make_day(db: &Database, days_ago: u64) {

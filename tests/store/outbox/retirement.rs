@@ -8,13 +8,16 @@ use std::{
     },
 };
 
-use postrider::{
-    config::{self, Pooling},
-    email::{
-        delivery::{OutcomeClass, Status},
-        message::MessageId,
-    },
-    store::{AcceptResult, Outbox, RetentionJob, RetentionResult, Settlement, Store},
+use postrider_config::{self as config, Pooling};
+use postrider_email::{
+    delivery::{OutcomeClass, Status},
+    message::MessageId,
+};
+use postrider_store::{AcceptResult, Outbox, RetentionJob, RetentionResult, Settlement, Store};
+use postrider_test_support::{
+    caller::{PATIENCE, until},
+    outbox::{DAY, Draft, attempt, claim, settlement},
+    postgres::Database,
 };
 use sqlx::Connection;
 use tokio::{task::JoinSet, time::timeout};
@@ -22,11 +25,6 @@ use tokio::{task::JoinSet, time::timeout};
 use super::{
     let_delays_pass,
     retention::{days, make_day, retention, turn},
-};
-use crate::support::{
-    caller::{PATIENCE, until},
-    outbox::{DAY, Draft, attempt, claim, settlement},
-    postgres::Database,
 };
 
 /// The age of the messages in the old partition, in days.
@@ -147,7 +145,7 @@ async fn nothing_is_lost_when_partitions_are_cleaned_up_during_accept_claim_and_
     };
     let going = async {
         // All messages are copied each time, so that the partition is cleaned up again and again.
-        let settings = postrider::config::Retention { batch: 1000, ..retention() };
+        let settings = postrider_config::Retention { batch: 1000, ..retention() };
         while !all_sent() {
             let before = removed;
             removed += RetentionJob::new(db.outbox.clone(), settings.clone()).run_once().await.unwrap().finished;
@@ -282,7 +280,7 @@ async fn an_outcome_for_a_removed_partition_finds_no_message() {
     assert_eq!(turn(&db.outbox).await.finished, 1);
     let settled = db.outbox.settle(&[late]).await;
     // Its partition may not exist.
-    assert!(settled.as_ref().is_ok_and(|settled| settled[0] == postrider::store::SettleResult::Gone), "{settled:?}");
+    assert!(settled.as_ref().is_ok_and(|settled| settled[0] == postrider_store::SettleResult::Gone), "{settled:?}");
     assert!(db.outbox.status(&[id], None).await.unwrap().is_empty());
     let counts = db.outbox.counts().await.unwrap();
     assert!(counts.iter().all(|(_, count)| *count == 0), "{counts:?}");

@@ -2,21 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use postrider::{
-    email::{
-        delivery::{Next, OutcomeClass, ProviderName, Status},
-        message::{MessageId, RecipientIndex, UnknownOutcome},
-    },
-    store::{ClaimedMessage, HistoryKind, LeaseStatus, MessageStatus, SettleResult, Settlement, StoreError},
+use postrider_email::{
+    delivery::{Next, OutcomeClass, ProviderName, Status},
+    message::{MessageId, RecipientIndex, UnknownOutcome},
 };
-use tokio::task::JoinSet;
-
-use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
-use crate::support::{
+use postrider_store::{ClaimedMessage, HistoryKind, LeaseStatus, MessageStatus, SettleResult, Settlement, StoreError};
+use postrider_test_support::{
     outbox::{Draft, SECOND, attempt, claim, settlement, settlement_of},
     postgres::Database,
     statements::StatementCounter,
 };
+use tokio::task::JoinSet;
+
+use super::{begin, claimed_one, let_delays_pass, let_leases_run_out};
 
 async fn status(db: &Database, id: MessageId) -> MessageStatus {
     db.outbox.status(&[id], None).await.unwrap().remove(0)

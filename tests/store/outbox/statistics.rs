@@ -2,24 +2,21 @@
 
 use std::time::Duration;
 
-use postrider::{
-    email::{
-        delivery::{
-            Attempt,
-            OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
-        },
-        message::MessageId,
+use postrider_email::{
+    delivery::{
+        Attempt,
+        OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
     },
-    store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts},
+    message::MessageId,
 };
-use time::OffsetDateTime;
-
-use crate::support::{
+use postrider_store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts};
+use postrider_test_support::{
     caller::until,
     outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement},
     postgres::Database,
     statements::StatementCounter,
 };
+use time::OffsetDateTime;
 
 async fn write(store: &Store) {
     StatisticsWriter::new(store.statistics.clone()).write().await.unwrap();

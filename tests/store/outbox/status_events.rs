@@ -1,23 +1,21 @@
 //! Each statement that ends a message writes one status event, if the client has asked for them.
 
-use postrider::{
-    config,
-    email::{
-        delivery::{Next, OutcomeClass, RecipientState, Status, StatusEvent},
-        message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
-    },
-    store::{
-        EventBody, EventRetention, Member, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
-        WebhookSelection,
-    },
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Next, OutcomeClass, RecipientState, Status, StatusEvent},
+    message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
 };
-
-use super::{begin, claimed_one, erase::erase, let_leases_run_out, settle::taken_over};
-use crate::support::{
+use postrider_store::{
+    EventBody, EventRetention, Member, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
+    WebhookSelection,
+};
+use postrider_test_support::{
     caller::until,
     outbox::{DAY, Draft, HOUR, attempt, claim, settlement, settlement_of},
     postgres::Database,
 };
+
+use super::{begin, claimed_one, erase::erase, let_leases_run_out, settle::taken_over};
 
 /// The advisory lock under which events get their positions.
 const EVENT_POSITIONS: i64 = 0x0070_6f73_7472_696e;

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use postrider::{devtools::sandbox::postgres::Postgres, email::delivery::Status, store::Outbox};
-use sqlx::Connection;
-
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Postgres;
+use postrider_email::delivery::Status;
+use postrider_store::Outbox;
+use postrider_test_support::{
     app::TestApp, caller::email_to, outbox::Draft, own_server::from_template, postgres::Database, setup::Setup,
 };
+use sqlx::Connection;
 
 /// How many pages a count reads, as Postgres reports.
 async fn pages_read(db: &Database) -> i64 {

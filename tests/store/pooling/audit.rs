@@ -1,10 +1,8 @@
 //! The audit log through a pooler in transaction mode.
 
-use postrider::{
-    config::Pooling,
-    email::message::{ClientId, MessageId},
-    store::{Actor, AuditAction, AuditFilter, AuditSource},
-};
+use postrider_config::Pooling;
+use postrider_email::message::{ClientId, MessageId};
+use postrider_store::{Actor, AuditAction, AuditFilter, AuditSource};
 
 use super::Pooled;
 

@@ -3,13 +3,11 @@
 use std::{future::poll_fn, task::Poll};
 
 use futures_util::FutureExt as _;
-use postrider::{
-    config,
-    store::{Outbox, Store},
-};
+use postrider_config as config;
+use postrider_store::{Outbox, Store};
+use postrider_test_support::{caller::until, postgres::Database};
 
 use super::BOTH;
-use crate::support::{caller::until, postgres::Database};
 
 /// Starts a call that needs a transaction, and cancels it the nth time that it makes progress. Returns `false` if it
 /// finished before.

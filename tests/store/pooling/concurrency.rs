@@ -7,24 +7,22 @@ use std::{
 };
 
 use futures_util::{FutureExt as _, future::join_all};
-use postrider::{
-    config::Pooling,
-    email::{
-        delivery::{OutcomeClass, ProviderName, Status},
-        message::{MessageId, RecipientIndex},
-    },
-    intake::CommitQueue,
-    store::{
-        AcceptResult, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult,
-    },
+use postrider_config::Pooling;
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, Status},
+    message::{MessageId, RecipientIndex},
+};
+use postrider_intake::CommitQueue;
+use postrider_store::{
+    AcceptResult, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult,
+};
+use postrider_test_support::{
+    outbox::{Draft, attempt, settlement},
+    pgbouncer::SHARED,
 };
 use tokio::task::JoinSet;
 
 use super::{BOTH, Neighbour, Pooled, claim_of};
-use crate::support::{
-    outbox::{Draft, attempt, settlement},
-    pgbouncer::SHARED,
-};
 
 const TASKS: usize = 300;
 const HELD: LeaseStatus = LeaseStatus::Held { cancel_requested: false };

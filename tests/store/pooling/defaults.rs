@@ -2,20 +2,18 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use postrider::{
-    config::{self, Pooling, Retention},
-    email::{
-        delivery::{OutcomeClass, ProviderName},
-        message::RecipientIndex,
-    },
-    store::{LaneId, Outbox, RetentionJob, RetentionResult, SettleResult, Store},
+use postrider_config::{self as config, Pooling, Retention};
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName},
+    message::RecipientIndex,
 };
-
-use super::{BOTH, Pooled, claim_of};
-use crate::support::{
+use postrider_store::{LaneId, Outbox, RetentionJob, RetentionResult, SettleResult, Store};
+use postrider_test_support::{
     outbox::{Draft, attempt, settlement},
     postgres::Database,
 };
+
+use super::{BOTH, Pooled, claim_of};
 
 /// A database with the worst defaults, and with tables of our names in its `search_path`.
 async fn hostile() -> Database {

@@ -10,17 +10,14 @@ mod session_state;
 
 use std::{ops::Deref, time::Duration};
 
-use postrider::{
-    config::Pooling,
-    email::delivery::ProviderName,
-    store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox},
-};
-use sqlx::PgConnection;
-
-use crate::support::{
+use postrider_config::Pooling;
+use postrider_email::delivery::ProviderName;
+use postrider_store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox};
+use postrider_test_support::{
     pgbouncer::{Pgbouncer, SHARED},
     postgres::Database,
 };
+use sqlx::PgConnection;
 
 const BOTH: [Pooling; 2] = [Pooling::Session, Pooling::Transaction];
 

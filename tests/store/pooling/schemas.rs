@@ -1,16 +1,14 @@
 //! The tables may be in a schema of any name, and do not see other schemas.
 
-use postrider::{
-    config::{self, Pooling, Retention},
-    email::delivery::{OutcomeClass, Status},
-    store::{Outbox, RetentionJob, SettleResult, Store},
-};
-
-use super::{BOTH, Pooled, claim_of};
-use crate::support::{
+use postrider_config::{self as config, Pooling, Retention};
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_store::{Outbox, RetentionJob, SettleResult, Store};
+use postrider_test_support::{
     outbox::{Draft, attempt, settlement},
     postgres::Database,
 };
+
+use super::{BOTH, Pooled, claim_of};
 
 /// Names that are misread if they are not quoted.
 const ODD: [&str; 3] = ["Re set \"Mail\"", "select", "$user, public; --"];

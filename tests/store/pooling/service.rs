@@ -2,25 +2,23 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider::{
-    config::{self, Pooling, Retention},
-    devtools::sandbox::http::{Fault, HttpOptions, HttpServer},
-    email::{delivery::OutcomeClass, message::MessageId},
-    proto::v1::Status,
-    store::{RetentionJob, StatisticsWriter, Store, StoreError},
-};
-use secrecy::ExposeSecret;
-use time::OffsetDateTime;
-use tokio::{task::JoinSet, time::timeout};
-
-use super::{BOTH, Pooled, claim_of};
-use crate::support::{
+use postrider_config::{self as config, Pooling, Retention};
+use postrider_devtools::sandbox::http::{Fault, HttpOptions, HttpServer};
+use postrider_email::{delivery::OutcomeClass, message::MessageId};
+use postrider_proto::v1::Status;
+use postrider_store::{RetentionJob, StatisticsWriter, Store, StoreError};
+use postrider_test_support::{
     app::TestApp,
     caller::{emails, has_unknown, until},
     outbox::{Draft, attempt, settlement},
     process::Process,
     setup::Setup,
 };
+use secrecy::ExposeSecret;
+use time::OffsetDateTime;
+use tokio::{task::JoinSet, time::timeout};
+
+use super::{BOTH, Pooled, claim_of};
 
 fn word(pooling: Pooling) -> &'static str {
     match pooling {

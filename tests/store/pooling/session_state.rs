@@ -2,16 +2,9 @@
 
 use std::str::FromStr as _;
 
-use postrider::{
-    config::{self, Pooling},
-    store::{ContentFault, Store},
-};
-use secrecy::ExposeSecret as _;
-use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
-use tokio::task::JoinSet;
-
-use super::{BOTH, Neighbour, Pooled, claim_of};
-use crate::support::{
+use postrider_config::{self as config, Pooling};
+use postrider_store::{ContentFault, Store};
+use postrider_test_support::{
     caller::{email_to, until},
     intake_source::reading_by,
     outbox::Draft,
@@ -19,6 +12,11 @@ use crate::support::{
     postgres::Database,
     process::Process,
 };
+use secrecy::ExposeSecret as _;
+use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
+use tokio::task::JoinSet;
+
+use super::{BOTH, Neighbour, Pooled, claim_of};
 
 /// Checks that every connection of the pooler returns that value.
 async fn everywhere(neighbour: &mut Neighbour, sql: &'static str, value: &str) {

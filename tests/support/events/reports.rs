@@ -5,19 +5,17 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use postrider::{
-    config::Suppression,
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-        message::{EmailAddress, MessageId},
-    },
-    proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient},
-    store::EventRecorder,
+use postrider_config::Suppression;
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    message::{EmailAddress, MessageId},
 };
+use postrider_proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
+use postrider_store::EventRecorder;
 use time::{OffsetDateTime, macros::datetime};
 use tonic::Request;
 
-use crate::support::{caller::email_to, postgres::Database};
+use crate::{caller::email_to, postgres::Database};
 
 /// A request of a client. Where clients are configured, its name is also its key.
 pub fn of_client<T>(client: &str, body: T) -> Request<T> {

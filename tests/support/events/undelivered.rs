@@ -1,6 +1,6 @@
 //! Waits until a process knows the addresses that emails did not reach.
 
-use crate::support::{caller::until, process::Process, web::WebPort};
+use crate::{caller::until, process::Process, web::WebPort};
 
 /// Waits until the process has read the events so far. A run counts as two statements, and one may be in progress.
 pub async fn wait_until_read(process: &Process) {

@@ -1,10 +1,10 @@
 //! The kind `http` in the tests that every adapter passes. Its own tests are in `tests/provider/gateway`.
 
-use postrider::config::{self, HttpProvider, ProviderKind};
+use postrider_config::{self as config, HttpProvider, ProviderKind};
 use serde_json::{Value, json};
 
 use super::{JSON, KEY, Way, subject::Subject};
-use crate::support::{
+use crate::{
     events::{
         EventFormat, accepted,
         bodies::{Report, rfc3339},

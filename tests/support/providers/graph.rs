@@ -5,11 +5,11 @@ use std::{
     time::Duration,
 };
 
-use postrider::config::{self, ApiService, GraphAccount, OAuth};
+use postrider_config::{self as config, ApiService, GraphAccount, OAuth};
 use serde_json::json;
 
 use super::{JSON, Way, api, subject::Subject};
-use crate::support::{
+use crate::{
     http_peer::response,
     token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
 };

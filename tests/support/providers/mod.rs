@@ -14,7 +14,7 @@ pub mod subject;
 
 use std::time::Duration;
 
-use postrider::config::{self, ApiProvider, ApiService, ProviderKind};
+use postrider_config::{self as config, ApiProvider, ApiService, ProviderKind};
 
 /// The key of every account.
 pub const KEY: &str = "k3y";
@@ -28,7 +28,7 @@ pub struct Way {
     pub url: String,
     pub timeout: Duration,
     pub connect_timeout: Duration,
-    pub ca_file: Option<postrider::config::Pem>,
+    pub ca_file: Option<postrider_config::Pem>,
 }
 
 impl Way {

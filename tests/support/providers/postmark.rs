@@ -1,11 +1,11 @@
 //! Postmark: the settings of an account, its responses and the format of its events.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::config::ApiService;
+use postrider_config::ApiService;
 use serde_json::{Value, json};
 
 use super::{JSON, Way, api, subject::Subject};
-use crate::support::{
+use crate::{
     events::{
         EventFormat, accepted,
         bodies::{Fact, Report, merge, rfc3339},

@@ -3,12 +3,12 @@
 use std::sync::LazyLock;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::config::ApiService;
+use postrider_config::ApiService;
 use rcgen::{KeyPair, PublicKeyData as _, SigningKey as _};
 use serde_json::{Value, json};
 
 use super::{JSON, Way, api, subject::Subject};
-use crate::support::{
+use crate::{
     events::{
         CLOSE, EventFormat,
         bodies::{Fact, Report, merge},

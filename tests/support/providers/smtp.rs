@@ -4,7 +4,7 @@ use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc2822};
 
 use super::gateway;
-use crate::support::events::{
+use crate::events::{
     EventFormat,
     bodies::{Fact, Report},
     signing::standard_webhook,

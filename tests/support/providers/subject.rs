@@ -1,6 +1,6 @@
 //! The adapters that run the shared tests.
 
-use postrider::config;
+use postrider_config as config;
 
 use super::{Way, brevo, gateway, graph, mailgun, mappings, postmark, resend, sendgrid, ses};
 

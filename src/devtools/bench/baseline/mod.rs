@@ -7,6 +7,7 @@ pub(super) mod sql;
 use std::{future::ready, sync::Arc};
 
 use axum::Router;
+use postrider_proto::v1::{SendEmailRequest, SendEmailResponse};
 use prost::Message as _;
 use tonic::Status;
 
@@ -18,10 +19,7 @@ use super::{
     provider::{Protocol, TestProvider},
     testbed::Testbed,
 };
-use crate::{
-    devtools::sandbox::{Inbox, inbox::InboxLimits},
-    proto::v1::{SendEmailRequest, SendEmailResponse},
-};
+use crate::sandbox::{Inbox, inbox::InboxLimits};
 
 /// Starts a gRPC server that commits one plain insert of the email per call, and connects `callers` callers to it.
 pub(super) async fn insert_callers(

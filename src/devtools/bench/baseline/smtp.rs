@@ -3,6 +3,11 @@
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
+use postrider_email::{
+    delivery::OutcomeClass,
+    message::{RecipientIndex, mime},
+};
+use postrider_provider::{Provider, SendRequest, registry};
 use time::OffsetDateTime;
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
@@ -10,29 +15,22 @@ use tokio::{
     time::Instant,
 };
 
-use crate::{
-    devtools::bench::{
-        BenchError,
-        figures::rate,
-        load::{run_all, run_in_batches},
-        mail,
-        provider::TestProvider,
-        with_context,
-    },
-    email::{
-        delivery::OutcomeClass,
-        message::{RecipientIndex, mime},
-    },
-    provider::{Provider, SendRequest, registry},
+use crate::bench::{
+    BenchError,
+    figures::rate,
+    load::{run_all, run_in_batches},
+    mail,
+    provider::TestProvider,
+    with_context,
 };
 
 /// The adapter for a provider, as the service builds it.
-pub(in crate::devtools::bench) fn adapter(provider: &TestProvider) -> Result<Arc<dyn Provider>, BenchError> {
+pub(in crate::bench) fn adapter(provider: &TestProvider) -> Result<Arc<dyn Provider>, BenchError> {
     registry::build("baseline", &provider.settings()).map_err(with_context("no adapter"))
 }
 
 /// Sends emails through the adapter, `concurrency` of them at a time. Returns emails per second.
-pub(in crate::devtools::bench) async fn send(
+pub(in crate::bench) async fn send(
     adapter: &Arc<dyn Provider>,
     concurrency: usize,
     messages: u64,
@@ -73,7 +71,7 @@ struct FixedSession {
 
 /// Sends emails as fixed bytes over `connections` connections, which are opened before timing starts. Returns emails
 /// per second.
-pub(in crate::devtools::bench) async fn send_bytes(
+pub(in crate::bench) async fn send_bytes(
     address: SocketAddr,
     connections: usize,
     messages: u64,

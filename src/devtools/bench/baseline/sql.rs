@@ -4,34 +4,29 @@
 use std::{ops::Range, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Status, Verdict},
+    message::{MessageId, RecipientIndex},
+};
+use postrider_store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox, Settlement};
 
-use crate::{
-    devtools::bench::{
-        BenchError,
-        database::PlainTable,
-        figures::rate,
-        load::{run_all, run_in_batches},
-        mail,
-    },
-    email::{
-        delivery::{Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Status, Verdict},
-        message::{MessageId, RecipientIndex},
-    },
-    store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox, Settlement},
+use crate::bench::{
+    BenchError,
+    database::PlainTable,
+    figures::rate,
+    load::{run_all, run_in_batches},
+    mail,
 };
 
 /// The number of messages per SQL statement. It is the same as Postrider's default.
-pub(in crate::devtools::bench) const STATEMENT_BATCH: usize = 100;
+pub(in crate::bench) const STATEMENT_BATCH: usize = 100;
 
 /// The number of concurrent database clients. Two keep both Postgres and the benchmark busy.
-pub(in crate::devtools::bench) const CLIENTS: usize = 2;
+pub(in crate::bench) const CLIENTS: usize = 2;
 
 /// Accepts, claims and settles `messages` messages in an empty outbox, one step after the other. The claim step
 /// includes reading the contents, and all are settled as sent. Returns the messages per second of each step.
-pub(in crate::devtools::bench) async fn measure_statements(
-    outbox: &Outbox,
-    messages: u64,
-) -> Result<[f64; 3], BenchError> {
+pub(in crate::bench) async fn measure_statements(outbox: &Outbox, messages: u64) -> Result<[f64; 3], BenchError> {
     let accept = accept(outbox, 0..messages).await?;
     let claimed: Arc<Mutex<Vec<ClaimedMessage>>> = Arc::default();
     let time = run_all((0..CLIENTS).map(|_| claim(outbox.clone(), claimed.clone(), messages))).await?;
@@ -54,7 +49,7 @@ pub(in crate::devtools::bench) async fn measure_statements(
 }
 
 /// Stores a generated message for each of these sequence numbers. Returns the messages per second.
-pub(in crate::devtools::bench) async fn accept(outbox: &Outbox, numbers: Range<u64>) -> Result<f64, BenchError> {
+pub(in crate::bench) async fn accept(outbox: &Outbox, numbers: Range<u64>) -> Result<f64, BenchError> {
     accept_in_batches(outbox, numbers, CLIENTS, STATEMENT_BATCH).await
 }
 
@@ -79,7 +74,7 @@ pub(super) async fn accept_in_batches(
 }
 
 /// Builds a request that claims one batch of due messages from all lanes.
-pub(in crate::devtools::bench) async fn claim_request(outbox: &Outbox) -> Result<ClaimRequest, BenchError> {
+pub(in crate::bench) async fn claim_request(outbox: &Outbox) -> Result<ClaimRequest, BenchError> {
     let lanes = outbox.list_lanes().await?.into_iter().map(|due: LaneDue| LaneClaim {
         lane: due.lane.id,
         chain: due.lane.chain,
@@ -138,10 +133,10 @@ fn settlement(claimed: &ClaimedMessage, outbox: &Outbox) -> Settlement {
 }
 
 /// The number of email contents per commit when writing in batches.
-pub(in crate::devtools::bench) const WRITE_BATCH: u64 = 100;
+pub(in crate::bench) const WRITE_BATCH: u64 = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::devtools::bench) enum WriteKind {
+pub(in crate::bench) enum WriteKind {
     /// One record of the write-ahead log per commit.
     Record,
     /// Many records per commit.
@@ -151,7 +146,7 @@ pub(in crate::devtools::bench) enum WriteKind {
 }
 
 /// Writes `contents` email-sized values with `clients` concurrent clients. Returns values per second.
-pub(in crate::devtools::bench) async fn write(
+pub(in crate::bench) async fn write(
     table: &Arc<PlainTable>,
     kind: WriteKind,
     clients: usize,

@@ -3,24 +3,22 @@
 
 use std::time::Duration;
 
+use postrider_config::{DEFAULT_CHAIN, Retention};
+use postrider_store::RetentionJob;
 use tokio::time::{Instant, sleep};
 
 use crate::{
-    config::{DEFAULT_CHAIN, Retention},
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, Unit,
-            baseline::sql::{STATEMENT_BATCH, claim_request},
-            database::{ExpiredDay, Schema},
-            figures::{percentile, percentiles, rate},
-            load::AnsweredCall,
-            provider::Protocol,
-            service::{TestService, milliseconds, timed_out},
-            testbed::Testbed,
-        },
-        sandbox::{Inbox, inbox::InboxLimits},
+    bench::{
+        BenchError, Figure, ReportRow, Unit,
+        baseline::sql::{STATEMENT_BATCH, claim_request},
+        database::{ExpiredDay, Schema},
+        figures::{percentile, percentiles, rate},
+        load::AnsweredCall,
+        provider::Protocol,
+        service::{TestService, milliseconds, timed_out},
+        testbed::Testbed,
     },
-    store::RetentionJob,
+    sandbox::{Inbox, inbox::InboxLimits},
 };
 
 /// The size of the small backlog.

@@ -2,23 +2,21 @@
 
 use std::time::Duration;
 
+use postrider_proto::v1::ProviderMode;
 use tokio::time::{Instant, sleep};
 
 use super::{database::answer_times, latency::KEEP_ARRIVAL_TIMES, sizes};
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, cpu,
-            events::{EventLoad, StoredMessages},
-            figures::{percentile, rate},
-            load::AnsweredCall,
-            provider::Protocol,
-            service::{TestService, milliseconds},
-            testbed::Testbed,
-        },
-        sandbox::events::random_secret,
+    bench::{
+        BenchError, Figure, ReportRow, cpu,
+        events::{EventLoad, StoredMessages},
+        figures::{percentile, rate},
+        load::AnsweredCall,
+        provider::Protocol,
+        service::{TestService, milliseconds},
+        testbed::Testbed,
     },
-    proto::v1::ProviderMode,
+    sandbox::events::random_secret,
 };
 
 /// The goal at half load: the email rate with events must be at least this fraction of the rate without them.

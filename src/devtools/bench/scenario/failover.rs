@@ -6,24 +6,22 @@
 
 use std::time::Duration;
 
+use postrider_config::{DEFAULT_CHAIN, ProviderKind, Settings};
+use postrider_email::delivery::ProviderName;
+use postrider_health::CircuitState;
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 
 use super::latency::KEEP_ARRIVAL_TIMES;
 use crate::{
-    config::{DEFAULT_CHAIN, ProviderKind, Settings},
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, Scale, Unit,
-            figures::percentile,
-            provider::Protocol,
-            service::{Delivery, TestService, timed_out},
-            testbed::Testbed,
-        },
-        sandbox::Inbox,
+    bench::{
+        BenchError, Figure, ReportRow, Scale, Unit,
+        figures::percentile,
+        provider::Protocol,
+        service::{Delivery, TestService, timed_out},
+        testbed::Testbed,
     },
-    email::delivery::ProviderName,
-    provider::health::CircuitState,
+    sandbox::Inbox,
 };
 
 const PRIMARY: &str = "primary";

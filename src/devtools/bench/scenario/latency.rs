@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use crate::devtools::{
+use crate::{
     bench::{
         BenchError, Figure, ReportRow, Unit,
         baseline::sql,

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use postrider_primitives::rfc3339;
 use serde_json::json;
 use tokio::{
     task::JoinSet,
@@ -14,16 +15,13 @@ use super::{
     status_events::{Received, start_endpoint},
 };
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, Unit, cpu,
-            provider::Protocol,
-            service::{SEND_TIMEOUT, TestService, timed_out},
-            testbed::Testbed,
-        },
-        sandbox::events::{EventEndpoint, random_secret},
+    bench::{
+        BenchError, Figure, ReportRow, Unit, cpu,
+        provider::Protocol,
+        service::{SEND_TIMEOUT, TestService, timed_out},
+        testbed::Testbed,
     },
-    primitives::rfc3339,
+    sandbox::events::{EventEndpoint, random_secret},
 };
 
 /// The days that have tables, besides the coming ones.

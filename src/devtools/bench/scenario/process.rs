@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::{net::TcpListener, time::sleep};
 
-use crate::devtools::{
+use crate::{
     bench::{
         BenchError, Figure, ReportRow, STATEMENT_TARGET, Unit, figures::rate, grpc::TestCollector, mail,
         provider::Protocol, testbed::Testbed, with_context,

@@ -2,16 +2,12 @@
 
 use std::cell::Cell;
 
+use postrider_proto::v1::{ListMessagesRequest, operator_service_client::OperatorServiceClient};
 use tokio::time::Instant;
 
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, figures::percentile, provider::Protocol, testbed::Testbed, with_context,
-        },
-        sandbox::inbox::InboxLimits,
-    },
-    proto::v1::{ListMessagesRequest, operator_service_client::OperatorServiceClient},
+    bench::{BenchError, Figure, ReportRow, figures::percentile, provider::Protocol, testbed::Testbed, with_context},
+    sandbox::inbox::InboxLimits,
 };
 
 /// The time over which the messages are spread, in milliseconds: nearly the 7 days for which they are kept.

@@ -1,16 +1,14 @@
 //! Measures what it costs to accept and to send emails of different sizes.
 
+use postrider_proto::v1::{ProviderMode, SendEmailRequest};
 use tokio::time::Instant;
 
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, Unit, cpu, figures::rate, mail, provider::Protocol, service::TestService,
-            testbed::Testbed,
-        },
-        sandbox::inbox::InboxLimits,
+    bench::{
+        BenchError, Figure, ReportRow, Unit, cpu, figures::rate, mail, provider::Protocol, service::TestService,
+        testbed::Testbed,
     },
-    proto::v1::{ProviderMode, SendEmailRequest},
+    sandbox::inbox::InboxLimits,
 };
 
 struct Size {

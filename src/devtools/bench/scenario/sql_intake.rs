@@ -4,25 +4,23 @@
 
 use std::time::Duration;
 
+use postrider_config::{IntakeReader, IntakeSource};
+use postrider_server::sql_intake;
 use tokio::time::{Instant, sleep};
 
 use super::latency::KEEP_ARRIVAL_TIMES;
 use crate::{
-    config::{IntakeReader, IntakeSource},
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow,
-            figures::{percentile, percentiles, rate},
-            load::{AnsweredCall, run_in_batches},
-            provider::Protocol,
-            service::{Delivery, TestService, milliseconds},
-            source::{INSERT, SEND, SESSIONS, SqlCaller},
-            testbed::Testbed,
-            with_context,
-        },
-        sandbox::postgres::{Postgres, PostgresOptions},
+    bench::{
+        BenchError, Figure, ReportRow,
+        figures::{percentile, percentiles, rate},
+        load::{AnsweredCall, run_in_batches},
+        provider::Protocol,
+        service::{Delivery, TestService, milliseconds},
+        source::{INSERT, SEND, SESSIONS, SqlCaller},
+        testbed::Testbed,
+        with_context,
     },
-    server::sql_intake,
+    sandbox::postgres::{Postgres, PostgresOptions},
 };
 
 /// The maximum delay before each transaction of `send_singles`. The delay is random, so that the transactions do not

@@ -3,6 +3,7 @@
 use std::future::ready;
 
 use axum::{Router, body::Bytes};
+use postrider_proto::v1::{StreamEventsRequest, email_service_client::EmailServiceClient};
 use tokio::{
     net::TcpListener,
     sync::watch,
@@ -12,18 +13,15 @@ use tokio::{
 
 use super::sizes::figures;
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, cpu,
-            figures::rate,
-            provider::Protocol,
-            service::{SEND_TIMEOUT, TestService, timed_out},
-            testbed::Testbed,
-            with_context,
-        },
-        sandbox::inbox::InboxLimits,
+    bench::{
+        BenchError, Figure, ReportRow, cpu,
+        figures::rate,
+        provider::Protocol,
+        service::{SEND_TIMEOUT, TestService, timed_out},
+        testbed::Testbed,
+        with_context,
     },
-    proto::v1::{StreamEventsRequest, email_service_client::EmailServiceClient},
+    sandbox::inbox::InboxLimits,
 };
 
 /// How many events a client has received.

@@ -3,24 +3,22 @@
 
 use std::sync::Arc;
 
+use postrider_primitives::plural::counted;
 use tokio::time::Instant;
 
 use crate::{
-    devtools::{
-        bench::{
-            BenchError, Figure, ReportRow, Unit,
-            baseline::{
-                self, smtp,
-                sql::{self, WRITE_BATCH, WriteKind},
-            },
-            figures::rate,
-            provider::{Protocol, TestProvider},
-            service::TestService,
-            testbed::Testbed,
+    bench::{
+        BenchError, Figure, ReportRow, Unit,
+        baseline::{
+            self, smtp,
+            sql::{self, WRITE_BATCH, WriteKind},
         },
-        sandbox::{Inbox, inbox::InboxLimits},
+        figures::rate,
+        provider::{Protocol, TestProvider},
+        service::TestService,
+        testbed::Testbed,
     },
-    primitives::plural::counted,
+    sandbox::{Inbox, inbox::InboxLimits},
 };
 
 /// The scenario `accept` measures its baseline a second time with a larger connection pool. This caps the size of that

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::Fault;
-use crate::devtools::sandbox::{
+use crate::sandbox::{
     inbox::{Mail, MailContent, bare_message_id},
     test_server::ServerState,
 };

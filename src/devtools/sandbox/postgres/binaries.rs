@@ -7,7 +7,7 @@ use std::{
     process::{Command, Output},
 };
 
-use crate::devtools::sandbox::SandboxError;
+use crate::sandbox::SandboxError;
 
 /// The oldest supported major version.
 const MIN_VERSION: u32 = 15;
@@ -195,7 +195,8 @@ mod tests {
 
     #[test]
     fn the_script_of_the_makefile_looks_in_the_same_places() {
-        let script = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/.ci/postgres")).expect("the script");
+        let script =
+            fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/postgres")).expect("the script");
         let versioned = VERSIONED_FOLDERS.map(|(parent, prefix, rest)| format!("{parent}/{prefix}*/{rest}"));
         let places: Vec<&str> = script.split_whitespace().filter(|word| word.starts_with('/')).collect();
         assert_eq!(places, versioned.iter().map(String::as_str).chain(PLAIN_FOLDERS).collect::<Vec<_>>());

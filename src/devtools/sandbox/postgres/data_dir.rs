@@ -12,7 +12,7 @@ use std::{
 };
 
 use super::binaries::Account;
-use crate::devtools::sandbox::SandboxError;
+use crate::sandbox::SandboxError;
 
 /// The prefix of temporary folders.
 const TEMPORARY_FOLDER_PREFIX: &str = "postrider-postgres-";

@@ -12,6 +12,7 @@ use std::{
 };
 
 use parking_lot::{Condvar, Mutex};
+use postrider_monitoring::telemetry::log;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getegid, geteuid, kill_process, waitid};
 
 use super::{
@@ -19,7 +20,7 @@ use super::{
     binaries::{Account, Binaries, prepare, run},
     data_dir::DataDir,
 };
-use crate::{devtools::sandbox::SandboxError, monitoring::telemetry::log};
+use crate::sandbox::SandboxError;
 
 /// How long the server may take to start, including crash recovery.
 const START_TIMEOUT: Duration = Duration::from_secs(60);

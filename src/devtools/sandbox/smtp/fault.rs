@@ -2,10 +2,9 @@
 
 use std::{fmt, str::FromStr, time::Duration};
 
-use crate::{
-    devtools::sandbox::{AddressPattern, DeliveryFault, FaultButton, ProviderFault, SandboxError},
-    net::smtp::Verb,
-};
+use postrider_net::smtp::Verb;
+
+use crate::sandbox::{AddressPattern, DeliveryFault, FaultButton, ProviderFault, SandboxError};
 
 /// A point of the session at which the server replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,9 +66,9 @@ impl fmt::Display for Stage {
 /// A reply of one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    pub code: u16,
+    pub(crate) code: u16,
     /// The text after the code; an enhanced status code comes first.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 impl Reply {

@@ -3,13 +3,13 @@
 use std::{io, sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use postrider_net::smtp::{Command, LineError, Path, SaslCredentials, SmtpStream, Syntax, Transport, Verb};
 use tokio::time::{sleep, timeout};
 
 use super::{
     Envelope, Shared,
     fault::{Fault, Reply, Stage},
 };
-use crate::net::smtp::{Command, LineError, Path, SaslCredentials, SmtpStream, Syntax, Transport, Verb};
 
 /// How long to wait for a silent client (RFC 5321, section 4.5.3.2.7).
 const TIMEOUT: Duration = Duration::from_secs(5 * 60);

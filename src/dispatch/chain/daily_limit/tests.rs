@@ -1,21 +1,19 @@
 use std::sync::Arc;
 
+use postrider_config as config;
+use postrider_email::{
+    delivery::{DailyDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
+    message::{Message, Priority},
+};
+use postrider_health::ProviderMode;
 use time::{Duration, OffsetDateTime};
 
-use crate::{
-    config,
-    dispatch::chain::{
-        BlockState, ChainCapacity, Offer,
-        test_support::{
-            MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, message, offer_of,
-            settings, summary,
-        },
+use crate::chain::{
+    BlockState, ChainCapacity, Offer,
+    test_support::{
+        MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, message, offer_of, settings,
+        summary,
     },
-    email::{
-        delivery::{DailyDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
-        message::{Message, Priority},
-    },
-    provider::health::ProviderMode,
 };
 
 /// A chain whose first provider, `small`, has a daily limit of 10.

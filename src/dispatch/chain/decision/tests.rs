@@ -1,12 +1,12 @@
 //! The rules of [`next_step`], by example.
 
-use time::OffsetDateTime;
-
-use super::*;
-use crate::email::{
+use postrider_email::{
     delivery::{Outcome, OutcomeScope, Verdict},
     message::RecipientIndex,
 };
+use time::OffsetDateTime;
+
+use super::*;
 
 /// Each row has a chain in its configured order, the email, and the next step. The providers are `a` and `b`.
 /// [`provider`] and [`step`] explain the words. A round may last 900 s, and `events.slow_after` is 300 s.

@@ -5,24 +5,22 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_config::WhenBusy;
+use postrider_email::{
+    delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round, Status},
+    message::{Message, RecipientIndex, UnknownOutcome},
+};
+use postrider_health::{DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus};
 use time::{OffsetDateTime, macros::datetime};
 use tokio::time::advance;
 
 use super::*;
-use crate::{
-    config::WhenBusy,
-    dispatch::chain::{
-        BlockState, MessageTimes,
-        test_support::{
-            MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, having_waited, mailbox, message, offer,
-            offer_of, settings, shared, summary, takes,
-        },
+use crate::chain::{
+    BlockState, MessageTimes,
+    test_support::{
+        MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, having_waited, mailbox, message, offer,
+        offer_of, settings, shared, summary, takes,
     },
-    email::{
-        delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round, Status},
-        message::{Message, RecipientIndex, UnknownOutcome},
-    },
-    provider::health::{DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus},
 };
 
 const DEMOTED: &str = "demoted for all emails since 2020-01-01T10:00:00Z: \
@@ -71,7 +69,14 @@ fn avoiding(provider: &str) -> Offer {
 fn next(round: &Round) -> Next {
     let now = OffsetDateTime::now_utc();
     let state = DeliveryState::new(None, now + time::Duration::DAY, UnknownOutcome::Resend);
-    delivery::next(&state, &[RecipientIndex(0)], round, &RetryPolicy::from(&crate::config::Retry::default()), now, 0.5)
+    delivery::next(
+        &state,
+        &[RecipientIndex(0)],
+        round,
+        &RetryPolicy::from(&postrider_config::Retry::default()),
+        now,
+        0.5,
+    )
 }
 
 #[tokio::test(start_paused = true)]

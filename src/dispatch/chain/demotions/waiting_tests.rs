@@ -2,24 +2,22 @@
 
 use std::sync::Arc;
 
+use postrider_config::{self as config, WhenBusy};
+use postrider_email::{
+    delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round},
+    message::{Message, RecipientIndex, UnknownOutcome},
+};
+use postrider_health::{Demotion, DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus};
 use time::Duration as Span;
 use tokio::time::advance;
 
 use super::*;
-use crate::{
-    config::{self, WhenBusy},
-    dispatch::chain::{
-        BlockState, Offer,
-        test_support::{
-            DEMOTION_POLICY, MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready,
-            having_waited, message, offer, offer_of, settings, shared, takes,
-        },
+use crate::chain::{
+    BlockState, Offer,
+    test_support::{
+        DEMOTION_POLICY, MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, having_waited,
+        message, offer, offer_of, settings, shared, takes,
     },
-    email::{
-        delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round},
-        message::{Message, RecipientIndex, UnknownOutcome},
-    },
-    provider::health::{Demotion, DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus},
 };
 use DemotionStrength::{Blocked, Slow, Suspended};
 

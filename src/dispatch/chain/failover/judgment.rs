@@ -1,7 +1,8 @@
 //! Decides at the end of a round whether a refusal was the fault of the provider or of the message.
 
+use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
+
 use super::{FailoverRound, Progress};
-use crate::email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
 
 impl FailoverRound {
     /// Decides whose fault the round's unconfirmed refusals are (see `blame.rs`), and returns whether there were any.

@@ -1,16 +1,14 @@
 //! Records which providers a round did not try and why, for the message's history and its next round.
 
+use postrider_email::delivery::{ProviderName, Skip, SkipEnd};
+use postrider_health::{Rank, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{
     FailoverRound,
     decision::{Answer, Candidate, Preference, Turn, Wait},
 };
-use crate::{
-    dispatch::chain::{clock_pair::ClockPair, demotions::describe, managed_provider::cooldown::Unavailable},
-    email::delivery::{ProviderName, Skip, SkipEnd},
-    provider::health::{Rank, UnavailableReason},
-};
+use crate::chain::{clock_pair::ClockPair, demotions::describe, managed_provider::cooldown::Unavailable};
 
 impl FailoverRound {
     pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {

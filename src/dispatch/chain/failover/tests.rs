@@ -6,27 +6,23 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config as config;
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict},
+    message::{EmailAddress, Requirement},
+};
+use postrider_health::{CircuitState, UnavailableReason};
+use postrider_provider::{Capabilities, MissingCapability};
 use time::OffsetDateTime;
 use tokio::time::{Instant, advance};
 use tower::ServiceExt;
 
 use super::{OutcomeClass::*, *};
-use crate::{
-    config,
-    dispatch::chain::{
-        BlockState, ChainCapacity, ReadyChain,
-        test_support::{
-            MockAnswer, MockAttemptLog, MockProvider, TestChain, accept, answer, attachment, down, first_ready,
-            message, mime_message, offer, offer_of, settings, summary, verdict,
-        },
-    },
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict},
-        message::{EmailAddress, Requirement},
-    },
-    provider::{
-        Capabilities, MissingCapability,
-        health::{CircuitState, UnavailableReason},
+use crate::chain::{
+    BlockState, ChainCapacity, ReadyChain,
+    test_support::{
+        MockAnswer, MockAttemptLog, MockProvider, TestChain, accept, answer, attachment, down, first_ready, message,
+        mime_message, offer, offer_of, settings, summary, verdict,
     },
 };
 
@@ -300,7 +296,7 @@ async fn a_shared_position_takes_no_more_than_its_weights_allow() {
     // `a` has room for four messages and gets three quarters of the traffic, so the position has room for five.
     let shared = sharing(&test, vec![config::Position::new([("a", 3), ("b", 1)])]);
     assert_eq!(capacity_of(&shared), (5, 68));
-    let _one = shared.reserve(&ProviderName::new("a"), crate::email::message::Priority::Normal).unwrap();
+    let _one = shared.reserve(&ProviderName::new("a"), postrider_email::message::Priority::Normal).unwrap();
     assert_eq!(capacity_of(&shared), (4, 68));
 
     small.when_busy = config::WhenBusy::Next;

@@ -1,7 +1,7 @@
 //! Makes a message the trial that tests whether a demoted provider delivers again.
 
 use super::{Candidate, FailoverRound, ManagedProvider, SkipEnd, Trial};
-use crate::dispatch::chain::demotions::{EMAILS_PER_TRIAL, describe, tolerates_trial};
+use crate::chain::demotions::{EMAILS_PER_TRIAL, describe, tolerates_trial};
 
 impl FailoverRound {
     /// Whether the message may be the trial of a demoted provider, in case no better one takes it. A retry is a poor

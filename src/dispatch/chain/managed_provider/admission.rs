@@ -10,6 +10,12 @@ use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
 use parking_lot::Mutex;
+use postrider_config as config;
+use postrider_email::{
+    delivery::ProviderName,
+    message::{ClientId, Clock, Priority},
+};
+use postrider_health::{LimitShare, UnavailableReason, open_calls::OpenCall};
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
@@ -23,42 +29,34 @@ use super::{
     rate_limit::RateLimit,
     upload_limit::{UploadLimit, is_large},
 };
-use crate::{
-    config,
-    dispatch::chain::reservations::{Counter, Reservations},
-    email::{
-        delivery::ProviderName,
-        message::{ClientId, Clock, Priority},
-    },
-    provider::health::{LimitShare, UnavailableReason, open_calls::OpenCall},
-};
+use crate::chain::reservations::{Counter, Reservations};
 
 /// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
 /// the rest.
 const CLAIM_AHEAD: Duration = Duration::from_secs(2);
 
 /// The permits for one call. Dropping them unused does not affect the provider's health.
-pub(in crate::dispatch::chain) struct Permits {
+pub(in crate::chain) struct Permits {
     pub(super) health: HealthPermit,
     pub(super) concurrency: ConcurrencyPermit,
     pub(super) open_call: OpenCall,
 }
 
-pub(in crate::dispatch::chain) struct Admission {
+pub(in crate::chain) struct Admission {
     health: HealthTracker,
     rate: RateLimit,
     clock: Clock,
     pub(super) uploads: UploadLimit,
-    pub(in crate::dispatch::chain) concurrency: ConcurrencyLimit,
+    pub(in crate::chain) concurrency: ConcurrencyLimit,
     /// The limits of the account, for all processes together.
     account_concurrency: usize,
     account_rate: Option<f64>,
     /// Messages that were claimed for the provider and not offered yet.
-    pub(in crate::dispatch::chain) reservations: Reservations,
+    pub(in crate::chain) reservations: Reservations,
     /// Calls that wait for a slot.
     waiting: Counter,
     /// Messages that a demotion has diverted to this provider, and that wait for a slot or are in flight.
-    pub(in crate::dispatch::chain) diverted: Counter,
+    pub(in crate::chain) diverted: Counter,
     lane_queues: Mutex<LaneQueues>,
     prefetch: Mutex<Prefetch>,
 }
@@ -115,7 +113,7 @@ impl Admission {
 
     /// Applies this process's share of the account limits. If the share has no slot, the process claims nothing more
     /// for this provider, and sends the messages that it has already claimed one at a time.
-    pub(in crate::dispatch::chain) fn set_share(&self, share: LimitShare) {
+    pub(in crate::chain) fn set_share(&self, share: LimitShare) {
         self.concurrency.set_share(share);
         if let Some(rate) = self.account_rate {
             let slots = self.account_concurrency;
@@ -136,7 +134,7 @@ impl Admission {
 
     /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate
     /// allows in [`CLAIM_AHEAD`].
-    pub(in crate::dispatch::chain) fn capacity(&self) -> usize {
+    pub(in crate::chain) fn capacity(&self) -> usize {
         let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
         let paced = self.health.throttle().calls_within(CLAIM_AHEAD);
         match self.rate.calls_within(CLAIM_AHEAD).into_iter().chain(paced).min() {
@@ -146,45 +144,45 @@ impl Admission {
     }
 
     /// Which of our own limits determines [`Self::capacity`].
-    pub(in crate::dispatch::chain) fn tighter_limit(&self) -> UnavailableReason {
+    pub(in crate::chain) fn tighter_limit(&self) -> UnavailableReason {
         let is_rate = self.capacity() < self.concurrency.local_slots() * 2;
         if is_rate { UnavailableReason::RateLimit } else { UnavailableReason::ConcurrencyLimit }
     }
 
     /// Whether `rate_per_second` is set. A call waits for the rate in its slot, so any wait may be due to the rate.
-    pub(in crate::dispatch::chain) fn is_limited_by_rate(&self) -> bool {
+    pub(in crate::chain) fn is_limited_by_rate(&self) -> bool {
         self.account_rate.is_some()
     }
 
     /// How many extra messages to claim because the provider answers fast.
-    pub(in crate::dispatch::chain) fn prefetch(&self) -> usize {
+    pub(in crate::chain) fn prefetch(&self) -> usize {
         let concurrency = self.concurrency.local_slots();
         self.prefetch.lock().extra_messages(concurrency)
     }
 
     /// Allows prefetch: claiming extra messages while the provider answers fast, up to `limit` claimed messages in
     /// total.
-    pub(in crate::dispatch::chain) fn allow_prefetch(&self, limit: usize) {
+    pub(in crate::chain) fn allow_prefetch(&self, limit: usize) {
         self.prefetch.lock().limit_to(limit);
     }
 
-    pub(in crate::dispatch::chain) fn forbid_prefetch(&self) {
+    pub(in crate::chain) fn forbid_prefetch(&self) {
         *self.prefetch.lock() = Prefetch::new();
     }
 
     /// Whether this process has any slots. With fewer slots than processes, some have none.
-    pub(in crate::dispatch::chain) fn has_slots(&self) -> bool {
+    pub(in crate::chain) fn has_slots(&self) -> bool {
         self.concurrency.local_slots() > 0
     }
 
     /// Whether slow calls hold all its slots. They can outlast the fault that caused them by minutes.
-    pub(in crate::dispatch::chain) fn is_stuck(&self) -> bool {
+    pub(in crate::chain) fn is_stuck(&self) -> bool {
         let slow_calls = self.health.slow_calls();
         slow_calls > 0 && slow_calls >= self.concurrency.local_slots()
     }
 
     /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
-    pub(in crate::dispatch::chain) fn load(&self) -> usize {
+    pub(in crate::chain) fn load(&self) -> usize {
         self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
     }
 
@@ -193,7 +191,7 @@ impl Admission {
     /// The health permit says that the circuit breaker and the cooldowns allow the call. It is taken last, so that it
     /// is up to date however long the call waited for the limits. During that wait, each change of the provider's
     /// health is examined too.
-    pub(in crate::dispatch::chain) async fn admit(
+    pub(in crate::chain) async fn admit(
         &self,
         call: CallContext<'_>,
         deadline: Instant,

@@ -17,12 +17,11 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use tokio::time::Instant;
-
-use crate::email::{
+use postrider_email::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
     message::{Email, Message, MessageId, RecipientIndex},
 };
+use tokio::time::Instant;
 
 /// The account counts as misconfigured once this many different emails get an unclear refusal in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
@@ -66,11 +65,11 @@ struct PartialAcceptance {
 }
 
 /// The decision about an unconfirmed refusal.
-pub(in crate::dispatch::chain) struct Judgment {
+pub(in crate::chain) struct Judgment {
     /// The outcome. Unless our account is found at fault, its signal is `Refusing`, which starts no cooldown.
-    pub(in crate::dispatch::chain) outcome: Outcome,
+    pub(in crate::chain) outcome: Outcome,
     /// Whether the provider has accepted other messages since it first refused this one.
-    pub(in crate::dispatch::chain) is_message_specific: bool,
+    pub(in crate::chain) is_message_specific: bool,
 }
 
 #[derive(Debug)]
@@ -332,7 +331,7 @@ mod tests {
     use tokio::time::advance;
 
     use super::*;
-    use crate::dispatch::chain::{
+    use crate::chain::{
         Offer,
         test_support::{MockAnswer, TestChain, answer, mailbox, message, offer_of, summary},
     };

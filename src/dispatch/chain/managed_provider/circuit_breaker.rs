@@ -17,15 +17,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config as config;
+use postrider_email::delivery::ProviderSignal;
+use postrider_health::{CircuitState, OpenCircuit, UnavailableReason};
+use postrider_primitives::backoff::doubled;
 use tokio::time::Instant;
 
-use super::cooldown::{Unavailable, usable_retry_after};
-use crate::{
-    config,
-    email::delivery::ProviderSignal,
-    primitives::backoff::doubled,
-    provider::health::{CircuitState, OpenCircuit, UnavailableReason},
-};
+use super::cooldown::{Unavailable, being_probed, usable_retry_after};
 
 /// If a call fails after at least this long, the provider may have gone silent, and the other calls in progress may be
 /// stuck too. A faster failure does not suggest that.
@@ -152,7 +150,7 @@ impl CircuitBreaker {
     pub(super) fn check(&self, now: Instant) -> Result<(), Unavailable> {
         match self.state {
             State::Open { until } if until > now => Err(Unavailable::ends_at(until, UnavailableReason::CircuitOpen)),
-            _ if self.probes_left() == Some(0) => Err(Unavailable::being_probed(now)),
+            _ if self.probes_left() == Some(0) => Err(being_probed(now)),
             _ => Ok(()),
         }
     }

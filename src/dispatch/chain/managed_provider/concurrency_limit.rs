@@ -14,12 +14,13 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::delivery::ProviderName;
+use postrider_health::LimitShare;
+use postrider_monitoring::telemetry::log;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::Instant,
 };
-
-use crate::{email::delivery::ProviderName, monitoring::telemetry::log, provider::health::LimitShare};
 
 /// How long a lower limit is kept before more calls are tried.
 const GROW_INTERVAL: Duration = Duration::from_secs(30);
@@ -98,7 +99,7 @@ impl AccountLimit {
 
 /// The slots of one provider in this process: its share of the current limit. Clones share them.
 #[derive(Clone)]
-pub(in crate::dispatch::chain) struct ConcurrencyLimit(Arc<LimitState>);
+pub(in crate::chain) struct ConcurrencyLimit(Arc<LimitState>);
 
 struct LimitState {
     provider: ProviderName,
@@ -155,7 +156,7 @@ impl ConcurrencyLimit {
         self.0.size.lock().local_slots()
     }
 
-    pub(in crate::dispatch::chain) fn share(&self) -> LimitShare {
+    pub(in crate::chain) fn share(&self) -> LimitShare {
         self.0.size.lock().share
     }
 

@@ -18,17 +18,15 @@ use std::{
     time::Duration,
 };
 
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, ProviderSignal},
+    message::EmailAddress,
+};
+use postrider_health::{self as health, Cooldown, ProviderHealth, UnavailableReason};
 use tokio::time::Instant;
 
 use super::slow_start::SlowStart;
-use crate::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass, ProviderSignal},
-        message::EmailAddress,
-    },
-    provider::health::{self, Cooldown, ProviderHealth, UnavailableReason},
-};
 
 /// Jitter that is added to a cooldown: at most this fraction of it, and at most [`MAX_JITTER`].
 const MAX_JITTER_FRACTION: f64 = 0.1;
@@ -48,7 +46,7 @@ const THROTTLE_COOLDOWN: Duration = Duration::from_secs(10);
 const MAX_REFUSED_SENDERS: usize = 20;
 
 /// A cooldown that ends sooner is not shared, since other processes would learn of it too late.
-pub(in crate::dispatch::chain) const MIN_SHARED_COOLDOWN: Duration = Duration::from_secs(2);
+pub(in crate::chain) const MIN_SHARED_COOLDOWN: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Cooldowns {
@@ -190,7 +188,7 @@ impl Cooldowns {
     /// Whether a call for this sender would be admitted now. `None` ignores refused senders.
     pub(super) fn admits(&self, sender: Option<Sender<'_>>, now: Instant) -> Result<(), Unavailable> {
         let is_slow_start_full = self.slow_start_capacity() == Some(0);
-        let by_slow_start = is_slow_start_full.then(|| Unavailable::being_probed(now));
+        let by_slow_start = is_slow_start_full.then(|| being_probed(now));
         let by_account =
             self.account.as_ref().and_then(|account| account.unavailable(UnavailableReason::Misconfigured, now));
         let by_domain = sender.and_then(|sender| self.unavailable_for_sender(sender, now));
@@ -536,28 +534,22 @@ fn merge_misconfiguration(local: &mut Option<Misconfiguration>, remote: Option<I
 }
 
 /// Why a provider does not admit a call, and until when.
-pub(in crate::dispatch::chain) type Unavailable = health::Unavailable<Instant>;
+pub(in crate::chain) type Unavailable = health::Unavailable<Instant>;
 
-impl Unavailable {
-    pub(super) fn being_probed(now: Instant) -> Self {
-        Self::being_probed_until(now + PROBE_RECHECK_DELAY)
-    }
-
-    pub(in crate::dispatch::chain) fn being_probed_until(until: Instant) -> Self {
-        Self::recheck_at(until, UnavailableReason::BeingProbed)
-    }
+pub(super) fn being_probed(now: Instant) -> Unavailable {
+    Unavailable::recheck_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
 }
 
 /// The From address of a call.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::dispatch::chain) struct Sender<'a> {
-    pub(in crate::dispatch::chain) domain: &'a str,
+pub(in crate::chain) struct Sender<'a> {
+    pub(in crate::chain) domain: &'a str,
     /// A short hash of the address; `None` stands for all addresses of the domain.
-    pub(in crate::dispatch::chain) hash: Option<u32>,
+    pub(in crate::chain) hash: Option<u32>,
 }
 
 impl<'a> Sender<'a> {
-    pub(in crate::dispatch::chain) fn new(address: &'a EmailAddress) -> Self {
+    pub(in crate::chain) fn new(address: &'a EmailAddress) -> Self {
         let mut hasher = DefaultHasher::new();
         address.as_str().hash(&mut hasher);
         Self { domain: address.domain(), hash: Some(hasher.finish() as u32) }

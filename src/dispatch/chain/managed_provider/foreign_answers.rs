@@ -4,16 +4,14 @@
 //! A reload that changes the provider's settings starts afresh, so adding a mapping ends the problem.
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{HealthCause, Outcome, OutcomeClass, ProviderName},
+    message::MessageId,
+};
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity};
 use time::{Duration, OffsetDateTime};
 
 use super::ManagedProviders;
-use crate::{
-    email::{
-        delivery::{HealthCause, Outcome, OutcomeClass, ProviderName},
-        message::MessageId,
-    },
-    monitoring::problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
-};
 
 /// An answer by the contract ends the problem only this long after the last foreign one. A gateway may use its own JSON
 /// only for errors, and these must last until a notice is sent.

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use postrider_email::delivery::{HealthCause, ProviderName};
+use postrider_health::{CircuitState, ProviderMode, UnavailableReason};
+use postrider_monitoring::telemetry::{self, log};
 use tokio::time::Instant;
 
 use super::cooldown::Unavailable;
-use crate::{
-    email::delivery::{HealthCause, ProviderName},
-    monitoring::telemetry::{self, log},
-    provider::health::{CircuitState, ProviderMode, UnavailableReason},
-};
 
 /// The state that was last logged.
 #[derive(Clone, Debug, PartialEq)]

@@ -13,6 +13,17 @@ mod state;
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::{Mutex, MutexGuard};
+use postrider_config as config;
+use postrider_email::{
+    delivery::{HealthCause, ProviderName, ProviderSignal},
+    message::{ClientId, Clock, Email, EmailAddress, Message, MessageId, Priority},
+};
+use postrider_health::{
+    Condition, Demotion, DemotionStrength, Evidence, HealthChange, ProviderHealth, ProviderMode, Rank, RankPurpose,
+    UnavailableReason,
+    open_calls::OpenCall,
+    registry::{ProviderRegistry, ProviderState},
+};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
@@ -22,53 +33,40 @@ use tokio::{
 pub(super) use self::permit::HealthPermit;
 use self::state::TrackerState;
 use super::{
-    cooldown::{Sender, Unavailable},
+    cooldown::{Sender, Unavailable, being_probed},
     health_log::log_changes,
     throttle::Throttle,
 };
-use crate::{
-    config,
-    dispatch::chain::{clock_pair::ClockPair, reservations::Counter},
-    email::{
-        delivery::{HealthCause, ProviderName, ProviderSignal},
-        message::{ClientId, Clock, Email, EmailAddress, Message, MessageId, Priority},
-    },
-    provider::health::{
-        Condition, Demotion, DemotionStrength, Evidence, HealthChange, ProviderHealth, ProviderMode, Rank, RankPurpose,
-        UnavailableReason,
-        open_calls::OpenCall,
-        registry::{ProviderRegistry, ProviderState},
-    },
-};
+use crate::chain::{clock_pair::ClockPair, reservations::Counter};
 
 /// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::dispatch::chain) struct CallContext<'a> {
-    pub(in crate::dispatch::chain) message: Option<MessageId>,
+pub(in crate::chain) struct CallContext<'a> {
+    pub(in crate::chain) message: Option<MessageId>,
     /// `None` ignores refused senders.
-    pub(in crate::dispatch::chain) sender: Option<Sender<'a>>,
+    pub(in crate::chain) sender: Option<Sender<'a>>,
     /// The client of the message; `None` if only availability is checked.
-    pub(in crate::dispatch::chain) client: Option<&'a ClientId>,
-    pub(in crate::dispatch::chain) priority: Priority,
+    pub(in crate::chain) client: Option<&'a ClientId>,
+    pub(in crate::chain) priority: Priority,
     /// How many recipients must fit into the daily limit; 1 if the number is not known.
-    pub(in crate::dispatch::chain) recipients: u64,
+    pub(in crate::chain) recipients: u64,
     /// Whether the last fifth of the daily limit is kept from the message: nobody waits for it, and another provider
     /// is merely busy.
-    pub(in crate::dispatch::chain) leaves_reserve: bool,
+    pub(in crate::chain) leaves_reserve: bool,
     /// Whether this provider is to be tried again before any other: it deferred the message or may already have
     /// received it.
-    pub(in crate::dispatch::chain) is_retry: bool,
-    pub(in crate::dispatch::chain) is_urgent: bool,
-    pub(in crate::dispatch::chain) content_bytes: u64,
+    pub(in crate::chain) is_retry: bool,
+    pub(in crate::chain) is_urgent: bool,
+    pub(in crate::chain) content_bytes: u64,
     /// Whether the message stops waiting for our own limits if the provider turns out to be failing.
-    pub(in crate::dispatch::chain) has_alternative: bool,
+    pub(in crate::chain) has_alternative: bool,
     /// Whether another provider of the chain could send the message, at present or later.
-    pub(in crate::dispatch::chain) has_backup: bool,
+    pub(in crate::chain) has_backup: bool,
 }
 
 impl<'a> CallContext<'a> {
     /// The context of a first call for any message. It ignores refused senders.
-    pub(in crate::dispatch::chain) const ANY_MESSAGE: Self = Self {
+    pub(in crate::chain) const ANY_MESSAGE: Self = Self {
         message: None,
         sender: None,
         client: None,
@@ -83,7 +81,7 @@ impl<'a> CallContext<'a> {
     };
 
     /// The context of the first call for this message.
-    pub(in crate::dispatch::chain) fn for_message(message: &'a Message) -> Self {
+    pub(in crate::chain) fn for_message(message: &'a Message) -> Self {
         Self {
             message: Some(message.id),
             sender: Some(Sender::new(&message.email.from.address)),
@@ -95,31 +93,31 @@ impl<'a> CallContext<'a> {
     }
 }
 
-/// The health of a provider for one call. [`crate::dispatch::chain::decision::Candidate`] explains the fields.
-pub(in crate::dispatch::chain) struct CallHealth {
-    pub(in crate::dispatch::chain) unavailable: Option<Unavailable>,
-    pub(in crate::dispatch::chain) down_for: Duration,
-    pub(in crate::dispatch::chain) failing_for: Duration,
-    pub(in crate::dispatch::chain) is_down: bool,
-    pub(in crate::dispatch::chain) yields_until: Option<Instant>,
+/// The health of a provider for one call. [`crate::chain::decision::Candidate`] explains the fields.
+pub(in crate::chain) struct CallHealth {
+    pub(in crate::chain) unavailable: Option<Unavailable>,
+    pub(in crate::chain) down_for: Duration,
+    pub(in crate::chain) failing_for: Duration,
+    pub(in crate::chain) is_down: bool,
+    pub(in crate::chain) yields_until: Option<Instant>,
 }
 
 /// Tracks the health of one provider. Clones share the state.
 #[derive(Clone)]
-pub(in crate::dispatch::chain) struct HealthTracker {
+pub(in crate::chain) struct HealthTracker {
     shared: Arc<TrackerInner>,
 }
 
 /// The handles and values that all trackers of a process share.
 #[derive(Clone)]
-pub(in crate::dispatch::chain) struct TrackerContext {
-    pub(in crate::dispatch::chain) registry: ProviderRegistry,
+pub(in crate::chain) struct TrackerContext {
+    pub(in crate::chain) registry: ProviderRegistry,
     /// The clock that tells the database's time.
-    pub(in crate::dispatch::chain) clock: Clock,
+    pub(in crate::chain) clock: Clock,
     /// Notified when there are health changes to share.
-    pub(in crate::dispatch::chain) changed: Arc<Notify>,
+    pub(in crate::chain) changed: Arc<Notify>,
     /// A random number from 0 to 1, chosen at startup. It determines the jitter that this process adds to cooldowns.
-    pub(in crate::dispatch::chain) random: f64,
+    pub(in crate::chain) random: f64,
 }
 
 struct TrackerInner {
@@ -154,7 +152,7 @@ impl HealthTracker {
     }
 
     /// Sets the mode of a provider that was just added. It applies until `merge` brings the mode from the database.
-    pub(in crate::dispatch::chain) fn set_initial_mode(&self, mode: ProviderMode) {
+    pub(in crate::chain) fn set_initial_mode(&self, mode: ProviderMode) {
         self.shared.change(Instant::now(), |state| state.mode = mode);
     }
 
@@ -195,7 +193,7 @@ impl HealthTracker {
         next
     }
 
-    pub(in crate::dispatch::chain) fn throttle(&self) -> &Throttle {
+    pub(in crate::chain) fn throttle(&self) -> &Throttle {
         &self.shared.throttle
     }
 
@@ -211,12 +209,12 @@ impl HealthTracker {
     }
 
     /// Whether a call would be admitted now.
-    pub(in crate::dispatch::chain) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
+    pub(in crate::chain) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
         self.shared.state.lock().admits(self.with_own_sender(call), Instant::now())?;
         self.fits_daily_limit(call)
     }
 
-    pub(in crate::dispatch::chain) fn for_call(&self, call: CallContext<'_>) -> CallHealth {
+    pub(in crate::chain) fn for_call(&self, call: CallContext<'_>) -> CallHealth {
         let call = self.with_own_sender(call);
         let (now, daily_limit) = (Instant::now(), self.fits_daily_limit(call));
         let state = self.shared.state.lock();
@@ -235,34 +233,34 @@ impl HealthTracker {
     }
 
     /// Whether its failures are a reason for the call to ask the other providers first.
-    pub(in crate::dispatch::chain) fn is_avoided(&self, call: CallContext<'_>) -> bool {
+    pub(in crate::chain) fn is_avoided(&self, call: CallContext<'_>) -> bool {
         self.rank(call, false, None) == Rank::Failing
     }
 
     /// Whether emails may be moved to it: it has passed a check or accepted an email, and nothing has failed since.
-    pub(in crate::dispatch::chain) fn is_proven_backup(&self) -> bool {
+    pub(in crate::chain) fn is_proven_backup(&self) -> bool {
         let now = self.shared.context.clock.now();
         self.shared.state.lock().evidence.assess(&ProviderHealth::default(), &[], now).condition == Condition::Working
     }
 
     /// Why checks say that its account cannot send the email of this call.
-    pub(in crate::dispatch::chain) fn finding_for(&self, call: CallContext<'_>) -> Option<HealthCause> {
+    pub(in crate::chain) fn finding_for(&self, call: CallContext<'_>) -> Option<HealthCause> {
         let domain = self.with_own_sender(call).sender.map(|sender| sender.domain);
         self.shared.state.lock().evidence.finding_for(domain)
     }
 
     /// How many of the calls in progress have been reported as slow.
-    pub(in crate::dispatch::chain) fn slow_calls(&self) -> usize {
+    pub(in crate::chain) fn slow_calls(&self) -> usize {
         self.shared.slow_calls.get()
     }
 
     /// Whether an email or a check has shown since then that it works again.
-    pub(in crate::dispatch::chain) fn has_recovered_since(&self, since: OffsetDateTime) -> bool {
+    pub(in crate::chain) fn has_recovered_since(&self, since: OffsetDateTime) -> bool {
         self.shared.state.lock().evidence.has_recovered_since(since)
     }
 
     /// Whether it has accepted an email lately, and nothing but throttling keeps it from taking more.
-    pub(in crate::dispatch::chain) fn is_sending(&self) -> bool {
+    pub(in crate::chain) fn is_sending(&self) -> bool {
         let state = self.shared.state.lock();
         let cooldown = state.cooldowns.unavailable(Instant::now());
         state.mode == ProviderMode::On
@@ -273,13 +271,13 @@ impl HealthTracker {
     }
 
     /// When it last accepted an email.
-    pub(in crate::dispatch::chain) fn accepted_at(&self) -> Option<OffsetDateTime> {
+    pub(in crate::chain) fn accepted_at(&self) -> Option<OffsetDateTime> {
         self.shared.state.lock().evidence.accepted_at
     }
 
     /// Updates its evidence. If the provider is failing afterwards, wakes the calls that queue for it, so that they can
     /// leave.
-    pub(in crate::dispatch::chain) fn update_evidence<T>(&self, update: impl FnOnce(&mut Evidence) -> T) -> T {
+    pub(in crate::chain) fn update_evidence<T>(&self, update: impl FnOnce(&mut Evidence) -> T) -> T {
         let mut state = self.shared.state.lock();
         let result = update(&mut state.evidence);
         if self.shared.rank(&state, true, false, None) == Rank::Failing {
@@ -290,14 +288,14 @@ impl HealthTracker {
 
     /// How many more calls may start while the provider is being probed or is in slow start; `None` at other times.
     /// Slow start raises the number of concurrent calls step by step after a cooldown.
-    pub(in crate::dispatch::chain) fn calls_left(&self) -> Option<usize> {
+    pub(in crate::chain) fn calls_left(&self) -> Option<usize> {
         let state = self.shared.state.lock();
         let slow_start = state.cooldowns.slow_start_capacity().map(|calls| calls as usize);
         [state.probe_capacity(), slow_start].into_iter().flatten().min()
     }
 
     /// How many more probes may start; `None` if the provider is not being probed.
-    pub(in crate::dispatch::chain) fn probe_capacity(&self) -> Option<usize> {
+    pub(in crate::chain) fn probe_capacity(&self) -> Option<usize> {
         self.shared.state.lock().probe_capacity()
     }
 
@@ -312,7 +310,7 @@ impl HealthTracker {
         let (breaker, cooldowns) = self.shared.change(now, |state| {
             state.admits(call, now)?;
             if state.probe_capacity().is_some_and(|capacity| less_urgent >= capacity) {
-                return Err(Unavailable::being_probed(now));
+                return Err(being_probed(now));
             }
             let breaker = state.breaker.start_call(now)?;
             state.called_at = Some(now);
@@ -342,31 +340,31 @@ impl HealthTracker {
     }
 
     /// Whether the call's sender is known to be refused, even if it is being probed.
-    pub(in crate::dispatch::chain) fn refuses_sender(&self, call: CallContext<'_>) -> bool {
+    pub(in crate::chain) fn refuses_sender(&self, call: CallContext<'_>) -> bool {
         self.with_own_sender(call).sender.is_some_and(|sender| self.shared.state.lock().cooldowns.refuses(sender))
     }
 
-    pub(in crate::dispatch::chain) fn is_on(&self) -> bool {
+    pub(in crate::chain) fn is_on(&self) -> bool {
         self.shared.state.lock().mode == ProviderMode::On
     }
 
-    pub(in crate::dispatch::chain) fn cause(&self, reason: &UnavailableReason) -> Option<HealthCause> {
+    pub(in crate::chain) fn cause(&self, reason: &UnavailableReason) -> Option<HealthCause> {
         self.shared.state.lock().causes.get(reason).cloned()
     }
 
     /// Records that a message was sent through another provider. Returns whether it is the first such message since
     /// this provider was last healthy.
-    pub(in crate::dispatch::chain) fn record_failover(&self) -> bool {
+    pub(in crate::chain) fn record_failover(&self) -> bool {
         self.shared.state.lock().last_failover_at.replace(Instant::now()).is_none()
     }
 
     /// Whether to check the account: it is misconfigured, no probe is in progress, and checks have not proved
     /// unreliable.
-    pub(in crate::dispatch::chain) fn wants_account_check(&self) -> bool {
+    pub(in crate::chain) fn wants_account_check(&self) -> bool {
         self.shared.state.lock().cooldowns.wants_account_check()
     }
 
-    pub(in crate::dispatch::chain) fn finish_account_check(&self, signal: ProviderSignal, cause: Option<HealthCause>) {
+    pub(in crate::chain) fn finish_account_check(&self, signal: ProviderSignal, cause: Option<HealthCause>) {
         let succeeded = match signal {
             ProviderSignal::Healthy | ProviderSignal::MisconfiguredForSenderDomain => true,
             ProviderSignal::Misconfigured => false,
@@ -387,7 +385,7 @@ impl HealthTracker {
     }
 
     /// If the account is known to be misconfigured, replaces the provider error that is recorded as the cause.
-    pub(in crate::dispatch::chain) fn correct_account_cause(&self, cause: Option<HealthCause>) {
+    pub(in crate::chain) fn correct_account_cause(&self, cause: Option<HealthCause>) {
         self.shared.change(Instant::now(), |state| {
             if state.cooldowns.is_misconfigured() && cause.is_some() {
                 if state.causes.get(&UnavailableReason::Misconfigured) != cause.as_ref() {
@@ -400,13 +398,13 @@ impl HealthTracker {
     }
 
     /// Takes the changes to share with other processes.
-    pub(in crate::dispatch::chain) fn take_unshared(&self) -> HealthChange<Instant> {
+    pub(in crate::chain) fn take_unshared(&self) -> HealthChange<Instant> {
         let mut state = self.shared.state.lock();
         HealthChange { known_version: Some(state.version), ..std::mem::take(&mut state.unshared) }
     }
 
     /// Puts back changes that could not be shared.
-    pub(in crate::dispatch::chain) fn restore_unshared(&self, mut changes: HealthChange<Instant>) {
+    pub(in crate::chain) fn restore_unshared(&self, mut changes: HealthChange<Instant>) {
         let mut state = self.shared.state.lock();
         changes.extend(std::mem::take(&mut state.unshared));
         state.unshared = changes;
@@ -415,7 +413,7 @@ impl HealthTracker {
     /// Merges the health that other processes shared and the mode set by an operator, unless they are outdated.
     /// `version` counts the changes to the shared health, and must be higher than at the last merge. If an operator has
     /// re-enabled the provider since the last merge, unshared local health changes are dropped.
-    pub(in crate::dispatch::chain) fn merge(
+    pub(in crate::chain) fn merge(
         &self,
         mut remote: ProviderHealth<Instant>,
         demotions: Vec<Demotion>,

@@ -9,8 +9,8 @@
 //!   daily limit                   counts the recipients in the database, or refuses (daily_limit.rs)
 //!   AttemptLog::before_attempt    records that the attempt begins
 //!   ProviderStack                 the tower service that `stack` builds; it refuses nothing
-//!     TraceService                runs the call in the span of the attempt
-//!     BlameAndReportService       decides whose fault a failure is, and tells the circuit breaker and the cooldowns
+//!     TraceLayer                  runs the call in the span of the attempt
+//!     CircuitBreakerReportLayer   decides whose fault a failure is, and tells the circuit breaker and the cooldowns
 //!     call_adapter                calls `Provider::send`, and turns a panic into an outcome
 //! ```
 //!
@@ -29,19 +29,17 @@ use std::{
 };
 
 use futures_util::{FutureExt, future::BoxFuture};
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
+    message::RecipientIndex,
+};
+use postrider_monitoring::telemetry::{self, log};
+use postrider_provider::{AdapterPanicked, CallProgress, Provider, SendRequest, guarded_send};
 use tokio::time::{Instant, sleep_until};
-use tower::{Service, ServiceBuilder, util::BoxCloneSyncService};
+use tower::{Layer, Service, ServiceBuilder, util::BoxCloneSyncService};
 use tracing::Instrument;
 
 use super::{admission::Permits, concurrency_limit::ConcurrencyPermit};
-use crate::{
-    email::{
-        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
-        message::RecipientIndex,
-    },
-    monitoring::telemetry::{self, log},
-    provider::{AdapterPanicked, CallProgress, Provider, SendRequest, guarded_send},
-};
 
 /// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
 /// is longer than a brief throttle, so messages go to the next provider.
@@ -65,18 +63,29 @@ pub(super) fn stack(
     provider: Arc<dyn Provider>,
 ) -> impl Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture> + Clone + Send + Sync + 'static
 {
-    let name = provider.name().clone();
     ServiceBuilder::new()
         // Outermost, so that the span of the attempt covers all logs of the call.
-        .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
+        .layer(TraceLayer { provider: provider.name().clone() })
         // Around the adapter, so that it holds the permits exactly while the adapter is busy.
-        .layer_fn(|inner| BlameAndReportService { inner })
+        .layer(CircuitBreakerReportLayer)
         // Innermost, so that the layers above also get an outcome if the adapter panics or omits a recipient.
         .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
 }
 
 /// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
 /// provider, the skipped providers and the outcome, never a recipient.
+struct TraceLayer {
+    provider: ProviderName,
+}
+
+impl<S> Layer<S> for TraceLayer {
+    type Service = TraceService<S>;
+
+    fn layer(&self, inner: S) -> Self::Service {
+        TraceService { provider: self.provider.clone(), inner }
+    }
+}
+
 #[derive(Clone)]
 struct TraceService<S> {
     provider: ProviderName,
@@ -111,14 +120,24 @@ where
 }
 
 /// Rewrites the outcome of a call by whether the provider or the message is at fault, and reports it to the health
-/// tracker. It also returns the call's slot. A slow call is reported while it runs, and continues. A call that is
-/// dropped reports nothing.
+/// tracker, which holds the circuit breaker and the cooldowns. It also returns the call's slot. A slow call is reported
+/// while it runs, and continues. A call that is dropped reports nothing.
+struct CircuitBreakerReportLayer;
+
+impl<S> Layer<S> for CircuitBreakerReportLayer {
+    type Service = CircuitBreakerReportService<S>;
+
+    fn layer(&self, inner: S) -> Self::Service {
+        CircuitBreakerReportService { inner }
+    }
+}
+
 #[derive(Clone)]
-struct BlameAndReportService<S> {
+struct CircuitBreakerReportService<S> {
     inner: S,
 }
 
-impl<S> Service<Call> for BlameAndReportService<S>
+impl<S> Service<Call> for CircuitBreakerReportService<S>
 where
     S: Service<SendRequest, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
 {

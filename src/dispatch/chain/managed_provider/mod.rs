@@ -26,6 +26,14 @@ use std::{
     },
 };
 
+use postrider_config::{self as config, Reloadable, WhenBusy};
+use postrider_email::{
+    delivery::{Attempt, Outcome, ProviderName, Skip},
+    message::Clock,
+};
+use postrider_health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses};
+use postrider_monitoring::telemetry;
+use postrider_provider::{Capabilities, Provider, SendRequest};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tower::ServiceExt;
@@ -37,18 +45,6 @@ use self::{
     layers::{Call, ProviderStack},
     provider_refusals::ProviderRefusalLog,
 };
-use crate::{
-    config::{self, Reloadable, WhenBusy},
-    email::{
-        delivery::{Attempt, Outcome, ProviderName, Skip},
-        message::Clock,
-    },
-    monitoring::telemetry,
-    provider::{
-        Capabilities, Provider, SendRequest,
-        health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses},
-    },
-};
 
 /// All providers with their admission and layers, by name. Clones share them, so every clone sees a reload.
 ///
@@ -57,11 +53,11 @@ use crate::{
 pub struct ManagedProviders {
     pub(super) providers: Reloadable<BTreeMap<ProviderName, Arc<ManagedProvider>>>,
     pub(super) context: TrackerContext,
-    pub(crate) undelivered: UndeliveredAddresses,
+    pub undelivered: UndeliveredAddresses,
 }
 
 /// A provider as this process uses it.
-pub(crate) struct ProviderInUse {
+pub struct ProviderInUse {
     pub adapter: Arc<dyn Provider>,
     pub settings: Arc<config::Provider>,
     /// When this process began to use the adapter.
@@ -97,12 +93,12 @@ impl ManagedProviders {
 
     /// The current adapters, for calls that send no email and so need no admission. A reload keeps the `Arc` of a
     /// provider whose settings did not change.
-    pub(crate) fn adapters(&self) -> Vec<Arc<dyn Provider>> {
+    pub fn adapters(&self) -> Vec<Arc<dyn Provider>> {
         self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
     /// The current adapters, each with its settings and the time when this process began to use it.
-    pub(crate) fn in_use(&self) -> Vec<ProviderInUse> {
+    pub fn in_use(&self) -> Vec<ProviderInUse> {
         let mut in_use = Vec::new();
         for provider in self.providers.get().values() {
             in_use.push(ProviderInUse {

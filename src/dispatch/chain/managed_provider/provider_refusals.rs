@@ -6,15 +6,12 @@
 use std::{collections::HashSet, num::NonZeroU32};
 
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
-
-use crate::{
-    email::{
-        delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-        eml,
-        message::{Email, Message, header_section, may_hold_address},
-    },
-    monitoring::telemetry::log,
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    eml,
+    message::{Email, Message, header_section, may_hold_address},
 };
+use postrider_monitoring::telemetry::log;
 
 const LOG_QUOTA: Quota = Quota::per_hour(NonZeroU32::MIN);
 
@@ -150,7 +147,7 @@ fn trigrams<'a>(words: &[&'a str]) -> impl Iterator<Item = [&'a str; 3]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dispatch::chain::test_support;
+    use crate::chain::test_support;
 
     #[test]
     fn content_of_the_email_is_hidden() {

@@ -8,13 +8,13 @@ use governor::{
     middleware::NoOpMiddleware,
     state::{InMemoryState, NotKeyed},
 };
+use postrider_email::message::Clock as DatabaseClock;
 use tokio::{
     sync::{Mutex, watch},
     time::{Instant, sleep},
 };
 
 use super::rate_turns::RateTurns;
-use crate::email::message::Clock as DatabaseClock;
 
 /// Below this rate of a process, one call of each process is more than the burst that all may make together.
 const TURNS_BELOW_PER_SECOND: f64 = 10.0;

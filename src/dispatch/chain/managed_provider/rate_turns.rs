@@ -10,9 +10,8 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use postrider_email::message::Clock;
 use tokio::time::{Instant, sleep_until};
-
-use crate::email::message::Clock;
 
 /// Cycles are longer by this factor, since calls do not reach the provider as evenly as they start.
 const MARGIN: f64 = 1.02;

@@ -8,13 +8,11 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use postrider_config::{self as config, WhenBusy};
+use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
 use tokio::time::{Instant, sleep_until};
 
 use super::cooldown::usable_retry_after;
-use crate::{
-    config::{self, WhenBusy},
-    email::delivery::{Outcome, OutcomeClass, ProviderSignal},
-};
 
 /// The longest Retry-After of a brief throttle, and the longest interval.
 const MAX_DELAY: Duration = Duration::from_secs(2);
@@ -44,7 +42,7 @@ const MIN_INTERVAL: Duration = Duration::from_micros(100);
 /// How late a timer may fire. The next call makes up for that.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
 
-pub(in crate::dispatch::chain) struct Throttle {
+pub(in crate::chain) struct Throttle {
     waits_for_retry_after: bool,
     /// Whether to search for the provider's rate. If `throttle_rest` is set, a throttle starts that cooldown instead.
     may_search: bool,
@@ -83,7 +81,7 @@ impl Throttle {
     }
 
     /// Whether the outcome is a brief throttle.
-    pub(in crate::dispatch::chain) fn is_brief(&self, outcome: &Outcome) -> bool {
+    pub(in crate::chain) fn is_brief(&self, outcome: &Outcome) -> bool {
         let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
         let is_short = usable_retry_after(retry_after)
             .map_or(self.may_search && !outcome.is_unconfirmed_refusal(), |delay| {

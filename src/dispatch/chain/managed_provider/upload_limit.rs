@@ -10,13 +10,11 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::delivery::{Outcome, OutcomeClass};
+use postrider_provider::CallProgress;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::health_tracker::CallContext;
-use crate::{
-    email::delivery::{Outcome, OutcomeClass},
-    provider::CallProgress,
-};
 
 const INITIAL_PERMITS: usize = 4;
 /// This allows a second for the writes, since [`CallProgress::upload_time`] adds as much for the buffers.

@@ -1,9 +1,8 @@
+use postrider_email::{delivery::ProviderName, message::ClientId};
+use postrider_store::LaneResult;
+
 use super::*;
-use crate::{
-    dispatch::chain::ReadyChain,
-    email::{delivery::ProviderName, message::ClientId},
-    store::LaneResult,
-};
+use crate::chain::ReadyChain;
 
 fn at(seconds: i64) -> OffsetDateTime {
     OffsetDateTime::UNIX_EPOCH + time::Duration::seconds(1_000_000 + seconds)

@@ -1,7 +1,7 @@
 use time::macros::datetime;
 
 use super::{OutcomeClass::*, *};
-use crate::email::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict};
+use crate::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict};
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const MINUTE: Duration = Duration::from_secs(60);

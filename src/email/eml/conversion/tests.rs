@@ -1,12 +1,11 @@
 //! Tests of the content of a converted email, and of which emails cannot be converted.
 
+use postrider_config as config;
+
 use super::*;
-use crate::{
-    config,
-    email::eml::{
-        mime_email::tests::{checked, request},
-        structure::tests::{encoded, multipart, pgp_encrypted, report, signed, smime},
-    },
+use crate::eml::{
+    mime_email::tests::{checked, request},
+    structure::tests::{encoded, multipart, pgp_encrypted, report, signed, smime},
 };
 
 const TEXT: &str = "Content-Type: text/plain\n\nHello";
@@ -246,7 +245,7 @@ fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
         let mime = String::from_utf8_lossy(&original.mime);
         assert!(mime.contains(remains) && mime.contains("was left out") && !mime.contains("TVqQ"), "{mime}");
         assert!(mime.ends_with("\r\n--report--\r\n"), "{mime}");
-        assert_eq!(crate::email::eml::repairs_at_intake(original), [Repair::ReturnedPart].into());
+        assert_eq!(crate::eml::repairs_at_intake(original), [Repair::ReturnedPart].into());
     }
 }
 

@@ -1,6 +1,8 @@
 //! Properties of the repairs, on generated emails.
 
 use mail_parser::{MessageParser, MimeHeaders as _};
+use postrider_config as config;
+use postrider_test_base::generated;
 use proptest::{collection::vec, prelude::*, sample::select, test_runner::TestCaseResult};
 
 use super::{
@@ -8,13 +10,9 @@ use super::{
     *,
 };
 use crate::{
-    config,
-    email::{
-        eml::{convert, fields::NonHeaderLine, preview, repair_headers},
-        message::EMAIL_TYPE,
-        policy::{DraftPart, PartRole},
-    },
-    generated,
+    eml::{convert, fields::NonHeaderLine, preview, repair_headers},
+    message::EMAIL_TYPE,
+    policy::{DraftPart, PartRole},
 };
 
 const LINE_ENDS: [&str; 4] = ["\r\n", "\n", "\r", "\r\r\n"];
@@ -135,7 +133,7 @@ fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
             prop_assert!(draft.parts.iter().any(|part| part.content == file.content), "a file was not checked");
             prop_assert!(!is_program(&file.filename) || file.content.is_empty(), "{}", file.filename);
         }
-        let message = crate::email::message::Message::new(crate::email::message::ClientId::new("shop"), NOW, email);
+        let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
         let rendered = mime::render(&message).expect("it can be rendered");
         let head = HeaderSection::read(&rendered, NonHeaderLine::BeginsBody).expect("headers");
         let named = ["To", "Cc", "Bcc"].into_iter().flat_map(|name| head.all(name)).flat_map(entries);
@@ -155,7 +153,7 @@ fn check_for_relay(draft: &MimeDraft) -> TestCaseResult {
     prop_assert!(mime.split(|byte| *byte == b'\n').all(|line| line.len() < 1_000));
 
     // Another parser finds no Bcc and no program.
-    if let Ok(Some(parsed)) = crate::email::message::parser::parse(&MessageParser::default(), mime) {
+    if let Ok(Some(parsed)) = crate::message::parser::parse(&MessageParser::default(), mime) {
         prop_assert!(parsed.bcc().is_none());
         for file in parsed.attachments().filter(|file| !file.contents().is_empty()) {
             let name = file.attachment_name().unwrap_or_default();

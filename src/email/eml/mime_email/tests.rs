@@ -1,9 +1,10 @@
 //! Tests of repairs, headers and recipients, with what real clients submit.
 
+use postrider_config as config;
 use time::macros::datetime;
 
 use super::*;
-use crate::{config, email::eml::fields};
+use crate::eml::fields;
 
 pub(super) const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
@@ -11,23 +12,20 @@ pub(super) const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 pub(super) const COMPLETE: &str =
     "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
 
-pub(in crate::email::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
+pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
     let recipients = recipients.iter().map(|text| EmailAddress::parse(text).expect("an address")).collect();
     MimeRequest { mail_from: "bounce@shop.example".to_owned(), recipients, data: data.as_ref().to_vec() }
 }
 
 /// The draft if the policy accepts it, else the violations.
-pub(in crate::email::eml) fn checked(
-    settings: &config::Policy,
-    request: &MimeRequest,
-) -> Result<MimeDraft, Violations> {
+pub(in crate::eml) fn checked(settings: &config::Policy, request: &MimeRequest) -> Result<MimeDraft, Violations> {
     let policy = Policy::new(settings);
     let draft = read_mime(request, MessageId::new_at(NOW), NOW, &policy)?;
     policy.check_mime(&draft, NOW).map(|()| draft)
 }
 
 /// The violations on one line; empty if there are none.
-pub(in crate::email::eml) fn refusal(settings: &config::Policy, request: &MimeRequest) -> String {
+pub(in crate::eml) fn refusal(settings: &config::Policy, request: &MimeRequest) -> String {
     let violations = checked(settings, request).err().unwrap_or_default();
     violations.listed().iter().map(|it| format!("{}: {}", it.field, it.description)).collect::<Vec<_>>().join("; ")
 }
@@ -115,7 +113,7 @@ fn a_line_break_in_the_subject_does_not_cut_off_the_mark_of_a_sensitive_email() 
         for is_sensitive in [true, false] {
             let data = format!("Subject: {subject}\nx-postrider-sensitive: {is_sensitive}\n\n4711");
             assert_eq!(accepted(&to_ada(&data)).request.sensitive, is_sensitive, "{data}");
-            assert_eq!(crate::email::eml::is_sensitive(data.into()), is_sensitive);
+            assert_eq!(crate::eml::is_sensitive(data.into()), is_sensitive);
         }
     }
 }

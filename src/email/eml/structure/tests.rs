@@ -1,10 +1,11 @@
 //! Tests of which parts the policy gets to see, and which it accepts.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+use postrider_config as config;
 
 use crate::{
-    config,
-    email::eml::mime_email::tests::{checked, refusal, request},
+    eml::mime_email::tests::{checked, refusal, request},
+    policy::tests::with_listed_types,
 };
 
 const TEXT: &str = "Content-Type: text/plain\n\nHello";
@@ -13,31 +14,31 @@ const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding:
 const IS_PROGRAM: &str = "is detected as application/vnd.microsoft.portable-executable";
 
 /// Builds a multipart of this subtype. The subtype also serves as the boundary.
-pub(in crate::email::eml) fn multipart(subtype: &str, parts: &[&str]) -> String {
+pub(in crate::eml) fn multipart(subtype: &str, parts: &[&str]) -> String {
     let parts: String = parts.iter().map(|part| format!("--{subtype}\n{part}\n")).collect();
     format!("Content-Type: multipart/{subtype}; boundary=\"{subtype}\"\n\n{parts}--{subtype}--\n")
 }
 
 /// A part with these headers and this content, in base64.
-pub(in crate::email::eml) fn encoded(headers: &str, content: impl AsRef<[u8]>) -> String {
+pub(in crate::eml) fn encoded(headers: &str, content: impl AsRef<[u8]>) -> String {
     format!("{headers}\nContent-Transfer-Encoding: base64\n\n{}", BASE64_STANDARD.encode(content))
 }
 
-pub(in crate::email::eml) fn signed(text: &str, kind: &str) -> String {
+pub(in crate::eml) fn signed(text: &str, kind: &str) -> String {
     let content: &[u8] = if kind == "pgp" { b"-----BEGIN PGP SIGNATURE-----" } else { b"\x30\x82\x01\0\x06\x09" };
     multipart("signed", &[text, &encoded(&format!("Content-Type: application/{kind}-signature"), content)])
 }
 
-pub(in crate::email::eml) fn pgp_encrypted() -> String {
+pub(in crate::eml) fn pgp_encrypted() -> String {
     let version = "Content-Type: application/pgp-encrypted\n\nVersion: 1";
     multipart("encrypted", &[version, "Content-Type: application/octet-stream\n\n-----BEGIN PGP MESSAGE-----"])
 }
 
-pub(in crate::email::eml) fn smime(kind: &str) -> String {
+pub(in crate::eml) fn smime(kind: &str) -> String {
     encoded(&format!("Content-Type: application/pkcs7-mime; smime-type={kind}; name=smime.p7m"), b"\x30\x82\x01\0\x06")
 }
 
-pub(in crate::email::eml) fn report(returned: &str) -> String {
+pub(in crate::eml) fn report(returned: &str) -> String {
     multipart("report", &[TEXT, "Content-Type: message/delivery-status\n\nAction: failed", returned])
 }
 
@@ -94,14 +95,8 @@ fn the_types_that_the_default_refuses_can_be_allowed() {
     let emails = files.map(|(essence, name, content)| {
         after_text(&encoded(&format!("Content-Type: {essence}; name={name}"), content))
     });
-    assert_refusals(
-        &config::Policy::with_listed_types(),
-        emails.clone().map(|email| (email, "part 2: is detected as")),
-    );
-    assert_refusals(
-        &config::Policy { extra_attachment_types, ..config::Policy::with_listed_types() },
-        emails.map(|email| (email, "")),
-    );
+    assert_refusals(&with_listed_types(), emails.clone().map(|email| (email, "part 2: is detected as")));
+    assert_refusals(&config::Policy { extra_attachment_types, ..with_listed_types() }, emails.map(|email| (email, "")));
 }
 
 #[test]
@@ -122,7 +117,7 @@ fn encrypted_content_needs_its_type() {
     let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));
     let with_types = |types: &[&str]| config::Policy {
         extra_attachment_types: types.iter().map(|it| it.to_string()).collect(),
-        ..config::Policy::with_listed_types()
+        ..with_listed_types()
     };
     assert_refusals(&with_types(&[]), table(refused));
     assert_refusals(&with_types(&["application/*"]), table(refused));
@@ -138,7 +133,7 @@ fn every_part_that_can_be_sent_is_checked() {
     let named_page = "Content-Type: text/html; name=a.html\n\nHello";
     let file = |headers: &str, content: &str| after_text(&format!("Content-Type: {headers}\n\n{content}"));
     assert_refusals(
-        &config::Policy::with_listed_types(),
+        &with_listed_types(),
         [
             (after_text(PDF), ""),
             (after_text(&forwarded(&multipart("related", &[TEXT, PDF]))), ""),
@@ -174,7 +169,7 @@ fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
     let zip = b"PK\x03\x04\x14\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x01\0\0\0a";
     let is_zip = "part 2: is detected as application/zip";
     assert_refusals(
-        &config::Policy::with_listed_types(),
+        &with_listed_types(),
         [
             (multipart("alternative", &[TEXT, &encoded("Content-Type: text/x-amp-html", zip)]), is_zip),
             (after_text(&encoded("Content-Type: text/plain; name=a.txt", zip)), is_zip),
@@ -211,10 +206,7 @@ fn every_name_of_a_file_is_checked() {
         ("Content-Disposition: inline; filename*0=a.bat; filename*0=a.txt", ambiguous),
         ("Content-Disposition: inline; filename=\"a\u{202e}b.txt\"", "the file name of part 1: has a character"),
     ];
-    assert_refusals(
-        &config::Policy::with_listed_types(),
-        table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)),
-    );
+    assert_refusals(&with_listed_types(), table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)));
 }
 
 #[test]
@@ -225,7 +217,7 @@ fn parts_that_mail_clients_read_differently_are_repaired_or_refused() {
     let hidden = "part 1: contains the boundary";
     let quoted = |part: &str| format!("Content-Transfer-Encoding: quoted-printable\n{}", after_text(part));
     assert_refusals(
-        &config::Policy::with_listed_types(),
+        &with_listed_types(),
         [
             (format!("Content-Type: text/plain\n{TEXT}"), ""),
             (format!("Content-Type: text/html; charset=UTF-8\n{TEXT}"), ""),
@@ -280,7 +272,7 @@ fn a_part_that_cannot_be_decoded_is_refused() {
     };
     let (damaged, unknown) = ("part 2: cannot be decoded", "part 2: has a Content-Transfer-Encoding that");
     assert_refusals(
-        &config::Policy::with_listed_types(),
+        &with_listed_types(),
         [
             (part("text/html", "BASE64", "SGVs\nbG8=\nIQ=="), ""),
             (part("text/csv", "quoted-printable", "a = b=\n=3D="), ""),

@@ -10,7 +10,7 @@ use std::{
 use email_encoding::headers::{rfc2047, rfc2231, writer::EmailWriter};
 
 use super::{MAX_LINE_BYTES, MimeError};
-use crate::email::message::{HeaderKind, MAX_TOKEN_BYTES, Mailbox, quoted, structured::split_name};
+use crate::message::{HeaderKind, MAX_TOKEN_BYTES, Mailbox, quoted, structured::split_name};
 
 /// The preferred maximum length of a header line (RFC 2047, section 2).
 const LINE_LENGTH: usize = 76;

@@ -31,7 +31,7 @@ const MAX_LINE_BYTES: usize = 998;
 /// The To header of an email whose headers name no recipient.
 pub(crate) const UNDISCLOSED: &str = "To: undisclosed-recipients:;\r\n";
 
-/// Why a message cannot be rendered. A message that passed [`crate::email::policy`] always can.
+/// Why a message cannot be rendered. A message that passed [`crate::policy`] always can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MimeError {
     #[error("{0} has a control character")]
@@ -55,7 +55,7 @@ pub struct MimeCache(Arc<OnceLock<Result<Bytes, MimeError>>>);
 impl MimeCache {
     /// Returns the original of an email submitted by SMTP, and otherwise the result of [`render`]. Every call on one
     /// cache must pass the same message. Some calls may pass it with its original, and others in its converted form.
-    pub(crate) fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
+    pub fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
         if let Some(original) = message.email.original() {
             return Ok(original.mime.clone());
         }
@@ -73,7 +73,7 @@ pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
 }
 
 /// Like [`render`], for a provider that takes the envelope from the headers: To, Cc and Bcc list only `recipients`.
-pub(crate) fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
+pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
     // One flag for each recipient, in the order of the three lists.
     let mut is_offered = email.recipients().map(|(index, _)| recipients.contains(&index));
@@ -119,7 +119,7 @@ fn render_with_recipients(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> 
 /// The value of the header Message-ID: the client's Message-ID for a converted email, else the message's id at the
 /// sender's domain. It is the same whichever provider sends the message, so that a recipient's server can recognize
 /// duplicates.
-pub(crate) fn message_id_header(message: &Message) -> String {
+pub fn message_id_header(message: &Message) -> String {
     // Gateways rely on the form `<left@right>`, so a client's Message-ID of any other form is not used.
     if let Some(converted) = message.email.converted()
         && let Some(id) = &converted.message_id
@@ -133,7 +133,7 @@ pub(crate) fn message_id_header(message: &Message) -> String {
 }
 
 /// The time in the header Date, for providers that write the header themselves.
-pub(crate) fn sent_at(message: &Message) -> OffsetDateTime {
+pub fn sent_at(message: &Message) -> OffsetDateTime {
     client_date(message).unwrap_or_else(|| message.first_due_at())
 }
 
@@ -155,13 +155,13 @@ fn estimated_size(email: &Email) -> usize {
 
 /// A text as a header value on one line: unchanged if it is ASCII, otherwise in encoded words (RFC 2047). For providers
 /// that write the header themselves.
-pub(crate) fn in_ascii(text: &str) -> String {
+pub fn in_ascii(text: &str) -> String {
     headers::unfolded("", text)
 }
 
 /// The value of a caller's header on one line: unchanged if it is ASCII, otherwise with encoded words (RFC 2047) where
 /// the header allows them. For providers that write the header themselves.
-pub(crate) fn header_value(header: &EmailHeader) -> String {
+pub fn header_value(header: &EmailHeader) -> String {
     headers::unfolded(&header.name, &header.value)
 }
 

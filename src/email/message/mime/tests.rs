@@ -12,7 +12,7 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use time::macros::datetime;
 
 use super::{MimeError, message_id_header, render};
-use crate::email::message::{Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message};
+use crate::message::{Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message};
 
 fn mailbox(address: &str, name: &str) -> Mailbox {
     let address = EmailAddress::parse(address).expect("the tests' addresses are valid");
@@ -102,7 +102,7 @@ fn rendered_messages_equal_the_golden_files() {
     ];
     for (name, email) in table {
         let bytes = render(&message(email)).expect("can be rendered");
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/{name}.eml"));
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/golden/{name}.eml"));
         if std::env::var_os("POSTRIDER_REWRITE_GOLDEN").is_some() {
             std::fs::write(&path, &bytes).expect("the golden file can be written");
         }

@@ -3,7 +3,7 @@
 use mail_parser::{Message, MessageParser, MessagePart, MimeHeaders, parsers::MessageStream};
 
 use super::{AllowedTypes, OCTET_STREAM, check, is_executable};
-use crate::email::message::{
+use crate::message::{
     MediaType,
     parser::{self, Unreadable},
 };

@@ -17,6 +17,7 @@ mod zip;
 use std::{collections::HashSet, io::Cursor};
 
 use memchr::memmem;
+use postrider_config as config;
 
 use self::{
     alias::{is_generic, opens_in_same_program, registered},
@@ -25,10 +26,7 @@ use self::{
     office::{DOCX, PPTX, XLSB, XLSM, XLSX},
     text::read,
 };
-use crate::{
-    config,
-    email::message::{EMAIL_TYPE, MediaType},
-};
+use crate::message::{EMAIL_TYPE, MediaType};
 
 /// Types that can contain a program, besides those in [`PROGRAM_EXTENSIONS`]. A wildcard does not cover them: they must
 /// be named.

@@ -5,7 +5,7 @@ use super::text::read;
 /// Returns the parameters for a file whose media type, without parameters, is `essence`. A calendar gets `method`,
 /// without which mail clients show an invitation as a plain file (RFC 6047, section 2.4). A text that is not ASCII gets
 /// `charset`.
-pub(in crate::email::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
+pub(in crate::policy) fn detect_parameters(essence: &str, content: &[u8]) -> Vec<(&'static str, String)> {
     let mut parameters = Vec::new();
     if essence == "text/calendar" {
         parameters.extend(calendar_method(content).map(|method| ("method", method)));

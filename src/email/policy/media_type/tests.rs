@@ -3,10 +3,11 @@
 use std::io::Write;
 
 use flate2::{Compression, write::DeflateEncoder};
+use postrider_config as config;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::{AllowedTypes, DOCX, Detected, OCTET_STREAM, XLSX, check, detect, is_executable, program_extensions};
-use crate::{config, email::message::MediaType};
+use crate::{message::MediaType, policy::tests::with_listed_types};
 
 const DOCM: &str = "application/vnd.ms-word.document.macroenabled.12";
 const EXE: &str = "application/vnd.microsoft.portable-executable";
@@ -292,7 +293,7 @@ fn a_damaged_archive_does_not_panic() {
 /// Checks a file under the default settings, with `extra_type` allowed too. Returns the detected type, and whether the
 /// content, the declared type and the file name are refused.
 fn check_file(content: &[u8], filename: &str, declared: &str, extra_type: &str) -> (String, [bool; 3]) {
-    let mut patterns = config::Policy::with_listed_types().attachment_types.unwrap();
+    let mut patterns = with_listed_types().attachment_types.unwrap();
     patterns.push(extra_type.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
     let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
@@ -488,7 +489,7 @@ fn an_ole_file_without_a_type_has_the_one_that_it_is_declared_as_or_named_like()
 
 #[test]
 fn files_in_a_forwarded_email_are_checked() {
-    let allowed = AllowedTypes::from_settings(&config::Policy::with_listed_types());
+    let allowed = AllowedTypes::from_settings(&with_listed_types());
     let email = |part: &str| {
         format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n{part}\r\n--x--\r\n")
     };
@@ -545,7 +546,7 @@ fn files_in_a_forwarded_email_are_checked() {
 
 #[test]
 fn no_listed_type_and_no_wildcard_covers_a_program() {
-    let defaults = AllowedTypes::from_settings(&config::Policy::with_listed_types());
+    let defaults = AllowedTypes::from_settings(&with_listed_types());
     let everything = AllowedTypes::new(&["image/*".to_owned(), "application/*".to_owned(), "text/*".to_owned()]);
     let names =
         ["a.exe", "a.bat", "a.PS1", "a.docm", "a.xls", "a.html", "a.svg", "a.jar", "a.lnk", "a.reg", "a.sh", "a.iso"];
@@ -582,7 +583,7 @@ fn the_default_allows_everything_but_programs_scripts_and_macros() {
     ];
     for (name, content) in everyday {
         assert!(is_allowed(&config::Policy::default(), name, content), "{name}");
-        assert!(!is_allowed(&config::Policy::with_listed_types(), name, content), "{name}");
+        assert!(!is_allowed(&with_listed_types(), name, content), "{name}");
     }
 
     let with_program = zip(&[("a.pdf", "%PDF-1.7"), ("tools/Setup.EXE", "")]);

@@ -6,7 +6,7 @@ use super::gauge_by;
 
 /// The latest known state of the providers and chains of this process.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CheckGauges {
+pub struct CheckGauges {
     /// Each row is a provider, a condition (`working`, `failing` or `unknown`), and 1 if the provider is in that
     /// condition.
     pub conditions: Vec<(String, &'static str, u64)>,
@@ -18,7 +18,7 @@ pub(crate) struct CheckGauges {
 }
 
 /// Exports the gauges. `read` is called at each export.
-pub(crate) fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
+pub fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
     let (conditions, chains) = (read.clone(), read.clone());
     let description = "Whether each provider is known to work: 1 for the current state.";
     gauge_by("postrider.provider.condition", description, "{provider}", move || {

@@ -26,7 +26,7 @@ static CONTENT_FAILURES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Exports whether the content store works. `is_up` returns `None` if the process has no content store.
-pub(crate) fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
+pub fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 'static) {
     // The counters start at zero, or the first failures would not show as an increase.
     for action in ["kept_in_database", "refused", "postponed"] {
         CONTENT_FAILURES.add(0, &[KeyValue::new("action", action)]);
@@ -36,7 +36,7 @@ pub(crate) fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sy
 }
 
 /// Records a request, with its bytes or the kind of its error.
-pub(crate) fn record_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
+pub fn record_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
     let mut attributes = vec![KeyValue::new("operation", operation)];
     match outcome {
         Ok(0) => {}
@@ -48,6 +48,6 @@ pub(crate) fn record_content_request(operation: &'static str, duration: Duration
 
 /// Counts a message whose content could not be written or read. `action` says what Postrider did instead:
 /// `kept_in_database`, `refused` or `postponed`.
-pub(crate) fn count_content_failure(action: &'static str) {
+pub fn count_content_failure(action: &'static str) {
     CONTENT_FAILURES.add(1, &[KeyValue::new("action", action)]);
 }

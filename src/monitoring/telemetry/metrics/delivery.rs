@@ -9,13 +9,13 @@ use opentelemetry::{
     KeyValue,
     metrics::{Counter, Histogram},
 };
+use postrider_email::{
+    delivery::{Outcome, ProviderName},
+    message::Priority,
+};
 
 use super::{
     ATTEMPT_BUCKETS, CALL_BUCKETS, MESSAGE_BUCKETS, counter, duration_histogram, gauge, gauge_by, size_histogram,
-};
-use crate::email::{
-    delivery::{Outcome, ProviderName},
-    message::Priority,
 };
 
 static CALLS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
@@ -24,7 +24,7 @@ static CALLS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 
 /// Records the duration of a call exactly once. If it is dropped before `end`, the call counts as cancelled by the
 /// caller.
-pub(crate) struct CallTimer {
+pub struct CallTimer {
     system: &'static str,
     method: KeyValue,
     started_at: Instant,
@@ -33,7 +33,7 @@ pub(crate) struct CallTimer {
 
 impl CallTimer {
     /// Starts the measurement. `system` is the protocol, and `method` the full name.
-    pub(crate) fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
+    pub fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
         Self {
             system,
             method: KeyValue::new("rpc.method", method.clone()),
@@ -43,7 +43,7 @@ impl CallTimer {
     }
 
     /// Records that the call was answered with this code, and whether the server caused an error.
-    pub(crate) fn end(mut self, code: &'static str, is_server_error: bool) {
+    pub fn end(mut self, code: &'static str, is_server_error: bool) {
         self.record(code, is_server_error);
     }
 
@@ -95,37 +95,37 @@ static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Counts the messages that one commit accepted.
-pub(crate) fn count_group_commit(messages: usize) {
+pub fn count_group_commit(messages: usize) {
     GROUP_COMMITS.record(messages as u64, &[]);
 }
 
 /// Counts the messages that one claim took.
-pub(crate) fn count_claim(messages: usize) {
+pub fn count_claim(messages: usize) {
     CLAIMS.record(messages as u64, &[]);
 }
 
 /// Counts the outcomes that are written together.
-pub(crate) fn count_settle(outcomes: usize) {
+pub fn count_settle(outcomes: usize) {
     SETTLES.record(outcomes as u64, &[]);
 }
 
 /// Counts a message that another process took over while this one was sending it.
-pub(crate) fn count_lease_lost() {
+pub fn count_lease_lost() {
     LEASES_LOST.add(1, &[]);
 }
 
 /// Counts a late outcome: an outcome that arrived after the lease on its message was lost.
-pub(crate) fn count_late_outcome() {
+pub fn count_late_outcome() {
     LATE_OUTCOMES.add(1, &[]);
 }
 
 /// Records a sent message, and how long after its due time it was sent.
-pub(crate) fn count_sent(priority: Priority, duration: Duration) {
+pub fn count_sent(priority: Priority, duration: Duration) {
     MESSAGES.record(duration.as_secs_f64(), &[KeyValue::new("priority", priority.as_str())]);
 }
 
 /// Exports how many messages are being sent, and how many can be.
-pub(crate) fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
+pub fn observe_send_slots(total: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
     // Start the counters at zero, so that the first event shows as an increase.
     LEASES_LOST.add(0, &[]);
     LATE_OUTCOMES.add(0, &[]);
@@ -151,7 +151,7 @@ static FAILOVERS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 
 /// The state of a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ProviderGauges {
+pub struct ProviderGauges {
     pub provider: ProviderName,
     /// Each state of the circuit breaker, with whether it is the current one.
     pub circuit: Vec<(&'static str, bool)>,
@@ -165,7 +165,7 @@ pub(crate) struct ProviderGauges {
 }
 
 /// Records the outcome and the duration of an attempt.
-pub(crate) fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Duration) {
+pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, duration: Duration) {
     if let Some(verdict) = outcome.overall_verdict() {
         let attributes = [provider_label(provider), KeyValue::new("outcome", verdict.class.as_str())];
         ATTEMPTS.record(duration.as_secs_f64(), &attributes);
@@ -173,14 +173,14 @@ pub(crate) fn record_attempt(provider: &ProviderName, outcome: &Outcome, duratio
 }
 
 /// Starts the counters for these circuit states at zero, so that the first change shows as an increase.
-pub(crate) fn init_circuit_change_counters(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
+pub fn init_circuit_change_counters(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
     for state in states {
         CIRCUIT_CHANGES.add(0, &[provider_label(provider), KeyValue::new("state", state)]);
     }
 }
 
 /// Counts a change of a provider's circuit to this state.
-pub(crate) fn count_circuit_change(provider: &ProviderName, state: &'static str) {
+pub fn count_circuit_change(provider: &ProviderName, state: &'static str) {
     CIRCUIT_CHANGES.add(1, &[provider_label(provider), KeyValue::new("state", state)]);
 }
 
@@ -193,7 +193,7 @@ pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
 
 /// Exports the state of each provider. States that do not apply are exported as zero, so that an alert can tell them
 /// from missing data.
-pub(crate) fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
+pub fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
     let (circuits, demotions, outages) = (read.clone(), read.clone(), read.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {

@@ -6,15 +6,15 @@ use opentelemetry::{
     KeyValue,
     metrics::{Counter, Histogram},
 };
+use postrider_email::delivery::SuppressionReason;
 
 use super::{DELIVERY_BUCKETS, counter, duration_histogram};
-use crate::email::delivery::SuppressionReason;
 
 static EVENTS: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.delivery.events", "Delivery events, without duplicates.", "{event}"));
 
 /// Counts delivery events that were stored.
-pub(crate) fn count_delivery_events(provider: String, kind: String, bounce_reason: Option<String>, count: u64) {
+pub fn count_delivery_events(provider: String, kind: String, bounce_reason: Option<String>, count: u64) {
     let mut attributes = vec![KeyValue::new("provider", provider), KeyValue::new("kind", kind)];
     attributes.extend(bounce_reason.map(|reason| KeyValue::new("bounce_reason", reason)));
     EVENTS.add(count, &attributes);
@@ -26,12 +26,12 @@ static DELIVERIES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Records how long after its due time a message was delivered to one recipient.
-pub(crate) fn record_delivery(provider: &str, duration: Duration) {
+pub fn record_delivery(provider: &str, duration: Duration) {
     DELIVERIES.record(duration.as_secs_f64(), &[KeyValue::new("provider", provider.to_owned())]);
 }
 
 /// Counts a bounce of a client's message.
-pub(crate) fn count_bounce(client: &str) {
+pub fn count_bounce(client: &str) {
     static BOUNCES: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.delivery.bounces", "Bounces of stored messages.", "{event}"));
     BOUNCES.add(1, &[KeyValue::new("client", client.to_owned())]);
@@ -42,7 +42,7 @@ static REQUESTS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Counts the requests in which a provider posts delivery events to Postrider.
-pub(crate) fn count_event_requests(provider: &str, result: &'static str, count: u64) {
+pub fn count_event_requests(provider: &str, result: &'static str, count: u64) {
     REQUESTS.add(count, &[KeyValue::new("provider", provider.to_owned()), KeyValue::new("result", result)]);
 }
 
@@ -57,7 +57,7 @@ static FAILED_MESSAGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters at zero, so that the first rejections show as an increase.
-pub(crate) fn init_suppression_counters() {
+pub fn init_suppression_counters() {
     FAILED_MESSAGES.add(0, &[]);
     for reason in SuppressionReason::ALL {
         REJECTIONS.add(0, &[KeyValue::new("reason", reason.as_str())]);
@@ -65,11 +65,11 @@ pub(crate) fn init_suppression_counters() {
 }
 
 /// Counts a recipient that was rejected because of an entry with this reason.
-pub(crate) fn count_suppressed_recipient(reason: SuppressionReason) {
+pub fn count_suppressed_recipient(reason: SuppressionReason) {
     REJECTIONS.add(1, &[KeyValue::new("reason", reason.as_str())]);
 }
 
 /// Counts a message that failed because all its recipients are suppressed.
-pub(crate) fn count_suppressed_message() {
+pub fn count_suppressed_message() {
     FAILED_MESSAGES.add(1, &[]);
 }

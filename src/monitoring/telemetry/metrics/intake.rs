@@ -9,14 +9,14 @@ use opentelemetry::{KeyValue, metrics::Counter};
 use super::{counter, gauge, gauge_by};
 
 /// Counts emails that were stored as messages.
-pub(crate) fn count_accepted(client: &str, count: u64) {
+pub fn count_accepted(client: &str, count: u64) {
     static ACCEPTED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.intake.accepted", "Emails that were stored as messages.", "{email}"));
     ACCEPTED.add(count, &[KeyValue::new("client", client.to_owned())]);
 }
 
 /// Counts an email that was refused.
-pub(crate) fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {
+pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {
     static REFUSALS: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.intake.refusals", "Emails that were refused.", "{email}"));
     let client = KeyValue::new("client", client.to_owned());
@@ -24,7 +24,7 @@ pub(crate) fn count_refusal(client: &str, protocol: &'static str, reason: &'stat
 }
 
 /// Counts a duplicate: an email that was answered with the ID of an earlier one.
-pub(crate) fn count_duplicate(client: &str) {
+pub fn count_duplicate(client: &str) {
     static DUPLICATES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.intake.duplicates", "Emails that were answered with the ID of an earlier one.", "{email}")
     });
@@ -32,13 +32,13 @@ pub(crate) fn count_duplicate(client: &str) {
 }
 
 /// Exports the number of open sessions.
-pub(crate) fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'static) {
+pub fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'static) {
     gauge("postrider.submission.sessions", "SMTP sessions that are open.", "{session}", move || Some(open() as u64));
 }
 
 /// Counts the SMTP replies that accept an email or report an error, by reply code and by the reason that the API would
 /// give.
-pub(crate) fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
+pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
     static REPLIES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.submission.replies", "SMTP replies that accept an email or refuse something.", "{reply}")
     });
@@ -47,7 +47,7 @@ pub(crate) fn count_submission_reply(code: &'static str, reason: &'static str, c
 
 /// The last observed state of a source: a database that the SQL intake reads.
 #[derive(Clone, Debug)]
-pub(crate) struct SourceGauges {
+pub struct SourceGauges {
     pub source: String,
     /// Each possible problem, and whether the source has it.
     pub problems: Vec<(&'static str, bool)>,
@@ -58,7 +58,7 @@ pub(crate) struct SourceGauges {
 }
 
 /// Exports the gauges of all sources.
-pub(crate) fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
+pub fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
     let export = |name, description, unit, value: fn(&SourceGauges) -> u64| {
         let read = read.clone();
         let series = move |gauges: SourceGauges| (value(&gauges), [KeyValue::new("source", gauges.source)]);
@@ -76,7 +76,7 @@ fn problem_series(SourceGauges { source, problems, .. }: SourceGauges) -> impl I
 
 /// Counts entries in a source's write-ahead log that are marked as requests to Postrider, but have no valid signature.
 /// The SQL function `send_email` signs each request, so something else wrote them.
-pub(crate) fn count_unsigned_requests(source: &str, count: u64) {
+pub fn count_unsigned_requests(source: &str, count: u64) {
     static UNSIGNED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.source.unsigned", "Log messages without a valid signature.", "{message}"));
     UNSIGNED.add(count, &[KeyValue::new("source", source.to_owned())]);
@@ -88,14 +88,14 @@ static SOURCE_REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 });
 
 /// Starts the counters of a source at zero, so that its first refusals show as an increase.
-pub(crate) fn init_source_refusal_counters(source: &str, reasons: &[&'static str]) {
+pub fn init_source_refusal_counters(source: &str, reasons: &[&'static str]) {
     for reason in reasons {
         SOURCE_REFUSALS.add(0, &source_labels(source, reason));
     }
 }
 
 /// Counts a refused request of a source.
-pub(crate) fn count_source_refusal(source: &str, reason: &'static str) {
+pub fn count_source_refusal(source: &str, reason: &'static str) {
     SOURCE_REFUSALS.add(1, &source_labels(source, reason));
 }
 

@@ -35,29 +35,29 @@ use opentelemetry_sdk::error::OTelSdkError;
 use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
-use crate::monitoring::telemetry::log;
+use crate::telemetry::log;
 
-pub(crate) use checks::{CheckGauges, observe_checks};
-pub(crate) use content_store::{count_content_failure, observe_content_store, record_content_request};
-pub use delivery::count_failover;
-pub(crate) use delivery::{
-    CallTimer, ProviderGauges, count_circuit_change, count_claim, count_group_commit, count_late_outcome,
-    count_lease_lost, count_sent, count_settle, init_circuit_change_counters, observe_providers, observe_send_slots,
-    record_attempt,
+pub use checks::{CheckGauges, observe_checks};
+pub use content_store::{count_content_failure, observe_content_store, record_content_request};
+pub use delivery::{
+    CallTimer, ProviderGauges, count_circuit_change, count_claim, count_failover, count_group_commit,
+    count_late_outcome, count_lease_lost, count_sent, count_settle, init_circuit_change_counters, observe_providers,
+    observe_send_slots, record_attempt,
 };
-pub(crate) use events::{
+pub use events::{
     count_bounce, count_delivery_events, count_event_requests, count_suppressed_message, count_suppressed_recipient,
     init_suppression_counters, record_delivery,
 };
-pub(crate) use intake::{
+pub use intake::{
     SourceGauges, count_accepted, count_duplicate, count_refusal, count_source_refusal, count_submission_reply,
     count_unsigned_requests, init_source_refusal_counters, observe_sources, observe_submission_sessions,
 };
-pub use outbox::OutboxGauges;
-pub(crate) use outbox::{PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement};
-pub(crate) use problems::{ProblemGauges, ProblemLabels, observe_problems};
-pub(crate) use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
-pub(crate) use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
+pub use outbox::{
+    OutboxGauges, PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement,
+};
+pub use problems::{ProblemGauges, ProblemLabels, observe_problems};
+pub use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
+pub use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 
 /// Histogram buckets for calls and statements: from half a millisecond to a minute.
 const CALL_BUCKETS: &[f64] =
@@ -168,7 +168,7 @@ fn processor_ticks(stat: &str) -> Vec<u64> {
 }
 
 /// The media type of [`metrics_text`].
-pub(crate) const TEXT_FORMAT: &str = prometheus::TEXT_FORMAT;
+pub const TEXT_FORMAT: &str = prometheus::TEXT_FORMAT;
 
 static REGISTRY: OnceLock<Registry> = OnceLock::new();
 

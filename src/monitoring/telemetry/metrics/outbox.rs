@@ -8,9 +8,9 @@ use std::{
 
 use opentelemetry::{KeyValue, metrics::Histogram};
 use parking_lot::RwLock;
+use postrider_email::{delivery::Status, message::Priority};
 
 use super::{CALL_BUCKETS, duration_histogram, gauge, gauge_by, meter};
-use crate::email::{delivery::Status, message::Priority};
 
 /// How long the counts of waiting messages stay valid. A stale value is worse than none: it suggests that nothing
 /// changed.
@@ -133,7 +133,7 @@ impl OutboxGauges {
     }
 
     /// Sets the counts of unreported messages for each provider that is expected to report delivery events.
-    pub(crate) fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
+    pub fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
         self.write(|values| values.unreported = Some((counts, Instant::now())));
     }
 
@@ -145,7 +145,7 @@ impl OutboxGauges {
     }
 
     /// Sets how many processes send messages.
-    pub(crate) fn set_dispatchers(&self, processes: usize) {
+    pub fn set_dispatchers(&self, processes: usize) {
         self.write(|values| values.dispatchers = Some(processes as u64));
     }
 
@@ -156,12 +156,12 @@ impl OutboxGauges {
 
     /// Sets how many days are past retention, but keep their partitions because most of their messages are still
     /// needed.
-    pub(crate) fn set_days_postponed(&self, days: usize) {
+    pub fn set_days_postponed(&self, days: usize) {
         self.write(|values| values.days_postponed = Some(days as u64));
     }
 
     /// Sets how many finished messages are overdue for removal, and the age of the oldest day that has a partition.
-    pub(crate) fn set_retention_backlog(&self, overdue: u64, oldest: Duration) {
+    pub fn set_retention_backlog(&self, overdue: u64, oldest: Duration) {
         self.write(|values| {
             values.overdue_for_removal = Some(overdue);
             values.oldest_day_age_seconds = Some(oldest.as_secs());
@@ -169,7 +169,7 @@ impl OutboxGauges {
     }
 
     /// Sets when the last successful retention run ended, as the time since 1970.
-    pub(crate) fn set_cleaned_up(&self, at: Duration) {
+    pub fn set_cleaned_up(&self, at: Duration) {
         self.write(|values| values.cleaned_up_at = Some(at.as_secs()));
     }
 
@@ -189,7 +189,7 @@ static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 
 /// Records the duration of an SQL statement under the name `operation`. `error` is the kind of error if it failed, and
 /// must have only a few possible values.
-pub(crate) fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
+pub fn record_statement(operation: &'static str, duration: Duration, error: Option<Cow<'static, str>>) {
     let attributes = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {
         None => STATEMENTS.record(duration.as_secs_f64(), &attributes),
@@ -201,7 +201,7 @@ pub(crate) fn record_statement(operation: &'static str, duration: Duration, erro
 }
 
 /// Exports each possible fault of the database, with whether it applies: 1 or 0.
-pub(crate) fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + Sync + 'static) {
+pub fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + Sync + 'static) {
     let description = "Why the database accepts no emails: 1 for the reason that applies.";
     gauge_by("postrider.database.fault", description, "{database}", move || {
         faults().into_iter().map(|(reason, applies)| (u64::from(applies), [KeyValue::new("reason", reason)]))
@@ -210,7 +210,7 @@ pub(crate) fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + 
 
 /// The connections of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PoolUsage {
+pub struct PoolUsage {
     pub used: usize,
     /// Open connections that are not in use.
     pub idle: usize,
@@ -219,7 +219,7 @@ pub(crate) struct PoolUsage {
 }
 
 /// Exports how many connections each pool has, and how many it can have, by the pool's name.
-pub(crate) fn observe_connections(pools: impl Fn() -> [(&'static str, PoolUsage); 2] + Clone + Send + Sync + 'static) {
+pub fn observe_connections(pools: impl Fn() -> [(&'static str, PoolUsage); 2] + Clone + Send + Sync + 'static) {
     let limits = pools.clone();
     let description = "How many connections to the database there can be, by pool.";
     gauge_by("postrider.database.connections.max", description, "{connection}", move || {

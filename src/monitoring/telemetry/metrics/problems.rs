@@ -10,17 +10,17 @@ use super::{gauge, gauge_by};
 pub(super) const EXPORTED_NAME: &str = "postrider_problems";
 
 /// The attributes of a series. One that does not apply is empty, which Prometheus treats as missing.
-pub(crate) type ProblemLabels = [(&'static str, String); 8];
+pub type ProblemLabels = [(&'static str, String); 8];
 
 /// One reading of the list. The default stands for a list that is not known.
 #[derive(Clone, Default)]
-pub(crate) struct ProblemGauges {
+pub struct ProblemGauges {
     pub counts: BTreeMap<ProblemLabels, u64>,
     pub is_complete: bool,
 }
 
 /// Exports the gauges. `read` is called at each export.
-pub(crate) fn observe_problems(read: impl Fn() -> ProblemGauges + Clone + Send + Sync + 'static) {
+pub fn observe_problems(read: impl Fn() -> ProblemGauges + Clone + Send + Sync + 'static) {
     let list = read.clone();
     gauge_by("postrider.problems", "The problems that need attention.", "{problem}", move || {
         let counts = list().counts.into_iter();

@@ -7,10 +7,10 @@ use std::{
 
 use opentelemetry::{KeyValue, metrics::Counter};
 use parking_lot::Mutex;
+use postrider_email::delivery::ProviderName;
 use prometheus::proto::{LabelPair, MetricFamily};
 
 use super::{counter, gauge, problems};
-use crate::email::delivery::ProviderName;
 
 static RELOADS: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.settings.reloads", "Reloads of the settings, by result.", "{reload}"));
@@ -20,7 +20,7 @@ static RELOADS: LazyLock<Counter<u64>> =
 static REMOVED_PROVIDERS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new());
 
 /// Exports whether the last reload failed, so that the process still uses its previous settings.
-pub(crate) fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
+pub fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
     // Start the counters at zero, so that the first reload shows as an increase.
     for result in ["applied", "failed"] {
         RELOADS.add(0, &[KeyValue::new("result", result)]);
@@ -30,17 +30,17 @@ pub(crate) fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'sta
 }
 
 /// Counts a reload that was applied, or has failed.
-pub(crate) fn count_reload<T, E>(result: &Result<T, E>) {
+pub fn count_reload<T, E>(result: &Result<T, E>) {
     RELOADS.add(1, &[KeyValue::new("result", if result.is_ok() { "applied" } else { "failed" })]);
 }
 
 /// Leaves the series of a provider out of [`metrics_text`](super::metrics_text), until it is added again.
-pub(crate) fn record_provider_removed(provider: &ProviderName) {
+pub fn record_provider_removed(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().insert(provider.shared());
 }
 
 /// Exports the series of a provider again, if it was removed before.
-pub(crate) fn record_provider_added(provider: &ProviderName) {
+pub fn record_provider_added(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().remove(provider.as_str());
 }
 

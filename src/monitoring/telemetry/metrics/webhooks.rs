@@ -20,11 +20,11 @@ pub struct WebhookBacklog {
 
 /// The latest counts of the webhook queues.
 #[derive(Clone, Default)]
-pub(crate) struct WebhookGauges(Arc<Mutex<Vec<WebhookBacklog>>>);
+pub struct WebhookGauges(Arc<Mutex<Vec<WebhookBacklog>>>);
 
 impl WebhookGauges {
     /// Exports the gauges. They have no values until they are set.
-    pub(crate) fn exported() -> Self {
+    pub fn exported() -> Self {
         let gauges = Self::default();
         let export = |name, description, unit, value: fn(&WebhookBacklog) -> u64| {
             let backlogs = gauges.0.clone();
@@ -38,13 +38,13 @@ impl WebhookGauges {
         gauges
     }
 
-    pub(crate) fn set(&self, backlogs: Vec<WebhookBacklog>) {
+    pub fn set(&self, backlogs: Vec<WebhookBacklog>) {
         *self.0.lock() = backlogs;
     }
 }
 
 /// Counts attempts to post to a client's endpoint.
-pub(crate) fn count_webhook_attempts(client: &str, accepted: u64, failed: u64) {
+pub fn count_webhook_attempts(client: &str, accepted: u64, failed: u64) {
     static ATTEMPTS: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.webhook.attempts", "Attempts to post a webhook.", "{attempt}"));
     for (outcome, count) in [("ACCEPTED", accepted), ("FAILED", failed)] {

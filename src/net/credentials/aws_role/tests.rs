@@ -1,7 +1,8 @@
 //! Reads environment variables and example responses; sends no requests.
 
+use postrider_email::delivery::ProviderSignal;
+
 use super::*;
-use crate::email::delivery::ProviderSignal;
 
 fn keys(role: AwsRole, variables: &[(&str, &str)]) -> Result<RoleKeys, SettingsError> {
     let second = Duration::from_secs(1);

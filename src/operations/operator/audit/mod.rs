@@ -10,12 +10,11 @@ pub(super) mod target;
 
 use std::time::Duration;
 
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Actor, AuditAction, AuditKey, AuditLog, AuditTarget, StoreError};
+
 use super::{Error, Operator};
-use crate::{
-    email::message::MessageId,
-    monitoring::telemetry::log,
-    store::{Actor, AuditAction, AuditKey, AuditLog, AuditTarget, StoreError},
-};
 
 /// How long a read-only call waits for its audit entry. A database may answer reads while its commits hang.
 const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);

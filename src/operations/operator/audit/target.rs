@@ -3,25 +3,22 @@
 
 use std::fmt::Display;
 
+use postrider_email::message::{ClientId, EmailAddress, MessageId, may_hold_address};
+use postrider_primitives::{plural::counted, rfc3339};
+use postrider_store::{AuditTarget, Filter, LastProvider, SuppressionFilter};
 use time::OffsetDateTime;
 
-use crate::{
-    email::message::{ClientId, EmailAddress, MessageId, may_hold_address},
-    primitives::{plural::counted, rfc3339},
-    store::{AuditTarget, Filter, LastProvider, SuppressionFilter},
-};
-
 /// A target without personal data.
-pub(in crate::operations::operator) fn described(description: impl Into<String>) -> AuditTarget {
+pub(in crate::operator) fn described(description: impl Into<String>) -> AuditTarget {
     AuditTarget { description: description.into(), ..AuditTarget::default() }
 }
 
-pub(in crate::operations::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
+pub(in crate::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
     AuditTarget { messages: ids.to_vec(), ..described(counted(ids.len() as u64, "message", "messages")) }
 }
 
 /// Describes the messages that match a filter.
-pub(in crate::operations::operator) fn messages(filter: &Filter) -> AuditTarget {
+pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
     // All fields are named, so that the compiler reports one that is missing here.
     let Filter {
         statuses,
@@ -65,7 +62,7 @@ pub(in crate::operations::operator) fn messages(filter: &Filter) -> AuditTarget 
 }
 
 /// Describes the entries of the suppression list that match a filter.
-pub(in crate::operations::operator) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
+pub(in crate::operator) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
     // All fields are named, so that the compiler reports one that is missing here.
     let SuppressionFilter {
         address,
@@ -96,7 +93,7 @@ pub(in crate::operations::operator) fn suppressions(filter: &SuppressionFilter) 
 }
 
 /// Describes one address on the suppression list.
-pub(in crate::operations::operator) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
+pub(in crate::operator) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
     let clients = client.map_or("all clients".to_owned(), |client| format!("client {client}"));
     AuditTarget { address: Some(address.clone()), ..described(format!("an address, for {clients}")) }
 }

@@ -1,12 +1,11 @@
 //! Finds the channels on which notices cannot be sent.
 
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+
 use super::ReadError;
 use crate::{
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    operations::{
-        notice::{Channel, NoticeSender},
-        operator::Operator,
-    },
+    notice::{Channel, NoticeSender},
+    operator::Operator,
 };
 
 /// Returns a problem for each channel of the settings on which the last notice has failed.

@@ -6,19 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use postrider_email::delivery::HealthCause;
+use postrider_health::{ChainCondition, ProviderMode, Rank};
+use postrider_monitoring::{
+    problem::{NO_PROVIDER, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_store::{Backlog, Statistics};
 use time::OffsetDateTime;
 
 use super::{Snapshot, providers::RECENT_MINUTES};
-use crate::{
-    email::delivery::HealthCause,
-    monitoring::{
-        problem::{NO_PROVIDER, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::{Operator, ProviderLabel, ProviderView},
-    provider::health::{ChainCondition, ProviderMode, Rank},
-    store::{Backlog, Statistics},
-};
+use crate::operator::{Operator, ProviderLabel, ProviderView};
 
 const NEXT_STEP: &str = "Repair a provider, or turn one on. `postrider providers` shows the state of each.";
 

@@ -1,14 +1,13 @@
 //! Finds providers whose emails many recipients mark as spam.
 
-use super::command;
-use crate::{
-    monitoring::{
-        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::Operator,
-    store::{DeliveryFilter, RecentComplaints, StoreError},
+use postrider_monitoring::{
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
 };
+use postrider_store::{DeliveryFilter, RecentComplaints, StoreError};
+
+use super::command;
+use crate::operator::Operator;
 
 /// So many different addresses must have complained in a day.
 const MIN_RECIPIENTS: i64 = 5;

@@ -10,20 +10,18 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::delivery::{EventCause, ProviderName};
+use postrider_health::{Demotion, DemotionReason, DemotionStrength};
+use postrider_monitoring::{
+    problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{ReadError, Snapshot, command, filter_time};
-use crate::{
-    email::delivery::{EventCause, ProviderName},
-    monitoring::{
-        problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::{Error, Operator, ProviderView, chain_effects::ChainEffect},
-    provider::health::{Demotion, DemotionReason, DemotionStrength},
-    store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
-};
+use crate::operator::{Error, Operator, ProviderView, chain_effects::ChainEffect};
 
 /// One list starts no further search of an ended demotion after this time. The next list continues with the others.
 const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,15 +1,12 @@
 //! Says why a provider is not fully available, and what to do about it.
 
+use postrider_config::{self as config, ProviderKind, SmtpTls};
+use postrider_email::delivery::HealthCause;
+use postrider_health::{ProblemOrigin, UnavailableReason};
+use postrider_provider::CHECK_TIMEOUT;
+
 use super::{RELOAD, some_names};
-use crate::{
-    config::{self, ProviderKind, SmtpTls},
-    email::delivery::HealthCause,
-    operations::operator::{ProviderLabel, ProviderView},
-    provider::{
-        CHECK_TIMEOUT,
-        health::{ProblemOrigin, UnavailableReason},
-    },
-};
+use crate::operator::{ProviderLabel, ProviderView};
 
 /// The cause of a provider's problem, and its remedy.
 pub(super) struct Diagnosis {

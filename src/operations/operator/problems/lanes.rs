@@ -2,18 +2,16 @@
 
 use std::cmp::Reverse;
 
+use postrider_email::message::{MessageId, Priority};
+use postrider_monitoring::{
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_store::{Backlog, Lane, LaneBacklog, LaneDue, Statistics};
 use time::{Duration, OffsetDateTime};
 
 use super::{RELOAD, Snapshot};
-use crate::{
-    email::message::{MessageId, Priority},
-    monitoring::{
-        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::queues::{Queue, QueueFacts},
-    store::{Backlog, Lane, LaneBacklog, LaneDue, Statistics},
-};
+use crate::operator::queues::{Queue, QueueFacts};
 
 /// A lane needs attention if a message has waited in it for longer than this.
 const LONG_WAIT: Duration = Duration::minutes(5);
@@ -130,11 +128,10 @@ fn speed_up(queue: &Queue) -> String {
 
 #[cfg(test)]
 mod tests {
+    use postrider_email::message::ClientId;
+    use postrider_store::{LaneId, OldestWaiting};
+
     use super::*;
-    use crate::{
-        email::message::ClientId,
-        store::{LaneId, OldestWaiting},
-    };
 
     #[test]
     fn a_delay_is_critical_only_if_an_urgent_message_is_overdue() {

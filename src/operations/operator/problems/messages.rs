@@ -3,23 +3,21 @@
 //!
 //! None of these problems is critical: they describe past failures, and stay until somebody deals with them.
 
+use postrider_config::Settings;
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_monitoring::{
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_primitives::plural;
+use postrider_store::{
+    Backlog, DeliveryFilter, FailedGroup, FailedWebhookCount, LastProvider, PartlySentGroup, Statistics, StoreError,
+    WrongAddresses,
+};
 use time::{Date, Duration, OffsetDateTime};
 
 use super::{command, correct_rejection, filter_time, some_names};
-use crate::{
-    config::Settings,
-    email::delivery::{OutcomeClass, Status},
-    monitoring::{
-        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::Operator,
-    primitives::plural,
-    store::{
-        Backlog, DeliveryFilter, FailedGroup, FailedWebhookCount, LastProvider, PartlySentGroup, Statistics,
-        StoreError, WrongAddresses,
-    },
-};
+use crate::operator::Operator;
 
 /// The statuses of failed messages, ordered by how likely a retry is to help.
 const FAILED_STATUSES: [Status; 3] =

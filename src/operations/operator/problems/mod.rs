@@ -2,7 +2,7 @@
 //! show it.
 //!
 //! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
-//! see the problem, detect it in a [`ProblemSource`](crate::monitoring::problem::ProblemSource) instead. Make it
+//! see the problem, detect it in a [`ProblemSource`](postrider_monitoring::problem::ProblemSource) instead. Make it
 //! critical only if email is being refused or lost, or waits, at present: a single message or a past failure must
 //! not page anybody. If it replaces another problem, add the pair to `Problem::replacement`. The fields of [`Problem`]
 //! say how to word it.
@@ -30,23 +30,21 @@ use std::{
 };
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use postrider_config::{ProviderKind, Settings};
+use postrider_monitoring::{
+    problem::{AffectedMessages, Problem, ProblemCode, merge, without_replaced},
+    readiness::DatabaseState,
+    telemetry::log,
+    wording::capitalized,
+};
+use postrider_primitives::rfc3339;
+use postrider_store::{Dispatchers, FaultKind, LaneDue, LastProvider};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect};
-use crate::{
-    config::{ProviderKind, Settings},
-    monitoring::{
-        problem::{AffectedMessages, Problem, ProblemCode, merge, without_replaced},
-        readiness::DatabaseState,
-        telemetry::log,
-        wording::capitalized,
-    },
-    primitives::rfc3339,
-    store::{Dispatchers, FaultKind, LaneDue, LastProvider},
-};
 pub(super) use demotions::DemotionSearches;
-pub(crate) use process::database_problem;
+pub use process::database_problem;
 
 /// The database counts as unavailable if it does not answer the first query in this time.
 const FIRST_QUERY_TIMEOUT: Duration = Duration::from_secs(4);

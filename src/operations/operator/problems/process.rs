@@ -2,17 +2,14 @@
 
 use std::collections::HashSet;
 
-use time::{Duration, OffsetDateTime};
-
-use crate::{
-    config::Role,
-    monitoring::{
-        problem::{Problem, ProblemCode, ProblemSubject, Severity},
-        readiness::{DatabaseState, ProcessState},
-        wording::capitalized,
-    },
-    store::ReloadFailure,
+use postrider_config::Role;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    readiness::{DatabaseState, ProcessState},
+    wording::capitalized,
 };
+use postrider_store::ReloadFailure;
+use time::{Duration, OffsetDateTime};
 
 /// The role `maintain` may be missing for this long, as it is during a restart.
 const MAINTAINER_GRACE_PERIOD: Duration = Duration::MINUTE;
@@ -23,7 +20,7 @@ pub(super) fn find(process: ProcessState) -> Option<Problem> {
 }
 
 /// The problem for a database that has been in `state` since `since`; `None` if it is healthy.
-pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
+pub fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
     (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..problem_for_state(state) })
 }
 

@@ -1,19 +1,17 @@
 //! Finds providers that are unavailable, near their daily limit, slow, fail often, or report many bounces.
 
+use postrider_email::delivery::{HealthCause, Status, StepResult};
+use postrider_health::{Assessment, Condition, DemotionScope, Rank};
+use postrider_monitoring::{
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_primitives::rfc3339;
+use postrider_store::{RecentBounces, Statistics, StoreError};
 use time::{Duration, OffsetDateTime};
 
 use super::{RELOAD, Snapshot, command, correct_rejection, diagnosis::Diagnosis};
-use crate::{
-    email::delivery::{HealthCause, Status, StepResult},
-    monitoring::{
-        problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-        wording,
-    },
-    operations::operator::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect},
-    primitives::rfc3339,
-    provider::health::{Assessment, Condition, DemotionScope, Rank},
-    store::{RecentBounces, Statistics, StoreError},
-};
+use crate::operator::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect};
 
 /// A provider is slow if its median attempt takes longer than this.
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
@@ -310,8 +308,9 @@ fn high_failure_rate(snapshot: &Snapshot, provider: &str, last_hour: &Statistics
 
 #[cfg(test)]
 mod tests {
+    use postrider_store::AttemptCounts;
+
     use super::*;
-    use crate::store::AttemptCounts;
 
     /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
     fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use postrider_intake::Protocol;
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_store::{RefusedEmail, RefusedEmails, StoreError};
 use time::{Duration, OffsetDateTime};
-
-use crate::{
-    intake::Protocol,
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    store::{RefusedEmail, RefusedEmails, StoreError},
-};
 
 /// How long a refusal is listed, unless an operator marks it as seen.
 const MAX_AGE: Duration = Duration::DAY;

@@ -2,15 +2,13 @@
 //!
 //! A few bad emails look the same, until a good one is accepted. So it takes many rejections, spread over some time.
 
+use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_health::ChainCondition;
+use postrider_monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_store::{Backlog, DeliveryFilter, FailedGroup, PartlySentGroup, Statistics};
 use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, command, correct_rejection, filter_time};
-use crate::{
-    email::delivery::{OutcomeClass, Status},
-    monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-    provider::health::ChainCondition,
-    store::{Backlog, DeliveryFilter, FailedGroup, PartlySentGroup, Statistics},
-};
 
 /// At least this many emails must have been rejected since the last one was accepted.
 const MIN_REJECTED: u64 = 10;

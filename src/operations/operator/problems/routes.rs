@@ -1,17 +1,15 @@
 //! Finds the providers through which each chain sends at present, for the headline above the problems.
 
+use postrider_health::Rank;
+use postrider_monitoring::problem::{Problem, Route, Situation};
 use tokio::time::timeout;
 
 use super::{FIRST_QUERY_TIMEOUT, has_database_problem};
-use crate::{
-    monitoring::problem::{Problem, Route, Situation},
-    operations::operator::{Operator, ProviderLabel, ProviderView, chain_effects},
-    provider::health::Rank,
-};
+use crate::operator::{Operator, ProviderLabel, ProviderView, chain_effects};
 
 impl Operator {
     /// Judges whether email is going out. `problems` must be the whole list.
-    pub(crate) async fn situation(&self, problems: &[Problem]) -> Situation {
+    pub async fn situation(&self, problems: &[Problem]) -> Situation {
         if has_database_problem(problems) {
             return Situation::new(problems, Vec::new());
         }
@@ -23,7 +21,7 @@ impl Operator {
     }
 
     /// Like [`Self::situation`], for a caller that has read the providers.
-    pub(crate) fn situation_with(&self, problems: &[Problem], views: &[ProviderView]) -> Situation {
+    pub fn situation_with(&self, problems: &[Problem], views: &[ProviderView]) -> Situation {
         let settings = self.settings();
         let mut routes = Vec::new();
         for (chain, positions) in chain_effects::chains(&settings, views) {

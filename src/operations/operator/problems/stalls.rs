@@ -3,16 +3,14 @@
 //! The state of the providers does not always show that. A relay that hangs has not failed until its timeout, and a
 //! check can pass while every email fails. A chain is not stalled while it has a provider against which nothing speaks.
 
+use postrider_email::message::MessageId;
+use postrider_health::{Availability, ChainCondition, FailureKind, Rank};
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_store::{Backlog, Statistics};
 use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, rejections};
-use crate::{
-    email::message::MessageId,
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    operations::operator::{Operator, ProviderView},
-    provider::health::{Availability, ChainCondition, FailureKind, Rank},
-    store::{Backlog, Statistics},
-};
+use crate::operator::{Operator, ProviderView};
 
 /// For this long, an email must have waited and none must have been accepted.
 const MIN_STALL: Duration = Duration::seconds(30);

@@ -3,13 +3,12 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_primitives::plural::counted;
+use postrider_store::{BounceBurst, StoreError};
+
 use super::filter_time;
-use crate::{
-    monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    operations::operator::Operator,
-    primitives::plural::counted,
-    store::{BounceBurst, StoreError},
-};
+use crate::operator::Operator;
 
 /// How long the problem is listed. It also ends when the entries are removed.
 const MAX_AGE: Duration = Duration::from_hours(7 * 24);

@@ -10,25 +10,23 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config::Settings;
+use postrider_email::{
+    delivery::{
+        Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, Status, latest_event,
+    },
+    message::{MessageId, RecipientIndex},
+};
+use postrider_health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::exclusive::{Avoid, ResendSkip};
 use crate::{
-    config::Settings,
-    email::{
-        delivery::{
-            Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, Status, latest_event,
-        },
-        message::{MessageId, RecipientIndex},
-    },
-    monitoring::telemetry::log,
-    operations::{
-        operator::{Error, Operator},
-        status,
-    },
-    provider::health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory},
-    store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError},
+    operator::{Error, Operator},
+    status,
 };
 
 /// The base allowance: how many copies a recipient domain may get in one run. Each recent copy to that domain raises
@@ -68,7 +66,7 @@ struct Run<'a> {
 }
 
 /// Returns the clients for which `policy.resend_blocked` is on.
-pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
+pub fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
     let resends_by_default = settings.policy.resend_blocked;
     let exceptions = settings
         .clients
@@ -79,7 +77,7 @@ pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
 
 impl Operator {
     /// Sends the copies that are due, unless a process has begun a run within the last `period`, or is still in one.
-    pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
+    pub async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
         let events = &self.store.events;
         let Some(next_run_at) = events.claim_resend_run(period).await? else { return Ok(()) };
         // Add the recipients of new bounces to a queue in the database, then read those that have waited longest. Here,

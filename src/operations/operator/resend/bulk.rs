@@ -5,27 +5,26 @@
 
 use std::time::{Duration, Instant};
 
+use postrider_config::Settings;
+use postrider_email::{
+    delivery::{DeliveryEventKind, ProviderName, Status},
+    message::{MessageId, Priority, RecipientIndex},
+};
+use postrider_health::{ProviderMode, ProviderStatus};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, MessageStatus, PageCursor};
+
 use super::{
     ResendPlan,
     exclusive::{Avoid, Candidate, Eligible, ResendOptions, ResendSkip, SentCopy, is_replaced},
     not_through_suffix,
 };
 use crate::{
-    config::Settings,
-    email::{
-        delivery::{DeliveryEventKind, ProviderName, Status},
-        message::{MessageId, Priority, RecipientIndex},
+    operator::{
+        Error, MAX_PAGE_SIZE, Operator,
+        audit::{counts, target},
     },
-    monitoring::telemetry::log,
-    operations::{
-        operator::{
-            Error, MAX_PAGE_SIZE, Operator,
-            audit::{counts, target},
-        },
-        status,
-    },
-    provider::health::{ProviderMode, ProviderStatus},
-    store::{Actor, AuditAction, DeliveryFilter, Filter, MessageStatus, PageCursor},
+    status,
 };
 
 /// A page is handled in groups, and each group is stored in one commit. These are the limits for a group: the number of
@@ -53,7 +52,7 @@ const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such 
 
 /// A request to send the messages that match a filter again.
 #[derive(Clone)]
-pub(crate) struct BulkResendRequest {
+pub struct BulkResendRequest {
     /// Selects the messages, and also which of their recipients get a copy.
     pub filter: Filter,
     /// The provider to avoid. With `None`, each copy avoids the provider that accepted its first message, if the chain
@@ -68,7 +67,7 @@ pub(crate) struct BulkResendRequest {
 
 /// The result of resending one page of messages.
 #[derive(Default)]
-pub(crate) struct BulkResendPage {
+pub struct BulkResendPage {
     pub counts: ResendCounts,
     /// Sentences without a final full stop. The same warning can appear on several pages.
     pub warnings: Vec<String>,
@@ -78,7 +77,7 @@ pub(crate) struct BulkResendPage {
 
 /// How many messages got a copy, or would get one, and why the others were skipped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ResendCounts {
+pub struct ResendCounts {
     pub sent: u64,
     /// Messages that already have a copy. A message that is itself a copy is skipped too, but is counted neither here
     /// nor in another field.
@@ -93,11 +92,7 @@ pub(crate) struct ResendCounts {
 
 impl Operator {
     /// Sends copies of a page of the messages that match, newest first. A page can be empty although others follow.
-    pub(crate) async fn resend_matching(
-        &self,
-        actor: &Actor,
-        request: BulkResendRequest,
-    ) -> Result<BulkResendPage, Error> {
+    pub async fn resend_matching(&self, actor: &Actor, request: BulkResendRequest) -> Result<BulkResendPage, Error> {
         self.check_not_through(request.not_through.as_ref()).await?;
         if request.dry_run {
             return Box::pin(self.resend_page(&request)).await;
@@ -222,7 +217,7 @@ impl Operator {
 
 impl BulkResendPage {
     /// Adds the result of the page that follows.
-    pub(crate) fn append(&mut self, later: Self) {
+    pub fn append(&mut self, later: Self) {
         let ResendCounts { sent, already_sent, delivered, expired, sensitive, other } = later.counts;
         self.counts.sent += sent;
         self.counts.already_sent += already_sent;

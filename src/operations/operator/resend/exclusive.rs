@@ -6,18 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, RecipientState},
+    message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
+};
+use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
+use postrider_store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError};
+
 use super::ResendRefusal;
 use crate::{
-    email::{
-        delivery::{OutcomeClass, ProviderName, RecipientState},
-        message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
-    },
-    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
-    operations::{
-        operator::{Error, MAX_PAGE_SIZE, Operator},
-        status::{self, Recipient},
-    },
-    store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError},
+    operator::{Error, MAX_PAGE_SIZE, Operator},
+    status::{self, Recipient},
 };
 
 /// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the

@@ -9,27 +9,26 @@ mod bulk;
 mod exclusive;
 mod plan;
 
-use super::{Error, Operator, ResendRefusal, audit::target};
-use crate::{
-    config::ClientScope,
-    email::{
-        delivery::{ProviderName, Status, SuppressionEntry},
-        message::{ClientId, EmailAddress, Message, MessageId},
-        policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
-    },
-    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key},
-    monitoring::telemetry::log,
-    store::{
-        AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
-        StoreError,
-    },
+use postrider_config::ClientScope;
+use postrider_email::{
+    delivery::{ProviderName, Status, SuppressionEntry},
+    message::{ClientId, EmailAddress, Message, MessageId},
+    policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
 };
-pub(crate) use automatic::resending_clients;
-pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
-pub(crate) use plan::ResendPlan;
+use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{
+    AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
+    StoreError,
+};
+
+use super::{Error, Operator, ResendRefusal, audit::target};
+pub use automatic::resending_clients;
+pub use bulk::{BulkResendPage, BulkResendRequest};
+pub use plan::ResendPlan;
 
 /// A request to send a message again.
-pub(crate) struct ResendRequest {
+pub struct ResendRequest {
     pub id: MessageId,
     /// The only recipient of the copy; `None` for all recipients of the first message.
     pub to: Option<EmailAddress>,
@@ -47,7 +46,7 @@ pub(crate) struct ResendRequest {
 }
 
 /// The result of a resend request. In a dry run, it describes what would happen.
-pub(crate) struct ResendResult {
+pub struct ResendResult {
     /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
     pub copy: Option<MessageId>,
     /// Whether an earlier request with the same key has sent the copy.
@@ -68,7 +67,7 @@ struct PreparedCopy {
 
 impl Operator {
     /// Sends a copy of a message that is finished or has failed.
-    pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
+    pub async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
         if !is_idempotency_key(&request.idempotency_key) {
             let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY_BYTES} bytes");
             return Err(Error::invalid("idempotency_key", cause));

@@ -1,36 +1,35 @@
 //! Plans a copy from the first message's status alone: who gets the copy, and what happens to the first message.
 
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, RecipientState, Status},
-        message::{EmailAddress, RecipientIndex},
-    },
-    operations::status::{self, Recipient},
-    store::{CopyKind, MessageStatus},
+use postrider_email::{
+    delivery::{DeliveryEventKind, RecipientState, Status},
+    message::{EmailAddress, RecipientIndex},
 };
+use postrider_store::{CopyKind, MessageStatus};
+
+use crate::status::{self, Recipient};
 
 /// The recipients of a copy, and its consequences.
-pub(crate) struct ResendPlan {
+pub struct ResendPlan {
     pub recipients: Vec<EmailAddress>,
     /// The recipients of the first message that are recorded as having a copy, so that a bulk or automatic resend skips
     /// them. For a copy to another address, this is the recipient whom that address replaces, if there is one.
-    pub covered_recipients: Vec<RecipientIndex>,
+    pub(crate) covered_recipients: Vec<RecipientIndex>,
     /// Whether the copy goes to an address that is not a recipient of the first message.
-    pub is_to_another_address: bool,
+    pub(crate) is_to_another_address: bool,
     /// The recipients of the first message that no provider has accepted, or that have bounced.
     pub not_reached: Vec<EmailAddress>,
     /// Whether the first message has failed and the copy takes its place. It is then canceled, so that no retry sends
     /// it too.
     pub cancels_first: bool,
     /// Whether a provider has accepted the first message for some recipient.
-    pub is_partly_sent: bool,
+    pub(crate) is_partly_sent: bool,
     /// Warnings for the operator. Each warning is a sentence without its full stop.
     pub warnings: Vec<String>,
 }
 
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
-    pub(crate) fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
+    pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
         let gets_copy = |address: &EmailAddress| to.is_none_or(|to| is_same_address(to, address));
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);

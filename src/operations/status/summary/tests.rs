@@ -1,17 +1,15 @@
 //! Tests of the summary sentence for each path that a message can take.
 
+use postrider_email::{
+    delivery::{Bounce, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, SUPPRESSED, Verdict},
+    message::{EmailAddress, RecipientIndex},
+};
+use postrider_health::registry::ProviderRegistry;
+use postrider_store::{HistoryEntry, HistoryKind};
 use time::macros::datetime;
 
 use super::*;
-use crate::{
-    email::{
-        delivery::{Bounce, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, SUPPRESSED, Verdict},
-        message::{EmailAddress, RecipientIndex},
-    },
-    operations::status::pending_reason::{pending_reason, tests::message as untried},
-    provider::health::registry::ProviderRegistry,
-    store::{HistoryEntry, HistoryKind},
-};
+use crate::status::pending_reason::{pending_reason, tests::message as untried};
 
 const NOW: time::OffsetDateTime = datetime!(2026-12-01 12:00:00.5 UTC);
 

@@ -10,6 +10,12 @@
 mod reply_words;
 mod tables;
 
+use postrider_email::{
+    delivery::{BounceReason, EventCause},
+    message::EmailAddress,
+};
+use postrider_primitives::phrase::Fit;
+
 use self::{
     reply_words::ReplyWords,
     tables::{
@@ -19,17 +25,10 @@ use self::{
     },
 };
 use super::{Evidence, is_among, phrases::UNKNOWN_MAILBOX};
-use crate::{
-    email::{
-        delivery::{BounceReason, EventCause},
-        message::EmailAddress,
-    },
-    primitives::phrase::Fit,
-    provider::events::reply_text::{SmtpStatus, beginning},
-};
+use crate::events::reply_text::{SmtpStatus, beginning};
 
 /// Finds the cause that a reply gives. The first matching rule wins.
-pub(in crate::provider::events) fn cause_of_reply(
+pub(in crate::events) fn cause_of_reply(
     status: SmtpStatus,
     reply: &str,
     recipient: Option<&EmailAddress>,

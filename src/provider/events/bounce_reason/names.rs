@@ -3,15 +3,14 @@
 
 use std::net::Ipv4Addr;
 
+use postrider_email::message::EmailAddress;
+use postrider_primitives::phrase::Fit;
+
 use super::{
     is_among, is_in_any,
     phrases::{ABSENT_WORDS, DOMAIN_WORDS, FILLERS, GENERAL_WORDS, HOST_CONTEXT_WORDS, NAMES_WITH_A_REASON},
 };
-use crate::{
-    email::message::EmailAddress,
-    primitives::phrase::Fit,
-    provider::events::reply_text::{addresses, words},
-};
+use crate::events::reply_text::{addresses, words};
 
 /// Words that precede a mailbox name (the part of an address before the `@`). "part" is the end of "local part".
 const MAILBOX_NOUNS: &str = "user mailbox recipient account part";

@@ -1,4 +1,5 @@
 use http::HeaderMap;
+use postrider_email::delivery::{DeliveryEvent, EventCause, ProviderName};
 use proptest::{
     collection::vec,
     prelude::*,
@@ -6,10 +7,7 @@ use proptest::{
 };
 
 use super::*;
-use crate::{
-    email::delivery::{DeliveryEvent, EventCause, ProviderName},
-    provider::events::{EventBatch, EventRequest},
-};
+use crate::events::{EventBatch, EventRequest};
 
 /// Our email as servers return it in a bounce. If its body were read as part of the bounce, the recipient Vera would be
 /// suppressed.
@@ -336,7 +334,7 @@ fn a_randomly_damaged_email_names_only_its_own_addresses_and_never_one_of_the_re
     let media_type = "text/(plain|html); charset=(utf-7|utf-16|iso-2022-jp)\
         (\nContent-Transfer-Encoding: (base64|quoted-printable))?";
     let emails = (select(BOUNCE_TEXTS), fields, changes, media_type);
-    crate::generated::check(500, emails, |((bounce_text, _), fields, changes, media_type)| {
+    postrider_test_base::generated::check(500, emails, |((bounce_text, _), fields, changes, media_type)| {
         let wrap = |bounce_text: &str| {
             fields.as_ref().map_or_else(|| in_free_text(bounce_text), |fields| report(bounce_text, fields))
         };

@@ -5,17 +5,15 @@
 //! the body, and the gRPC call takes that reservation over.
 
 use bytes::Bytes;
+use postrider_net::Growth;
 use prost_reflect::MessageDescriptor;
 use tonic::{Status, body::Body};
 
 use super::{Codec, ResendCall, convert, json::JsonRequest};
-use crate::{
-    net::Growth,
-    server::api::{
-        errors,
-        request_body::{Coding, Compressed, Limits, PREFIX_BYTES, one_frame, receive, with_length},
-        send_call::SendCall,
-    },
+use crate::api::{
+    errors,
+    request_body::{Coding, Compressed, Limits, PREFIX_BYTES, one_frame, receive, with_length},
+    send_call::SendCall,
 };
 
 /// The unread body of a call.

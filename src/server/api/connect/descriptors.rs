@@ -2,9 +2,8 @@
 
 use std::sync::LazyLock;
 
+use postrider_proto as proto;
 use prost_reflect::{DescriptorPool, MessageDescriptor, MethodDescriptor};
-
-use crate::proto;
 
 static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     let mut pool = DescriptorPool::new();

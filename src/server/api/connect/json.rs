@@ -4,6 +4,8 @@
 //! request type is parsed with its protobuf descriptor, following protobuf's JSON mapping. Errors never quote a value
 //! from the request.
 
+use postrider_email::policy::Violations;
+use postrider_proto::v1 as pb;
 use prost::Message;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor};
 use serde::Deserialize;
@@ -13,14 +15,14 @@ use tonic::Status;
 
 use super::ResendCall;
 use crate::{
-    email::policy::Violations,
-    proto::v1 as pb,
-    server::{
-        api::{context::check_count, errors, send_call::SendCall},
-        contract::{
-            json_request::{self, JsonError},
-            json_text, resend_request,
-        },
+    api::{
+        context::check_count,
+        errors::{self, OrStatus as _},
+        send_call::SendCall,
+    },
+    contract::{
+        json_request::{self, JsonError},
+        json_text, resend_request,
     },
 };
 
@@ -98,12 +100,12 @@ impl JsonRequest {
         };
         // Keep long strings out of error texts. For a single email, `json_request` does that itself.
         if message.full_name() != SEND_EMAIL {
-            check_shortened(json, &message).inspect_err(|_| describe())?;
+            check_shortened(json, &message).inspect_err(|_| describe()).or_status()?;
         }
         Ok(match message.full_name() {
-            SEND_EMAIL => encode(read_email(json).inspect_err(|_| describe())?, text, buffer),
+            SEND_EMAIL => encode(read_email(json).inspect_err(|_| describe()).or_status()?, text, buffer),
             SEND_EMAIL_BATCH => encode(read_batch(json).inspect_err(|_| describe())?, text, buffer),
-            _ => encode(read_message(json, &message)?, text, buffer),
+            _ => encode(read_message(json, &message).or_status()?, text, buffer),
         })
     }
 }
@@ -157,11 +159,11 @@ fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
 
 /// A request that cannot be read fails the whole batch, as invalid protobuf does.
 fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
-    let texts = split_batch(json)?;
+    let texts = split_batch(json).or_status()?;
     check_count("requests", texts.len())?;
     let mut requests = Vec::with_capacity(texts.len());
     for (index, text) in texts.into_iter().enumerate() {
-        let request = read_email(text.get()).map_err(|violations| with_batch_index(index, &violations))?;
+        let request = read_email(text.get()).map_err(|violations| with_batch_index(index, &violations)).or_status()?;
         requests.push(request);
     }
     Ok(pb::SendEmailBatchRequest { requests })

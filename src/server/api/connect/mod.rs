@@ -23,6 +23,9 @@ use http::{
     HeaderMap, HeaderValue, Method, Request, Response, Version,
     header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ORIGIN},
 };
+use postrider_config::Reloadable;
+use postrider_net::MemoryBudget;
+use postrider_primitives::blocking;
 use prost_reflect::MethodDescriptor;
 use tonic::{Status, body::Body};
 use tower::Service;
@@ -35,7 +38,7 @@ use super::{
     layers::access::{MAX_ANONYMOUS_REQUEST_BYTES, RequiredAccess},
     request_body::{Limits, MAX_INLINE_BYTES, PREFIX_BYTES},
 };
-use crate::{config::Reloadable, net::MemoryBudget, primitives::blocking, server::clients::ClientDirectory};
+use crate::clients::ClientDirectory;
 
 const TIMEOUT_HEADER: &str = "connect-timeout-ms";
 const PROTOCOL_VERSION_HEADER: &str = "connect-protocol-version";

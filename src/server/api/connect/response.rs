@@ -9,6 +9,9 @@ use http::{
     header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
 };
 use http_body::Body as _;
+use postrider_monitoring::telemetry::log;
+use postrider_net::AnswerMemory;
+use postrider_operations::operator;
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
 use serde::Serialize;
@@ -16,7 +19,7 @@ use tonic::{Code, Status, body::Body};
 use tonic_types::StatusExt as _;
 
 use super::{Codec, PREFIX_BYTES, Rejection, convert, descriptors};
-use crate::{monitoring::telemetry::log, net::AnswerMemory, operations::operator, server::api::errors};
+use crate::api::errors::{self, IntoStatus as _};
 
 /// Fields with default values are written too, so that scripts need not test whether a field is present.
 const WITH_DEFAULTS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
@@ -109,7 +112,7 @@ fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> 
 /// Logs why a response could not be converted to JSON, and returns the error for the caller.
 fn conversion_failed(message: &MessageDescriptor, error: String) -> Status {
     log::error!(error, response = message.full_name(), "a response could not be written as JSON");
-    Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
+    operator::Error::Internal("the response could not be written as JSON".into()).into_status()
 }
 
 pub(super) fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
@@ -213,7 +216,7 @@ fn code_and_status(code: Code) -> (&'static str, u16) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::server::{api::ErrorReason, clients::RateLimited};
+    use crate::{api::ErrorReason, clients::RateLimited};
 
     #[test]
     fn the_documented_statuses_are_those_of_the_codes() {

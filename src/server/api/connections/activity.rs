@@ -17,14 +17,14 @@ use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tonic::{Status, body::Body};
 
-use crate::server::api::errors;
+use crate::api::errors;
 
 /// How long a connection must be quiet to count as idle. Long enough for a distant client to read the last response.
 pub(super) const QUIET_PERIOD: Duration = Duration::from_secs(1);
 
 /// Counts the open calls and the written bytes of one connection. Clones share the counts.
 #[derive(Clone, Debug, Default)]
-pub(in crate::server::api) struct Activity(Arc<Counts>);
+pub(in crate::api) struct Activity(Arc<Counts>);
 
 #[derive(Debug, Default)]
 struct Counts {
@@ -36,22 +36,22 @@ struct Counts {
 
 impl Activity {
     /// Counts a call as open until the returned guard is dropped.
-    pub(in crate::server::api) fn call(&self) -> OpenCall {
+    pub(in crate::api) fn call(&self) -> OpenCall {
         self.0.calls.fetch_add(1, Ordering::Relaxed);
         OpenCall(self.clone())
     }
 
-    pub(in crate::server::api) fn has_open_calls(&self) -> bool {
+    pub(in crate::api) fn has_open_calls(&self) -> bool {
         self.0.calls.load(Ordering::Relaxed) > 0
     }
 
-    pub(in crate::server::api) fn count_written(&self, bytes: usize) {
+    pub(in crate::api) fn count_written(&self, bytes: usize) {
         self.0.written.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
     /// Returns once no call is open and nothing has been written to the client for `time`. It checks only once per
     /// `time`, so it may return up to twice that long after the last write.
-    pub(in crate::server::api) async fn quiet_for(&self, time: Duration) {
+    pub(in crate::api) async fn quiet_for(&self, time: Duration) {
         let mut previous = None;
         loop {
             let calls = self.0.calls.load(Ordering::Relaxed);
@@ -65,7 +65,7 @@ impl Activity {
     }
 }
 
-pub(in crate::server::api) struct OpenCall(Activity);
+pub(in crate::api) struct OpenCall(Activity);
 
 impl Drop for OpenCall {
     fn drop(&mut self) {
@@ -74,7 +74,7 @@ impl Drop for OpenCall {
 }
 
 /// A request body that drops its trailers, and fails if it is still incomplete when the server stops waiting for it.
-pub(in crate::server::api) struct CancellableBody {
+pub(in crate::api) struct CancellableBody {
     body: Body,
     abort_requests: CancellationToken,
     /// Created the first time that the body is pending.
@@ -82,7 +82,7 @@ pub(in crate::server::api) struct CancellableBody {
 }
 
 impl CancellableBody {
-    pub(in crate::server::api) fn new(body: Body, abort_requests: CancellationToken) -> Self {
+    pub(in crate::api) fn new(body: Body, abort_requests: CancellationToken) -> Self {
         Self { body, abort_requests, cancelled: None }
     }
 }

@@ -9,7 +9,7 @@
 use std::ops::ControlFlow;
 
 /// The length of the preface that every HTTP/2 client sends first (RFC 9113, section 3.4).
-pub(in crate::server::api) const PREFACE_BYTES: usize = 24;
+pub(in crate::api) const PREFACE_BYTES: usize = 24;
 
 /// The header of a frame (RFC 9113, section 4.1): length, type, flags, stream.
 const FRAME_HEADER_BYTES: usize = 9;
@@ -25,7 +25,7 @@ const AUTHORITY_INDEX: usize = 1;
 
 /// An incremental parser of a client's HTTP/2 frames that rewrites `:authority`. It takes chunks of any size.
 #[derive(Debug)]
-pub(in crate::server::api) struct AuthorityRewriter {
+pub(in crate::api) struct AuthorityRewriter {
     bytes_to_skip: usize,
     /// How many bytes of the current header block remain to be parsed.
     block_bytes_left: usize,
@@ -41,7 +41,7 @@ pub(in crate::server::api) struct AuthorityRewriter {
 
 impl AuthorityRewriter {
     /// Starts at the first byte of a connection.
-    pub(in crate::server::api) fn new() -> Self {
+    pub(in crate::api) fn new() -> Self {
         let frame = [0; FRAME_HEADER_BYTES];
         Self {
             bytes_to_skip: PREFACE_BYTES,
@@ -55,12 +55,12 @@ impl AuthorityRewriter {
     }
 
     /// Whether h2 is buffering an incomplete header block that spans several frames. A single frame does not count.
-    pub(in crate::server::api) fn are_headers_unfinished(&self) -> bool {
+    pub(in crate::api) fn are_headers_unfinished(&self) -> bool {
         self.is_continued || (self.is_last_continuation && self.bytes_to_skip > 0)
     }
 
     /// Rewrites authorities in the next bytes received.
-    pub(in crate::server::api) fn rewrite(&mut self, mut bytes: &mut [u8]) {
+    pub(in crate::api) fn rewrite(&mut self, mut bytes: &mut [u8]) {
         loop {
             let skipped = self.bytes_to_skip.min(bytes.len());
             self.bytes_to_skip -= skipped;

@@ -10,6 +10,7 @@ use std::{convert::Infallible, pin::pin, time::Duration};
 
 use futures_util::{Stream, StreamExt as _, future::select, stream};
 use http::{Extensions, Request, Response};
+use postrider_config as config;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, body::Body};
@@ -19,10 +20,7 @@ use super::{
     activity::{Activity, CancellableBody, QUIET_PERIOD},
     peer::Peer,
 };
-use crate::{
-    config,
-    server::api::{errors, layers::grant::Grant},
-};
+use crate::api::{errors, layers::grant::Grant};
 
 /// The maximum size of the request headers that hyper reads. Beyond it, hyper answers with HTTP status 431 or closes
 /// the connection. The auth layer has a much lower limit, and returns an error that the client understands. API keys
@@ -36,7 +34,7 @@ const RESPONSE_GRACE_PERIOD: Duration = Duration::from_secs(5);
 pub(super) const REQUEST_GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// How long a client may go on sending an HTTP request that was refused.
-pub(in crate::server::api) const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
+pub(in crate::api) const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One client connection, and the service that answers its calls.
 pub(super) struct Connection<S> {
@@ -124,7 +122,7 @@ where
 }
 
 /// Ends the stream with an error when its connection is about to be closed, or its client loses access.
-pub(in crate::server::api) fn until_closing<T: Send + 'static>(
+pub(in crate::api) fn until_closing<T: Send + 'static>(
     extensions: &Extensions,
     stream: impl Stream<Item = Result<T, Status>> + Send + 'static,
 ) -> impl Stream<Item = Result<T, Status>> + Send + 'static {

@@ -6,12 +6,13 @@ use futures_util::future::{Either, select};
 use http::{Request, Response};
 use hyper::{body::Incoming, server::conn::http2, service::service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use postrider_config::Settings;
+use postrider_net::http2_windows;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::body::Body;
 use tower::Service;
 
 use super::connection::{Connection, MAX_BUFFERED_HEADER_BYTES};
-use crate::{config::Settings, net::http2_windows};
 
 /// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);

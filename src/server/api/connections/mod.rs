@@ -19,17 +19,15 @@ use std::{
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use parking_lot::Mutex;
+use postrider_config::{self as config, CertificateError};
+use postrider_monitoring::{problem::ProblemSources, telemetry::log};
+use postrider_net::{AcceptedConnection, OpenConnections, Protocol, Tls};
 use tokio::{net::TcpListener, time::timeout};
 use tokio_util::{either::Either, sync::CancellationToken};
 use tonic::body::Body;
 use tower::Service;
 
 use self::{connection::Connection, peer::Peer, stream::Version};
-use crate::{
-    config::{self, CertificateError},
-    monitoring::{problem::ProblemSources, telemetry::log},
-    net::{AcceptedConnection, OpenConnections, Protocol, Tls},
-};
 
 /// The ALPN protocol IDs.
 const HTTP2: &str = "h2";

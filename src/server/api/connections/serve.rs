@@ -4,6 +4,7 @@ use std::{convert::Infallible, sync::Arc};
 
 use bytes::Bytes;
 use http::{Request, Response};
+use postrider_config as config;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     time::{Instant, timeout_at},
@@ -17,7 +18,6 @@ use super::{
     http1, http2,
     stream::{TrackedStream, Version, read_version},
 };
-use crate::config;
 
 impl<S> Connection<S>
 where

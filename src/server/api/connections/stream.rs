@@ -12,6 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use postrider_net::{UnauthenticatedConnection, UnfinishedHeaders};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf},
     time::{Instant, Sleep, sleep_until},
@@ -21,7 +22,6 @@ use super::{
     activity::Activity,
     authority::{AuthorityRewriter, PREFACE_BYTES},
 };
-use crate::net::{UnauthenticatedConnection, UnfinishedHeaders};
 
 /// The start of the HTTP/2 preface. No HTTP/1.1 request has this method (RFC 9113, section 3.4).
 const PREFACE_START: &[u8; 4] = b"PRI ";
@@ -164,13 +164,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
 mod tests {
     use std::time::Duration;
 
+    use postrider_net::UnauthenticatedConnections;
     use tokio::{
         io::{AsyncWriteExt as _, DuplexStream, duplex},
         time::advance,
     };
 
     use super::*;
-    use crate::net::UnauthenticatedConnections;
 
     const LIMIT: Duration = Duration::from_secs(10);
 

@@ -42,11 +42,15 @@ fn each_status_carries_its_reason_and_details() {
         (invalid_field("message_id", "is not a UUID"), Code::InvalidArgument, "INVALID_REQUEST"),
         (request_too_large(1000), Code::OutOfRange, "REQUEST_TOO_LARGE"),
         (Refusal::KeyReused(id()).into(), Code::AlreadyExists, "IDEMPOTENCY_KEY_REUSED"),
-        (NotFound::Unknown { id: id(), owner: "this client" }.into(), Code::NotFound, "MESSAGE_NOT_FOUND"),
-        (NotFound::RetentionPassed { id: id(), kept: Duration::ZERO }.into(), Code::NotFound, "RETENTION_PASSED"),
-        (StoreError::Unavailable("refused".into()).into(), Code::Unavailable, "DATABASE_UNAVAILABLE"),
-        (refused.into(), Code::Internal, "INTERNAL_ERROR"),
-        (StoreError::Unreadable("damaged".into()).into(), Code::Internal, "INTERNAL_ERROR"),
+        (NotFound::Unknown { id: id(), owner: "this client" }.into_status(), Code::NotFound, "MESSAGE_NOT_FOUND"),
+        (
+            NotFound::RetentionPassed { id: id(), kept: Duration::ZERO }.into_status(),
+            Code::NotFound,
+            "RETENTION_PASSED",
+        ),
+        (StoreError::Unavailable("refused".into()).into_status(), Code::Unavailable, "DATABASE_UNAVAILABLE"),
+        (refused.into_status(), Code::Internal, "INTERNAL_ERROR"),
+        (StoreError::Unreadable("damaged".into()).into_status(), Code::Internal, "INTERNAL_ERROR"),
         (too_many_watchers(7), Code::ResourceExhausted, "TOO_MANY_WATCHERS"),
         (credentials_missing(), Code::Unauthenticated, "CREDENTIALS_MISSING"),
         (credentials_unknown(), Code::Unauthenticated, "CREDENTIALS_UNKNOWN"),
@@ -73,9 +77,9 @@ fn each_status_carries_its_reason_and_details() {
 
 #[test]
 fn a_batch_item_has_the_details_of_the_error() {
-    let item = batch_item_error(&many(3).into());
+    let item = batch_item_error(&many(3).into_status());
     assert_eq!((item.code, item.reason.as_str()), (Code::InvalidArgument as i32, "INVALID_REQUEST"));
-    assert_eq!(item.message, Status::from(many(3)).message());
+    assert_eq!(item.message, many(3).into_status().message());
     let named: Vec<&str> = item.field_violations.iter().map(|wrong| wrong.field.as_str()).collect();
     assert_eq!(named, ["email.to[0].address", "email.to[1].address", "email.to[2].address"]);
     assert_eq!(item.field_violations[2].description, "has no \"@\"");
@@ -83,14 +87,14 @@ fn a_batch_item_has_the_details_of_the_error() {
 
     let item = batch_item_error(&Refusal::KeyReused(id()).into());
     assert_eq!((item.reason.as_str(), item.message_id), ("IDEMPOTENCY_KEY_REUSED", id().to_string()));
-    let item = batch_item_error(&StoreError::Unavailable("away".into()).into());
+    let item = batch_item_error(&StoreError::Unavailable("away".into()).into_status());
     assert_eq!(item.retry_delay.map(|delay| delay.seconds), Some(1));
 }
 
 #[test]
 fn a_thousand_invalid_requests_fit_into_one_response() {
     for violations in [many(1000), violations(1000, long_violation)] {
-        let item = batch_item_error(&violations.into());
+        let item = batch_item_error(&violations.into_status());
         assert!(item.field_violations.len() > 3, "{item:?}");
         assert!(prost::Message::encoded_len(&item) * 1_000 < 4_000_000, "{}", prost::Message::encoded_len(&item));
     }
@@ -98,7 +102,7 @@ fn a_thousand_invalid_requests_fit_into_one_response() {
 
 #[test]
 fn every_violation_is_named() {
-    let status = Status::from(many(20));
+    let status = many(20).into_status();
     let details = status.get_error_details();
     let named = &details.bad_request().expect("BadRequest").field_violations;
     assert_eq!(named.len(), 20);
@@ -111,7 +115,7 @@ fn every_violation_is_named() {
 fn violations_fit_into_the_headers_of_a_response() {
     for violations in [many(1000), violations(1000, long_violation), violations(1, long_violation)] {
         let count = violations.count();
-        let status = Status::from(violations);
+        let status = violations.into_status();
         let details = status.get_error_details();
         let named = details.bad_request().expect("BadRequest").field_violations.len();
         assert!((15..=300).contains(&named) || (named, count) == (1, 1), "{named} of {count} violations");

@@ -1,14 +1,14 @@
 //! Defines the access that each method requires: none, an authenticated client, or a client with a certain scope (a
 //! permission such as `send` or `operate`).
 
-use crate::config::ClientScope;
+use postrider_config::ClientScope;
 
 /// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
-pub(in crate::server::api) const MAX_ANONYMOUS_REQUEST_BYTES: usize = 4 * 1024;
+pub(in crate::api) const MAX_ANONYMOUS_REQUEST_BYTES: usize = 4 * 1024;
 
 /// The access that a method requires. A method that `for_path` does not list requires an authenticated client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::server::api) enum RequiredAccess {
+pub(in crate::api) enum RequiredAccess {
     /// No authentication. Health checks have no key, and reflection only returns the public API definition.
     Nothing,
     /// Any authenticated client.
@@ -19,7 +19,7 @@ pub(in crate::server::api) enum RequiredAccess {
 
 impl RequiredAccess {
     /// Takes the path of a call, such as `/postrider.v1.EmailService/SendEmail`.
-    pub(in crate::server::api) fn for_path(path: &str) -> Self {
+    pub(in crate::api) fn for_path(path: &str) -> Self {
         let (service, method) = path.strip_prefix('/').and_then(|path| path.split_once('/')).unwrap_or_default();
         match (service, method) {
             ("postrider.v1.EmailService", "SendEmail" | "SendEmailBatch" | "CancelEmail") => {

@@ -14,6 +14,8 @@ use futures_util::future::{BoxFuture, Either};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION};
 use http_body::{Frame, SizeHint};
+use postrider_config::{ClientScope, Reloadable};
+use postrider_monitoring::telemetry::log;
 use tokio::sync::OwnedSemaphorePermit;
 use tonic::{Code, Status, body::Body};
 use tower::Service;
@@ -23,17 +25,13 @@ use super::{
     grant::{Grant, check_scope},
 };
 use crate::{
-    config::{ClientScope, Reloadable},
-    monitoring::telemetry::log,
-    server::{
-        api::{CLIENT_ID, connections::peer::Peer, context::client_id, errors},
-        clients::{ClientDirectory, Credential, KnownClient},
-    },
+    api::{CLIENT_ID, connections::peer::Peer, context::client_id, errors},
+    clients::{ClientDirectory, Credential, KnownClient},
 };
 
 /// Lets authorized calls through. If the settings have no clients, every call is authorized.
 #[derive(Clone, Debug)]
-pub(in crate::server::api) struct Auth<S> {
+pub(in crate::api) struct Auth<S> {
     inner: S,
     clients: Reloadable<ClientDirectory>,
     /// Limits log lines about unauthenticated calls, so that guessing keys cannot fill the log.
@@ -41,7 +39,7 @@ pub(in crate::server::api) struct Auth<S> {
 }
 
 impl<S> Auth<S> {
-    pub(in crate::server::api) fn new(inner: S, clients: Reloadable<ClientDirectory>) -> Self {
+    pub(in crate::api) fn new(inner: S, clients: Reloadable<ClientDirectory>) -> Self {
         let log_limiter = RateLimiter::direct(Quota::per_second(NonZeroU32::MIN));
         Self { inner, clients, log_limiter: Arc::new(log_limiter) }
     }
@@ -145,7 +143,7 @@ impl<S> Auth<S> {
 
 /// Marks a call whose client has the scope `monitor` but not `inspect`. Its response must hide email addresses.
 #[derive(Clone, Copy)]
-pub(in crate::server::api) struct HideAddresses;
+pub(in crate::api) struct HideAddresses;
 
 /// Whether the client has the scope `operate`. It is set only on calls that the scope `support` allows too.
 #[derive(Clone, Copy)]
@@ -153,7 +151,7 @@ struct MayOperate(bool);
 
 /// Whether the caller has the scope `operate`, for calls that `support` allows only in part. Always true if the
 /// settings have no clients.
-pub(in crate::server::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
+pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
     request.extensions().get::<MayOperate>().is_none_or(|may| may.0)
 }
 
@@ -208,8 +206,10 @@ impl http_body::Body for PermitBody {
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto as proto;
+
     use super::*;
-    use crate::{proto, server::api::layers::span::methods};
+    use crate::api::layers::span::methods;
 
     #[test]
     fn every_call_of_the_contract_needs_a_scope() {

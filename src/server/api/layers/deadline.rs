@@ -10,16 +10,17 @@ use std::{
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use http::{HeaderMap, Request, Response};
+use postrider_intake::with_call_timeout;
 use tonic::body::Body;
 use tower::Service;
 
-use crate::{intake::with_call_timeout, server::api::errors};
+use crate::api::errors;
 
 /// Ends each call at the caller's deadline or after `max_timeout`, whichever comes first.
 #[derive(Clone, Debug)]
-pub(in crate::server::api) struct Deadline<S> {
-    pub(in crate::server::api) inner: S,
-    pub(in crate::server::api) max_timeout: Duration,
+pub(in crate::api) struct Deadline<S> {
+    pub(in crate::api) inner: S,
+    pub(in crate::api) max_timeout: Duration,
 }
 
 impl<S, B> Service<Request<B>> for Deadline<S>

@@ -14,6 +14,7 @@ use std::{
 
 use futures_util::future::{BoxFuture, Either};
 use http::{HeaderMap, HeaderValue, Request, Response, header::AUTHORIZATION};
+use postrider_config::Reloadable;
 use tokio::{
     sync::oneshot,
     time::{Instant, timeout},
@@ -23,15 +24,12 @@ use tower::Service;
 
 use super::{deadline::time_limit, grant::certificate_names};
 use crate::{
-    config::Reloadable,
-    server::{
-        api::{
-            body_drainer::{BodyDrainer, on_unread},
-            connect::is_grpc,
-            errors::{NO_RETRY, PUSHBACK},
-        },
-        clients::{ClientDirectory, Credential},
+    api::{
+        body_drainer::{BodyDrainer, on_unread},
+        connect::is_grpc,
+        errors::{NO_RETRY, PUSHBACK},
     },
+    clients::{ClientDirectory, Credential},
 };
 
 /// A request that is silent for this long gets its error without further waiting.
@@ -41,11 +39,11 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_PUSHBACK: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
-pub(in crate::server::api) struct ErrorDelivery<S> {
-    pub(in crate::server::api) inner: S,
-    pub(in crate::server::api) clients: Reloadable<ClientDirectory>,
-    pub(in crate::server::api) drainer: BodyDrainer,
-    pub(in crate::server::api) call_timeout: Duration,
+pub(in crate::api) struct ErrorDelivery<S> {
+    pub(in crate::api) inner: S,
+    pub(in crate::api) clients: Reloadable<ClientDirectory>,
+    pub(in crate::api) drainer: BodyDrainer,
+    pub(in crate::api) call_timeout: Duration,
 }
 
 impl<S> Service<Request<Body>> for ErrorDelivery<S>

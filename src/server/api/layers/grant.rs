@@ -4,16 +4,14 @@
 use std::sync::Arc;
 
 use http::{HeaderValue, Request, header::AUTHORIZATION};
+use postrider_config::{KeyHash, Reloadable};
+use postrider_email::message::ClientId;
 use tonic::Status;
 
 use super::access::RequiredAccess;
 use crate::{
-    config::{KeyHash, Reloadable},
-    email::message::ClientId,
-    server::{
-        api::{connections::peer::Peer, errors},
-        clients::{ClientDirectory, Credential, KnownClient},
-    },
+    api::{connections::peer::Peer, errors},
+    clients::{ClientDirectory, Credential, KnownClient},
 };
 
 impl Credential {
@@ -61,7 +59,7 @@ pub(super) fn check_scope(client: &KnownClient, required: RequiredAccess) -> Res
 /// The credential and scope that authorized a stream, kept to check them again after a reload. It is a request
 /// extension.
 #[derive(Clone)]
-pub(in crate::server::api) struct Grant {
+pub(in crate::api) struct Grant {
     pub(super) clients: Reloadable<ClientDirectory>,
     pub(super) credential: Credential,
     pub(super) client: ClientId,
@@ -71,7 +69,7 @@ pub(in crate::server::api) struct Grant {
 impl Grant {
     /// Waits until a reload of the settings takes away the stream's access, or assigns its credential to another
     /// client. Returns the refusal.
-    pub(in crate::server::api) async fn revoked(self) -> Status {
+    pub(in crate::api) async fn revoked(self) -> Status {
         let mut clients = self.clients.get();
         loop {
             if let Err(refusal) = self.check(&clients) {

@@ -17,7 +17,7 @@ use tower::{Layer as _, Service};
 
 /// Passes all other requests on as they are.
 #[derive(Clone)]
-pub(in crate::server::api) struct GrpcWeb<S>(pub(in crate::server::api) S);
+pub(in crate::api) struct GrpcWeb<S>(pub(in crate::api) S);
 
 impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>> for GrpcWeb<S> {
     type Response = Response<Body>;

@@ -15,30 +15,24 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{HeaderValue, Request, Response};
 use http_body::Frame;
+use postrider_config::Reloadable;
+use postrider_email::policy::ListLimits;
+use postrider_intake::IntakeRules;
+use postrider_net::{MemoryBudget, ReservedMemory};
+use postrider_proto::with_request_check;
+use postrider_store::max_wait_for_memory;
 use tonic::{Status, body::Body, server::NamedService};
 use tower::Service;
 
 use super::wire_check::{self, MessageSchema, RequestSchemas};
-use crate::{
-    config::Reloadable,
-    email::policy::ListLimits,
-    intake::IntakeRules,
-    net::{MemoryBudget, ReservedMemory},
-    server::api::{
-        context, errors,
-        request_body::{Coding, Limits, PREFIX_BYTES, one_frame, uncompressed_message},
-    },
-    store::max_wait_for_memory,
+use crate::api::{
+    context, errors,
+    request_body::{Coding, Limits, PREFIX_BYTES, one_frame, uncompressed_message},
 };
-
-tokio::task_local! {
-    /// The call whose request is being decoded.
-    static CALL: Call;
-}
 
 /// Answers RESOURCE_EXHAUSTED to calls whose requests find no room in the budget in time.
 #[derive(Clone, Debug)]
-pub(in crate::server::api) struct MemoryLimit {
+pub(in crate::api) struct MemoryLimit {
     budget: MemoryBudget,
     max_request_bytes: usize,
     schemas: Arc<RequestSchemas>,
@@ -49,7 +43,7 @@ pub(in crate::server::api) struct MemoryLimit {
 impl MemoryLimit {
     /// `budget` applies to all requests together, `max_request_bytes` to each compressed request, before and
     /// after it is decompressed.
-    pub(in crate::server::api) fn new(
+    pub(in crate::api) fn new(
         budget: MemoryBudget,
         max_request_bytes: usize,
         schemas: RequestSchemas,
@@ -59,13 +53,13 @@ impl MemoryLimit {
     }
 
     /// Wraps a service, so that its requests count against the budget.
-    pub(in crate::server::api) fn around<S>(&self, inner: S) -> MemoryLimited<S> {
+    pub(in crate::api) fn around<S>(&self, inner: S) -> MemoryLimited<S> {
         MemoryLimited { inner, limit: self.clone() }
     }
 }
 
 #[derive(Clone, Debug)]
-pub(in crate::server::api) struct MemoryLimited<S> {
+pub(in crate::api) struct MemoryLimited<S> {
     inner: S,
     limit: MemoryLimit,
 }
@@ -115,7 +109,7 @@ where
             }
             None => Body::new(CountedBody::new(body, reservation, max_bytes)),
         });
-        Box::pin(CALL.scope(call, self.inner.call(request)))
+        Box::pin(with_request_check(move |encoded| call.reserve(encoded), self.inner.call(request)))
     }
 }
 
@@ -128,6 +122,8 @@ struct Call {
 }
 
 impl Call {
+    /// Reserves the memory that the request will take once it is decoded. Before this, only its encoded size was
+    /// reserved.
     fn reserve(&self, request: &[u8]) -> Result<(), Status> {
         let needed = match &self.schema {
             Some(schema) => wire_check::decoded_size(request, schema, &self.limits)?,
@@ -141,13 +137,6 @@ impl Call {
         }
         self.reservation.grow_to(needed).map_err(|_| errors::memory_full())
     }
-}
-
-/// Reserves the memory that the current call's request will take once it is decoded. Before this, only its encoded
-/// size was reserved.
-pub(in crate::server::api) fn reserve_for_request(request: &[u8]) -> Result<(), Status> {
-    // Without a current call, the codec is decoding a response in a client, and nothing is reserved.
-    CALL.try_with(|call| call.reserve(request)).unwrap_or(Ok(()))
 }
 
 /// Reserves memory for a request body. If there is no room in time, the body fails with RESOURCE_EXHAUSTED.
@@ -211,9 +200,10 @@ impl http_body::Body for CountedBody {
 #[cfg(test)]
 mod tests {
     use futures_util::{FutureExt as _, stream};
+    use postrider_config::Settings;
 
     use super::*;
-    use crate::{config::Settings, server::api::request_body::with_length};
+    use crate::api::request_body::with_length;
 
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_for_memory_wherever_its_first_frame_ends() {

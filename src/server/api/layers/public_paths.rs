@@ -18,26 +18,24 @@ use axum::{
 use futures_util::future::{BoxFuture, Either};
 use http::{Request, Response, StatusCode, header::RETRY_AFTER};
 use http_body::Body as _;
+use postrider_config::{ClientScope, Reloadable, Settings};
+use postrider_net::{UnauthenticatedConnection, UnauthenticatedConnections};
 use tokio::sync::Semaphore;
 use tonic::body::Body;
 use tower::{Service, ServiceExt as _};
 
 use crate::{
-    config::{ClientScope, Reloadable, Settings},
-    net::{UnauthenticatedConnection, UnauthenticatedConnections},
-    server::{
-        api::connections::peer::Peer,
-        clients::{ClientDirectory, Credential},
-        event_receiver::EventEndpoints,
-        web::{self, LifecycleHandle, Stranger},
-    },
+    api::connections::peer::Peer,
+    clients::{ClientDirectory, Credential},
+    event_receiver::EventEndpoints,
+    web::{self, LifecycleHandle, Stranger},
 };
 
 /// The most memory that a request with a small body holds while it is read.
 const BYTES_PER_REQUEST: usize = 128 * 1024;
 
 /// The handlers that share the API's port.
-pub(crate) struct PublicPaths {
+pub struct PublicPaths {
     web: Router,
     /// `None` in a process without the role `api`.
     events: Option<Arc<EventEndpoints>>,
@@ -49,9 +47,9 @@ pub(crate) struct PublicPaths {
 
 /// Answers the public paths, and passes all other requests on.
 #[derive(Clone)]
-pub(in crate::server::api) struct WithPublicPaths<S> {
-    pub(in crate::server::api) inner: S,
-    pub(in crate::server::api) paths: Option<Arc<PublicPaths>>,
+pub(in crate::api) struct WithPublicPaths<S> {
+    pub(in crate::api) inner: S,
+    pub(in crate::api) paths: Option<Arc<PublicPaths>>,
 }
 
 impl<S> Service<Request<Body>> for WithPublicPaths<S>
@@ -76,7 +74,7 @@ where
 }
 
 impl PublicPaths {
-    pub(crate) fn new(
+    pub fn new(
         settings: &Settings,
         lifecycle: &LifecycleHandle,
         events: Option<Arc<EventEndpoints>>,

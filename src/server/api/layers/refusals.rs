@@ -7,19 +7,17 @@ use std::{
 
 use futures_util::future::{BoxFuture, Either};
 use http::{Extensions, Request, Response};
+use postrider_config::Reloadable;
+use postrider_email::message::ClientId;
+use postrider_intake::{CallResults, Protocol, RefusalLog, RefusedCall};
+use postrider_monitoring::telemetry::log;
 use tonic::{Code, Status};
 use tower::Service;
 
 use super::span::is_server_error;
 use crate::{
-    config::Reloadable,
-    email::message::ClientId,
-    intake::{CallResults, Protocol, RefusalLog, RefusedCall},
-    monitoring::telemetry::log,
-    server::{
-        api::{connect::ResendRoute, connections::peer::Peer, context::client_id, errors, send_call::SendCall},
-        clients::{ClientDirectory, Credential},
-    },
+    api::{connect::ResendRoute, connections::peer::Peer, context::client_id, errors, send_call::SendCall},
+    clients::{ClientDirectory, Credential},
 };
 
 const SENDING_CALLS: [&str; 2] = ["/postrider.v1.EmailService/SendEmail", "/postrider.v1.EmailService/SendEmailBatch"];
@@ -27,18 +25,18 @@ const SENDING_CALLS: [&str; 2] = ["/postrider.v1.EmailService/SendEmail", "/post
 /// Records the errors that fail a whole `SendEmail` or `SendEmailBatch` call. The service itself records the errors of
 /// individual emails in a batch.
 #[derive(Clone)]
-pub(in crate::server::api) struct RecordRefusals<S> {
-    pub(in crate::server::api) inner: S,
-    pub(in crate::server::api) clients: Reloadable<ClientDirectory>,
-    pub(in crate::server::api) log: RefusalLog,
+pub(in crate::api) struct RecordRefusals<S> {
+    pub(in crate::api) inner: S,
+    pub(in crate::api) clients: Reloadable<ClientDirectory>,
+    pub(in crate::api) log: RefusalLog,
     /// Counts all send calls, including those that succeed or are canceled.
-    pub(in crate::server::api) calls: CallResults,
+    pub(in crate::api) calls: CallResults,
     /// Whether all callers have the address of the proxy of `server.public_url`.
-    pub(in crate::server::api) is_public: bool,
+    pub(in crate::api) is_public: bool,
 }
 
 /// The IP address from which a call came.
-pub(in crate::server::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
+pub(in crate::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
     extensions.get::<Peer>().map(|peer| peer.address.ip())
 }
 

@@ -13,6 +13,8 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use http_body::Frame;
+use postrider_monitoring::telemetry::{self, CallTimer};
+use postrider_proto as proto;
 use prost::Message as _;
 use prost_types::FileDescriptorSet;
 use tonic::{Code, Status, body::Body};
@@ -20,20 +22,16 @@ use tower::Service;
 use tracing::{Instrument as _, Span};
 
 use super::auth::is_stream;
-use crate::{
-    monitoring::telemetry::{self, CallTimer},
-    proto,
-    server::api::{connect::ConnectCall, errors::is_overloaded},
-};
+use crate::api::{connect::ConnectCall, errors::is_overloaded};
 
 #[derive(Clone, Debug)]
-pub(in crate::server::api) struct Traced<S> {
+pub(in crate::api) struct Traced<S> {
     inner: S,
     methods: Arc<BTreeSet<Arc<str>>>,
 }
 
 impl<S> Traced<S> {
-    pub(in crate::server::api) fn new(inner: S) -> Self {
+    pub(in crate::api) fn new(inner: S) -> Self {
         Self { inner, methods: Arc::new(methods(proto::DESCRIPTORS)) }
     }
 }
@@ -164,7 +162,7 @@ fn code_name(code: Code) -> &'static str {
 }
 
 /// Returns the full names of all methods in the descriptors, such as `postrider.v1.EmailService/SendEmail`.
-pub(in crate::server::api) fn methods(descriptors: &[u8]) -> BTreeSet<Arc<str>> {
+pub(in crate::api) fn methods(descriptors: &[u8]) -> BTreeSet<Arc<str>> {
     let files = FileDescriptorSet::decode(descriptors).expect("the build script writes valid descriptors").file;
     let mut names = BTreeSet::new();
     for file in &files {
@@ -181,8 +179,10 @@ pub(in crate::server::api) fn methods(descriptors: &[u8]) -> BTreeSet<Arc<str>> 
 mod tests {
     use std::time::Duration;
 
+    use postrider_intake as intake;
+
     use super::*;
-    use crate::{intake, server::api::errors};
+    use crate::api::errors::{self, IntoStatus as _};
 
     #[test]
     fn the_calls_of_the_contract_are_known() {
@@ -208,9 +208,9 @@ mod tests {
         let second = Duration::from_secs(1);
         for (refusal, expected) in [
             (errors::memory_full(), true),
-            (intake::Error::Overloaded { retry_after: second }.into(), true),
-            (crate::server::clients::RateLimited { calls_per_second: 5, retry_after: second }.into(), false),
-            (intake::Error::QuotaUsedUp { messages_per_day: 1000, retry_after: second }.into(), false),
+            (intake::Error::Overloaded { retry_after: second }.into_status(), true),
+            (crate::clients::RateLimited { calls_per_second: 5, retry_after: second }.into(), false),
+            (intake::Error::QuotaUsedUp { messages_per_day: 1000, retry_after: second }.into_status(), false),
             (errors::too_many_watchers(7), false),
         ] {
             // As the client receives it.

@@ -8,6 +8,8 @@
 
 use std::{collections::HashMap, mem::size_of, sync::Arc};
 
+use postrider_email::policy::ListLimits;
+use postrider_proto::v1 as pb;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use prost_types::{
     DescriptorProto, FileDescriptorSet,
@@ -15,8 +17,7 @@ use prost_types::{
 };
 use tonic::Status;
 
-use crate::server::api::{context::MAX_ENTRIES, errors};
-use crate::{email::policy::ListLimits, proto::v1 as pb};
+use crate::api::{context::MAX_ENTRIES, errors};
 
 /// The most memory that entries beyond their limits may take in one request.
 const MAX_EXCESS_BYTES: usize = 1024 * 1024;
@@ -86,11 +87,11 @@ impl Entries {
 
 /// The request schema of each gRPC method, by the method's path. It is `None` if the request has no lists.
 #[derive(Debug)]
-pub(in crate::server::api) struct RequestSchemas(HashMap<String, Option<Arc<MessageSchema>>>);
+pub(in crate::api) struct RequestSchemas(HashMap<String, Option<Arc<MessageSchema>>>);
 
 /// The fields of a protobuf message type that are lists or contain lists, by field number. Other fields are left out.
 #[derive(Debug, Default)]
-pub(in crate::server::api) struct MessageSchema(HashMap<u32, Field>);
+pub(in crate::api) struct MessageSchema(HashMap<u32, Field>);
 
 #[derive(Debug)]
 struct Field {
@@ -102,7 +103,7 @@ struct Field {
 }
 
 impl RequestSchemas {
-    pub(in crate::server::api) fn new(files: &FileDescriptorSet) -> Self {
+    pub(in crate::api) fn new(files: &FileDescriptorSet) -> Self {
         let mut types = HashMap::new();
         for file in &files.file {
             add_types(&format!(".{}", file.package()), &file.message_type, &mut types);
@@ -120,7 +121,7 @@ impl RequestSchemas {
     }
 
     /// Returns the request schema of a method; `None` if the request has no lists.
-    pub(in crate::server::api) fn for_call(&self, path: &str) -> Option<Arc<MessageSchema>> {
+    pub(in crate::api) fn for_call(&self, path: &str) -> Option<Arc<MessageSchema>> {
         self.0.get(path).cloned().flatten()
     }
 }
@@ -175,7 +176,7 @@ impl From<prost::DecodeError> for WireError {
 }
 
 /// Returns how many bytes of memory the decoded request takes, or an error if it must not be decoded.
-pub(in crate::server::api) fn decoded_size(
+pub(in crate::api) fn decoded_size(
     request: &[u8],
     message: &MessageSchema,
     limits: &ListLimits,
@@ -258,10 +259,12 @@ impl WireError {
 
 #[cfg(test)]
 mod tests {
+    use postrider_config as config;
+    use postrider_email::policy::Policy;
+    use postrider_proto as proto;
     use prost::Message as _;
 
     use super::*;
-    use crate::{config, email::policy::Policy, proto};
 
     const SEND: &str = "/postrider.v1.EmailService/SendEmail";
     const SEND_BATCH: &str = "/postrider.v1.EmailService/SendEmailBatch";

@@ -2,26 +2,27 @@
 //! protobuf. A *selection* names the messages that a call acts on, by their IDs or by a filter.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use postrider_email::{
+    delivery::{self, EventCause, OutcomeClass},
+    message::{Attachment, Email, Mailbox, Message, MessageId},
+    policy::Violations,
+};
+use postrider_operations::operator::{FilterText, NotRetryable, Selection};
+use postrider_primitives::sha256;
+use postrider_proto::{v1 as pb, v1::message_selection};
+use postrider_store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary};
 use prost::Message as _;
 use tonic::Status;
 
 use crate::{
-    email::{
-        delivery::{self, EventCause, OutcomeClass},
-        message::{Attachment, Email, Mailbox, Message, MessageId},
-        policy::Violations,
+    api::{
+        context::check_count,
+        errors::{self, IntoStatus as _},
     },
-    operations::operator::{FilterText, NotRetryable, Selection},
-    primitives::sha256,
-    proto::v1::{self as pb, message_selection},
-    server::{
-        api::{context::check_count, errors},
-        contract::{
-            from_proto::{time, unknown_enum_value},
-            to_proto,
-        },
+    contract::{
+        from_proto::{time, unknown_enum_value},
+        to_proto,
     },
-    store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
 };
 
 pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
@@ -127,7 +128,7 @@ fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
             Err(error) => violations.add(format!("selection.ids.message_ids[{index}]"), format!("is {error}")),
         }
     }
-    if violations.is_empty() { Ok(ids) } else { Err(violations.into()) }
+    if violations.is_empty() { Ok(ids) } else { Err(violations.into_status()) }
 }
 
 /// Reads the filter and the search text of a `ListMessages` request.
@@ -147,7 +148,7 @@ pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery,
         }
         filter.delivery = read_enum("delivery", request.delivery, read_kind, &mut violations);
     }
-    if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into()) }
+    if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into_status()) }
 }
 
 /// Reads a filter. Its `path` prefixes the field names in violations.
@@ -191,7 +192,7 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
         cause,
         ..text
     };
-    if violations.is_empty() { Ok(filter) } else { Err(violations.into()) }
+    if violations.is_empty() { Ok(filter) } else { Err(violations.into_status()) }
 }
 
 /// Reads an optional enum field, where 0 means "not set". An unknown value is added to `violations`.

@@ -2,7 +2,7 @@
 //!
 //! To add a call, declare it in `proto/` and implement it here. Its callers need the scope (permission) `operate`,
 //! unless `server/api/layers/access.rs` names another scope. Its logic and its audit log entry belong in
-//! [`crate::operations::operator`].
+//! [`postrider_operations::operator`].
 
 mod messages;
 mod overview;
@@ -15,29 +15,27 @@ mod webhooks;
 
 use std::time::Duration;
 
+use postrider_config::ClientScope;
+use postrider_email::{delivery::SuppressionReason, message::ClientId};
+use postrider_health::ProviderMode;
+use postrider_operations::{
+    operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
+    status::Disclosure,
+    suppression_csv::Import,
+};
+use postrider_proto::{v1 as pb, v1::operator_service_server::OperatorService};
+use postrider_store::{Actor, AuditSource, ErasureMode, LaneMode, MessageStatus, Metadata};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::{
     context::{ApiContext, Reply, client_id, read_id, with_memory},
-    errors,
+    errors::{self, OrStatus as _},
     layers::auth::{HideAddresses, may_operate},
 };
 use crate::{
-    config::ClientScope,
-    email::{delivery::SuppressionReason, message::ClientId},
-    operations::{
-        operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
-        status::Disclosure,
-        suppression_csv::Import,
-    },
-    proto::{v1 as pb, v1::operator_service_server::OperatorService},
-    provider::health::ProviderMode,
-    server::{
-        clients::DEFAULT_CLIENT,
-        contract::{from_proto, to_proto},
-    },
-    store::{Actor, AuditSource, ErasureMode, LaneMode, MessageStatus, Metadata},
+    clients::DEFAULT_CLIENT,
+    contract::{from_proto, to_proto},
 };
 
 /// How long `ListLanes` waits for the message counts before it answers without them. Counting is slow when millions of
@@ -62,7 +60,7 @@ impl OperatorService for OperatorApi {
         let page_size = read_page_size(request.page_size)?;
         let from = messages::read_page_token(&request, &request.page_token)?;
         let query = messages::read_query(&request)?;
-        let page = self.operator().list_messages(&query, from, page_size).await?;
+        let page = self.operator().list_messages(&query, from, page_size).await.or_status()?;
         self.context.reply_within_budget(pb::ListMessagesResponse {
             messages: page.messages.into_iter().map(messages::summary).collect(),
             next_page_token: page.next.map(|next| messages::write_page_token(&request, next)).unwrap_or_default(),
@@ -83,7 +81,7 @@ impl OperatorService for OperatorApi {
         let request = request.into_inner();
         let page_size = read_page_size(request.page_size)?;
         let (query, below) = refused_emails::read_request(request)?;
-        let (emails, next) = self.operator().refused_emails(&query, below, page_size).await?;
+        let (emails, next) = self.operator().refused_emails(&query, below, page_size).await.or_status()?;
         self.context.reply_within_budget(pb::ListRefusedEmailsResponse {
             emails: emails.into_iter().map(refused_emails::refused_email).collect(),
             next_page_token: next.map(|id| id.to_string()).unwrap_or_default(),
@@ -97,7 +95,7 @@ impl OperatorService for OperatorApi {
         let (actor, request) = split_actor(request);
         let client =
             webhooks::read_client(&request.client)?.ok_or_else(|| errors::invalid_field("client", "is missing"))?;
-        let count = self.operator().mark_refused_emails_seen(&actor, &client).await?;
+        let count = self.operator().mark_refused_emails_seen(&actor, &client).await.or_status()?;
         Ok(Response::new(pb::MarkRefusedEmailsSeenResponse { count: count.try_into().unwrap_or(i64::MAX) }))
     }
 
@@ -105,15 +103,15 @@ impl OperatorService for OperatorApi {
         let (actor, request) = split_actor(request);
         let id = read_id(&request.message_id)?;
         let (found, content) = if request.status_only {
-            (self.operator().message(id).await?, None)
+            (self.operator().message(id).await.or_status()?, None)
         } else {
-            self.operator().message_with_content(&actor, id).await?
+            self.operator().message_with_content(&actor, id).await.or_status()?
         };
         let memory = content.as_ref().map(|content| content.memory.clone());
         let note = content.as_ref().and_then(|content| content.message.marking_note()).map(|note| format!(" {note}"));
         let (request, mime) =
             content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
-        let acceptance = self.operator().acceptance(&found).await?;
+        let acceptance = self.operator().acceptance(&found).await.or_status()?;
         let now = self.context.store.outbox.clock().now();
         // The whole metadata is shown only with the content, whose views are audited.
         let found = MessageStatus { metadata: Metadata::default(), ..found };
@@ -141,8 +139,8 @@ impl OperatorService for OperatorApi {
             return Err(errors::scope_missing(ClientScope::Operate));
         }
         let request = BulkRequest { selection, dry_run, include_outcome_unknown, limit: None };
-        let skipped = if explain { self.operator().not_retryable(&request).await? } else { Vec::new() };
-        let result = self.operator().retry(&actor, request).await?;
+        let skipped = if explain { self.operator().not_retryable(&request).await.or_status()? } else { Vec::new() };
+        let result = self.operator().retry(&actor, request).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
         Ok(Response::new(pb::RetryMessagesResponse { count: result.messages, skipped }))
     }
@@ -150,13 +148,13 @@ impl OperatorService for OperatorApi {
     async fn resend_message(&self, request: Request<pb::ResendMessageRequest>) -> Reply<pb::ResendMessageResponse> {
         let may_operate = may_operate(&request);
         let (actor, request) = split_actor(request);
-        let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await?;
+        let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await.or_status()?;
         Ok(Response::new(resend::response(resent)))
     }
 
     async fn resend_messages(&self, request: Request<pb::ResendMessagesRequest>) -> Reply<pb::ResendMessagesResponse> {
         let (actor, request) = split_actor(request);
-        let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await?;
+        let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await.or_status()?;
         Ok(Response::new(resend::bulk_response(&request, page)))
     }
 
@@ -164,7 +162,7 @@ impl OperatorService for OperatorApi {
         let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
         let selection = messages::read_selection(selection)?;
         let request = BulkRequest { selection, dry_run, include_outcome_unknown: false, limit: None };
-        let result = self.operator().cancel(&actor, request).await?;
+        let result = self.operator().cancel(&actor, request).await.or_status()?;
         Ok(Response::new(pb::CancelMessagesResponse {
             count: result.messages,
             may_have_been_sent: result.may_have_been_sent,
@@ -173,14 +171,14 @@ impl OperatorService for OperatorApi {
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
         let (actor, request) = split_actor(request);
-        let address = input::address("address", &request.address)?;
+        let address = input::address("address", &request.address).or_status()?;
         let page_size = read_page_size(request.page_size)?;
         // A page token is valid for the same address only.
         let filter = Some(pb::MessageFilter { recipient: request.address, ..Default::default() });
         let list = pb::ListMessagesRequest { filter, ..Default::default() };
         let from = messages::read_page_token(&list, &request.page_token)?;
         let erasure = if request.dry_run { ErasureMode::DryRun } else { ErasureMode::Erase };
-        let page = self.operator().erase(&actor, &address, from, page_size, erasure).await?;
+        let page = self.operator().erase(&actor, &address, from, page_size, erasure).await.or_status()?;
         Ok(Response::new(pb::EraseMessagesResponse {
             count: page.count,
             as_sender: page.as_sender,
@@ -197,7 +195,8 @@ impl OperatorService for OperatorApi {
         let request = request.into_inner();
         let client = webhooks::read_client(&request.client)?;
         let page_size = read_page_size(request.page_size)?;
-        let page = self.operator().failed_webhooks(client.as_ref(), &request.page_token, page_size).await?;
+        let page =
+            self.operator().failed_webhooks(client.as_ref(), &request.page_token, page_size).await.or_status()?;
         self.context.reply_within_budget(pb::ListFailedWebhooksResponse {
             webhooks: page.entries.into_iter().map(webhooks::failed_webhook).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
@@ -207,7 +206,7 @@ impl OperatorService for OperatorApi {
     async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
         let (actor, request) = split_actor(request);
         let (client, event) = webhooks::read_retry(&request)?;
-        let count = self.operator().retry_webhooks(&actor, &client, event).await?;
+        let count = self.operator().retry_webhooks(&actor, &client, event).await.or_status()?;
         Ok(Response::new(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) }))
     }
 
@@ -218,7 +217,7 @@ impl OperatorService for OperatorApi {
         let request = request.into_inner();
         let page_size = read_page_size(request.page_size)?;
         let filter = suppressions::read_filter(request.filter)?;
-        let page = self.operator().list_suppressions(&filter, &request.page_token, page_size).await?;
+        let page = self.operator().list_suppressions(&filter, &request.page_token, page_size).await.or_status()?;
         self.context.reply_within_budget(pb::ListSuppressionsResponse {
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
@@ -227,10 +226,11 @@ impl OperatorService for OperatorApi {
 
     async fn add_suppression(&self, request: Request<pb::AddSuppressionRequest>) -> Reply<pb::AddSuppressionResponse> {
         let (actor, request) = split_actor(request);
-        let address = input::address("address", &request.address)?;
+        let address = input::address("address", &request.address).or_status()?;
         let reason = suppressions::read_reason("reason", request.reason)?.unwrap_or(SuppressionReason::Manual);
-        let client = input::client("client", &request.client)?;
-        let added = self.operator().add_suppression(&actor, &address, client, reason, request.detail).await?;
+        let client = input::client("client", &request.client).or_status()?;
+        let added =
+            self.operator().add_suppression(&actor, &address, client, reason, request.detail).await.or_status()?;
         Ok(Response::new(pb::AddSuppressionResponse { added }))
     }
 
@@ -239,7 +239,11 @@ impl OperatorService for OperatorApi {
         request: Request<pb::RemoveSuppressionRequest>,
     ) -> Reply<pb::RemoveSuppressionResponse> {
         let (actor, request) = split_actor(request);
-        let result = self.operator().unsuppress_address(&actor, suppressions::read_address_removal(request)?).await?;
+        let result = self
+            .operator()
+            .unsuppress_address(&actor, suppressions::read_address_removal(request)?)
+            .await
+            .or_status()?;
         let providers = result.providers.into_iter().map(suppressions::removal).collect();
         Ok(Response::new(pb::RemoveSuppressionResponse { removed: result.count, providers }))
     }
@@ -250,7 +254,8 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::RemoveSuppressionsResponse> {
         let (actor, request) = split_actor(request);
         let removal = suppressions::read_entry_removal(&request)?;
-        let (removed, page) = self.operator().remove_matching_entries(&actor, removal, &request.page_token).await?;
+        let (removed, page) =
+            self.operator().remove_matching_entries(&actor, removal, &request.page_token).await.or_status()?;
         Ok(Response::new(pb::RemoveSuppressionsResponse {
             removed,
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
@@ -263,7 +268,8 @@ impl OperatorService for OperatorApi {
         request: Request<pb::ImportSuppressionsRequest>,
     ) -> Reply<pb::ImportSuppressionsResponse> {
         let (actor, request) = split_actor(request);
-        let result = self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await?;
+        let result =
+            self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await.or_status()?;
         let Import { format, found, skipped, invalid, row_errors, entries: _ } = result.file;
         Ok(Response::new(pb::ImportSuppressionsResponse {
             found,
@@ -282,7 +288,8 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::ExportSuppressionsResponse> {
         let (actor, request) = split_actor(request);
         let filter = suppressions::read_filter(request.filter)?;
-        let (csv, next) = self.operator().export_suppressions(&actor, &filter, &request.page_token).await?;
+        let (csv, next) =
+            self.operator().export_suppressions(&actor, &filter, &request.page_token).await.or_status()?;
         self.context.reply_within_budget(pb::ExportSuppressionsResponse {
             csv: csv.into(),
             next_page_token: next.unwrap_or_default(),
@@ -292,13 +299,13 @@ impl OperatorService for OperatorApi {
     async fn get_overview(&self, request: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
         let hours = overview::read_hours(request.into_inner().hours)?;
         let (counts, oldest_due) =
-            tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due())?;
-        let deliveries = Some(overview::deliveries(&self.operator().deliveries().await?));
-        let states = self.context.store.cluster.provider_states().await?;
+            tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due()).or_status()?;
+        let deliveries = Some(overview::deliveries(&self.operator().deliveries().await.or_status()?));
+        let states = self.context.store.cluster.provider_states().await.or_status()?;
         let demotions =
             states.iter().flat_map(|state| providers::demotions(state.provider.as_str(), &state.demotions)).collect();
-        let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await?));
-        let running = self.context.store.cluster.running_versions().await?;
+        let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await.or_status()?));
+        let running = self.context.store.cluster.running_versions().await.or_status()?;
         let versions = running.into_iter().map(overview::running_version).collect();
         let overview = to_proto::overview(&counts, &oldest_due);
         Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, clients, versions, ..overview }))
@@ -315,7 +322,7 @@ impl OperatorService for OperatorApi {
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
-        let mut providers = self.operator().providers().await?;
+        let mut providers = self.operator().providers().await.or_status()?;
         if request.extensions().get::<HideAddresses>().is_some() {
             for problem in providers.iter_mut().flat_map(|provider| &mut provider.assessment.problem) {
                 problem.reply.clear();
@@ -329,9 +336,9 @@ impl OperatorService for OperatorApi {
     async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
         let (actor, pb::TestProviderRequest { provider, from, to, full }) = split_actor(request);
         let tests = if full {
-            self.operator().test_provider_in_full(&actor, &provider, &from, &to).await?
+            self.operator().test_provider_in_full(&actor, &provider, &from, &to).await.or_status()?
         } else {
-            self.operator().test_providers(&actor, &provider, &from, &to).await?
+            self.operator().test_providers(&actor, &provider, &from, &to).await.or_status()?
         };
         Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
     }
@@ -340,14 +347,14 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::GetTestDeliveryRequest>,
     ) -> Reply<pb::GetTestDeliveryResponse> {
-        let delivery = self.operator().test_delivery(read_id(&request.get_ref().message_id)?).await?;
+        let delivery = self.operator().test_delivery(read_id(&request.get_ref().message_id)?).await.or_status()?;
         let step = Some(providers::test_step(delivery.step));
         Ok(Response::new(pb::GetTestDeliveryResponse { step, awaited: delivery.is_awaited }))
     }
 
     async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {
         let (actor, _) = split_actor(request);
-        let tests = self.operator().test_alerts(&actor).await?.into_iter().map(|test| pb::ChannelTest {
+        let tests = self.operator().test_alerts(&actor).await.or_status()?.into_iter().map(|test| pb::ChannelTest {
             channel: test.channel.as_str().to_owned(),
             failed: test.has_failed,
             detail: test.detail,
@@ -360,12 +367,16 @@ impl OperatorService for OperatorApi {
         request: Request<pb::SetProviderModeRequest>,
     ) -> Reply<pb::SetProviderModeResponse> {
         let (actor, request) = split_actor(request);
-        let state = self.operator().set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?).await?;
+        let state = self
+            .operator()
+            .set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?)
+            .await
+            .or_status()?;
         Ok(Response::new(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
     }
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
-        let lanes = self.context.store.outbox.list_lanes().await?;
+        let lanes = self.context.store.outbox.list_lanes().await.or_status()?;
         // If counting fails or times out, list the lanes anyway, so that an operator can still pause them.
         let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().and_then(Result::ok);
         let lanes = to_proto::lanes(lanes, backlog.as_deref(), self.context.store.outbox.clock().now());
@@ -378,10 +389,10 @@ impl OperatorService for OperatorApi {
 
     async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {
         let (actor, pb::SetLaneModeRequest { chain, priority, client, paused }) = split_actor(request);
-        let (priority, client) = from_proto::lane(priority, &client)?;
+        let (priority, client) = from_proto::lane(priority, &client).or_status()?;
         let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
         let warning = self.operator().settings().unknown_client_warning(client.as_str()).unwrap_or_default();
-        self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await?;
+        self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await.or_status()?;
         Ok(Response::new(pb::SetLaneModeResponse { paused, warning }))
     }
 }

@@ -1,14 +1,12 @@
 //! Converts the delivery counts, the per-client statistics and the versions of `GetOverview` to protobuf, and the
 //! queues of `ListLanes`.
 
+use postrider_operations::operator::{Deliveries, DeliveryFigure, Queue};
+use postrider_proto::v1 as pb;
+use postrider_store::{ClientActivity, ClientCounts, ClientStatistics, RunningVersion, Statistics};
 use tonic::Status;
 
-use crate::{
-    operations::operator::{Deliveries, DeliveryFigure, Queue},
-    proto::v1 as pb,
-    server::{api::errors, contract::to_proto},
-    store::{ClientActivity, ClientCounts, ClientStatistics, RunningVersion, Statistics},
-};
+use crate::{api::errors, contract::to_proto};
 
 pub(super) fn read_hours(hours: u32) -> Result<u32, Status> {
     match hours {

@@ -2,12 +2,11 @@
 
 use std::collections::HashMap;
 
-use crate::{
-    email::message::may_hold_address,
-    monitoring::problem::{Problem, Severity, Situation},
-    proto::v1 as pb,
-    server::contract::to_proto,
-};
+use postrider_email::message::may_hold_address;
+use postrider_monitoring::problem::{Problem, Severity, Situation};
+use postrider_proto::v1 as pb;
+
+use crate::contract::to_proto;
 
 pub(super) fn list(problems: &[Problem], situation: &Situation) -> pb::ListProblemsResponse {
     let mut numbers = HashMap::new();
@@ -48,8 +47,9 @@ pub(super) fn hide_addresses(problem: &mut Problem) {
 
 #[cfg(test)]
 mod tests {
+    use postrider_monitoring::problem::ProblemCode;
+
     use super::*;
-    use crate::monitoring::problem::ProblemCode;
 
     #[test]
     fn a_monitor_sees_no_reply_and_no_detail_with_an_address() {

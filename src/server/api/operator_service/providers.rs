@@ -1,12 +1,11 @@
 //! Converts providers, chains and tests of providers to protobuf.
 
-use crate::{
-    email::delivery::{CheckStep, StepResult},
-    operations::operator::{ProviderLabel, ProviderSummary, ProviderTest},
-    proto::v1 as pb,
-    provider::health::{ChainCondition, Condition, Demotion, DemotionReason},
-    server::contract::to_proto,
-};
+use postrider_email::delivery::{CheckStep, StepResult};
+use postrider_health::{ChainCondition, Condition, Demotion, DemotionReason};
+use postrider_operations::operator::{ProviderLabel, ProviderSummary, ProviderTest};
+use postrider_proto::v1 as pb;
+
+use crate::contract::to_proto;
 
 pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
     let condition = match summary.assessment.condition {

@@ -1,14 +1,12 @@
 //! Reads the requests for refused emails, and converts their list.
 
+use postrider_proto::v1 as pb;
+use postrider_store::{ListQuery, RefusedEmail};
 use tonic::Status;
 use uuid::Uuid;
 
 use super::messages;
-use crate::{
-    proto::v1 as pb,
-    server::{api::errors, contract::to_proto},
-    store::{ListQuery, RefusedEmail},
-};
+use crate::{api::errors, contract::to_proto};
 
 /// Returns the query, and the position at which the list continues.
 pub(super) fn read_request(request: pb::ListRefusedEmailsRequest) -> Result<(ListQuery, Option<Uuid>), Status> {

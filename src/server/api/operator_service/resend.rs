@@ -1,14 +1,15 @@
 //! Parses the requests of `ResendMessage` and `ResendMessages`, and converts the results to protobuf. In both requests,
 //! the field `not_through` names a provider that must not send the copy.
 
+use postrider_email::{delivery::ProviderName, message::EmailAddress};
+use postrider_operations::operator::{BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, input};
+use postrider_proto::v1 as pb;
 use tonic::Status;
 
 use super::{messages, suppressions};
-use crate::{
-    email::{delivery::ProviderName, message::EmailAddress},
-    operations::operator::{BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, input},
-    proto::v1 as pb,
-    server::api::{context::read_id, errors},
+use crate::api::{
+    context::read_id,
+    errors::{self, OrStatus as _},
 };
 
 /// `may_operate` says whether the caller has the scope (permission) `operate`. Without it, the caller may neither
@@ -17,7 +18,7 @@ pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool)
     let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run, not_through } =
         request;
     let id = read_id(&message_id)?;
-    let to = if to.is_empty() { None } else { Some(input::address("to", &to)?) };
+    let to = if to.is_empty() { None } else { Some(input::address("to", &to).or_status()?) };
     let not_through = read_provider(&not_through);
     Ok(ResendRequest { id, to, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
 }

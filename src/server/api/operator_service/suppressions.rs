@@ -1,34 +1,35 @@
 //! Reads the requests about the suppression list, and converts its entries.
 
+use postrider_email::delivery::{ProviderName, SuppressionEntry, SuppressionReason};
+use postrider_operations::{
+    operator::{AddressRemoval, EntryRemoval, ImportRequest, input},
+    suppression_csv::{DateOrder, ImportOptions},
+};
+use postrider_proto::v1 as pb;
+use postrider_provider::Removal;
+use postrider_store::SuppressionFilter;
 use prost_types::Timestamp;
 use time::OffsetDateTime;
 use tonic::Status;
 
 use crate::{
-    email::delivery::{ProviderName, SuppressionEntry, SuppressionReason},
-    operations::{
-        operator::{AddressRemoval, EntryRemoval, ImportRequest, input},
-        suppression_csv::{DateOrder, ImportOptions},
+    api::{
+        context::check_count,
+        errors::{self, OrStatus as _},
     },
-    proto::v1 as pb,
-    provider::Removal,
-    server::{
-        api::{context::check_count, errors},
-        contract::{from_proto, to_proto},
-    },
-    store::SuppressionFilter,
+    contract::{from_proto, to_proto},
 };
 
 pub(super) fn read_filter(filter: Option<pb::SuppressionFilter>) -> Result<SuppressionFilter, Status> {
     let filter = filter.unwrap_or_default();
-    let text = input::suppression_filter(&filter.address, &filter.domain, &filter.client)?;
+    let text = input::suppression_filter(&filter.address, &filter.domain, &filter.client).or_status()?;
     Ok(SuppressionFilter {
         reason: read_reason("filter.reason", filter.reason)?,
         since: read_time("filter.created_after", filter.created_after)?,
         before: read_time("filter.created_before", filter.created_before)?,
         added_since: read_time("filter.added_after", filter.added_after)?,
         added_before: read_time("filter.added_before", filter.added_before)?,
-        import_id: input::import_id("filter.import_id", &filter.import_id)?,
+        import_id: input::import_id("filter.import_id", &filter.import_id).or_status()?,
         ..text
     })
 }
@@ -39,9 +40,9 @@ fn read_time(field: &str, time: Option<Timestamp>) -> Result<Option<OffsetDateTi
 
 pub(super) fn read_address_removal(request: pb::RemoveSuppressionRequest) -> Result<AddressRemoval, Status> {
     Ok(AddressRemoval {
-        address: input::address("address", &request.address)?,
-        client: input::client("client", &request.client)?,
-        sender_domain: input::domain("sender_domain", &request.sender_domain)?,
+        address: input::address("address", &request.address).or_status()?,
+        client: input::client("client", &request.client).or_status()?,
+        sender_domain: input::domain("sender_domain", &request.sender_domain).or_status()?,
         local_only: request.local_only,
     })
 }
@@ -52,7 +53,7 @@ pub(super) fn read_entry_removal(request: &pb::RemoveSuppressionsRequest) -> Res
         check_count("addresses", request.addresses.len())?;
         let mut keys = Vec::new();
         for (index, text) in request.addresses.iter().enumerate() {
-            keys.push(input::address(&format!("addresses[{index}]"), text)?.key());
+            keys.push(input::address(&format!("addresses[{index}]"), text).or_status()?.key());
         }
         filter.addresses = Some(keys);
     }
@@ -66,7 +67,7 @@ pub(super) fn read_import(request: pb::ImportSuppressionsRequest) -> Result<Impo
         Ok(pb::DateOrder::MonthFirst) => Some(DateOrder::MonthFirst),
         Err(_) => return Err(errors::invalid_field("date_order", format!("has no value {}", request.date_order))),
     };
-    let client = input::client("client", &request.client)?;
+    let client = input::client("client", &request.client).or_status()?;
     let reason = read_reason("reason", request.reason)?;
     let pb::ImportSuppressionsRequest { csv, import_id, skip_invalid, dry_run, .. } = request;
     Ok(ImportRequest { csv, options: ImportOptions { client, reason, date_order }, import_id, skip_invalid, dry_run })

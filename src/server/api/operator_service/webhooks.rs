@@ -1,14 +1,12 @@
 //! Reads the requests about failed webhooks, and converts their list.
 
+use postrider_config::is_client_name;
+use postrider_email::message::ClientId;
+use postrider_proto::v1 as pb;
+use postrider_store::{EventId, FailedWebhook};
 use tonic::Status;
 
-use crate::{
-    config::is_client_name,
-    email::message::ClientId,
-    proto::v1 as pb,
-    server::{api::errors, contract::to_proto},
-    store::{EventId, FailedWebhook},
-};
+use crate::{api::errors, contract::to_proto};
 
 pub(super) fn read_retry(request: &pb::RetryWebhooksRequest) -> Result<(ClientId, Option<EventId>), Status> {
     let client = read_client(&request.client)?.ok_or_else(|| errors::invalid_field("client", "is missing"))?;

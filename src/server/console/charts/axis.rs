@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::server::console::format::decimal;
+use crate::console::format::decimal;
 
 /// The maximum number of gaps between the labels of an axis. More labels would not fit on a phone.
 const MAX_GAPS: u32 = 4;

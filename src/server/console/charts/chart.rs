@@ -7,7 +7,7 @@
 use maud::{Markup, html};
 
 use super::axis::{TimeAxis, ValueAxis};
-use crate::server::console::format::number;
+use crate::console::format::number;
 
 pub(super) struct Chart<'a> {
     pub(super) title: &'static str,

@@ -8,12 +8,10 @@ mod tests;
 use std::collections::BTreeMap;
 
 use maud::Markup;
+use postrider_config::Settings;
+use postrider_store::{ClientActivity, ClientStatistics, DeliveryStatistics, Statistics, UnfinishedCounts};
 
 use super::format;
-use crate::{
-    config::Settings,
-    store::{ClientActivity, ClientStatistics, DeliveryStatistics, Statistics, UnfinishedCounts},
-};
 use axis::TimeAxis;
 use chart::{Chart, Series};
 

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::wording::{decimal, milliseconds};
+use postrider_store::ClientCounts;
 use time::macros::datetime;
 
 use super::{axis::ValueAxis, *};
-use crate::{
-    monitoring::wording::{decimal, milliseconds},
-    store::ClientCounts,
-};
 
 /// Statistics without any traffic, for a period of `hours` that ends at 10:00:15.
 fn empty(hours: u64, step_minutes: u64) -> Statistics {

@@ -1,24 +1,22 @@
 //! The page of one email address: whether it is suppressed, and the emails sent to it.
 
 use maud::{Markup, html};
+use postrider_email::{delivery::SuppressionEntry, message::EmailAddress};
+use postrider_operations::operator::{MAX_PAGE_SIZE, input};
+use postrider_store::{Filter, ListQuery, SuppressionFilter};
 
 use super::{
     address_link, bulk_resend,
     message_list::{MessageList, Rows},
     refused, suppressions,
 };
-use crate::{
-    email::{delivery::SuppressionEntry, message::EmailAddress},
-    operations::operator::{MAX_PAGE_SIZE, input},
-    server::console::{
-        error::PageError,
-        format::Severity,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::{Filter, ListQuery, SuppressionFilter},
+use crate::console::{
+    error::PageError,
+    format::Severity,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {

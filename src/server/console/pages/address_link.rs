@@ -1,8 +1,10 @@
 //! Links to the page of an address.
 
 use maud::{Markup, html};
+use postrider_email::message::EmailAddress;
+use postrider_store::ERASED_ADDRESS;
 
-use crate::{email::message::EmailAddress, server::console::parameters::link, store::ERASED_ADDRESS};
+use crate::console::parameters::link;
 
 /// The relative URL of the page of an address.
 pub(crate) fn url(address: &str) -> String {

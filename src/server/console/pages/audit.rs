@@ -2,17 +2,15 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_store::{AuditAction, AuditEntry, AuditFilter, AuditSource};
 
 use super::PAGE_SIZE;
-use crate::{
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms::{self, Fields},
-        layout::{Page, PageReply},
-        request::PageContext,
-    },
-    store::{AuditAction, AuditEntry, AuditFilter, AuditSource},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    request::PageContext,
 };
 
 /// How many of an entry's messages are shown as links.

@@ -9,22 +9,20 @@ use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::delivery::Status;
+use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_cancelable};
+use postrider_store::Filter;
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{filter, suppressed};
-use crate::{
-    email::delivery::Status,
-    operations::operator::{BulkCounts, BulkRequest, Selection, is_cancelable},
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link, safe_return_url},
-        request::PageContext,
-    },
-    store::Filter,
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link, safe_return_url},
+    request::PageContext,
 };
 
 /// The timeout for counting the selected messages. It is shorter than the timeout of the whole request. After a slow

@@ -6,22 +6,20 @@
 use std::time::Duration;
 
 use maud::{Markup, html};
+use postrider_operations::operator::{BulkResendPage, BulkResendRequest, Operator};
+use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{filter, message_list, resend};
-use crate::{
-    operations::operator::{BulkResendPage, BulkResendRequest, Operator},
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms,
-        layout::{Page, PageReply},
-        parameters::Parameters,
-        request::PageContext,
-        session::Access,
-    },
-    store::{Actor, DeliveryFilter, Filter, PageCursor},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::Parameters,
+    request::PageContext,
+    session::Access,
 };
 
 const PAGE: &str = "resend-all";

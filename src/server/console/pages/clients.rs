@@ -1,20 +1,18 @@
 //! Shows how many emails each client sent: as a card on the overview, a page for all clients, and a page per client.
 
 use maud::{Markup, html};
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_store::{ClientActivity, ClientStatistics};
 use time::OffsetDateTime;
 
 use super::{filter, period};
-use crate::{
-    email::delivery::DeliveryEventKind,
-    server::console::{
-        charts,
-        error::PageError,
-        format,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link},
-        request::PageContext,
-    },
-    store::{ClientActivity, ClientStatistics},
+use crate::console::{
+    charts,
+    error::PageError,
+    format,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
 };
 
 /// How many clients the overview and the chart show.

@@ -3,20 +3,18 @@
 use axum::response::{Html, IntoResponse as _};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use maud::{Markup, html};
+use postrider_email::message::{Attachment, Email, Mailbox, MessageId};
+use postrider_operations::operator::MessageContent;
 
-use crate::{
-    email::message::{Attachment, Email, Mailbox, MessageId},
-    operations::operator::MessageContent,
-    server::console::{
-        error::PageError,
-        format::{self, dl_item},
-        headers::{self, PREVIEW_HEADERS},
-        layout::PageReply,
-        parameters::link,
-        preview,
-        request::PageContext,
-        session::Access,
-    },
+use crate::console::{
+    error::PageError,
+    format::{self, dl_item},
+    headers::{self, PREVIEW_HEADERS},
+    layout::PageReply,
+    parameters::link,
+    preview,
+    request::PageContext,
+    session::Access,
 };
 
 /// How many bytes of the text body and of the source the page shows.

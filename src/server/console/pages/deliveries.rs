@@ -1,14 +1,12 @@
 //! Renders the overview's section "Last 7 days": deliveries, bounces and complaints.
 
 use maud::{Markup, html};
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_operations::operator::{Deliveries, DeliveryFigure};
 
-use crate::{
-    email::delivery::DeliveryEventKind,
-    operations::operator::{Deliveries, DeliveryFigure},
-    server::console::{
-        format::{self, Severity},
-        parameters::link,
-    },
+use crate::console::{
+    format::{self, Severity},
+    parameters::link,
 };
 
 pub(crate) fn section(deliveries: &Deliveries) -> Markup {

@@ -1,26 +1,24 @@
 //! Parses, renders and describes the search and filter parameters of the message list.
 
 use maud::{Markup, html};
+use postrider_email::{
+    delivery::{EventCause, OutcomeClass, Status},
+    message::may_hold_address,
+    policy::{Violations, request::check_time},
+};
+use postrider_operations::operator::{self, FilterText};
+use postrider_primitives::rfc3339;
+use postrider_store::{DeliveryFilter, Filter, Lane, LastProvider, ListQuery, SearchText};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339};
 
 use super::lanes;
-use crate::{
-    email::{
-        delivery::{EventCause, OutcomeClass, Status},
-        message::may_hold_address,
-        policy::{Violations, request::check_time},
-    },
-    operations::operator::{self, FilterText},
-    primitives::rfc3339,
-    server::console::{
-        error::PageError,
-        format,
-        forms::Fields,
-        parameters::{Parameters, choose, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::{DeliveryFilter, Filter, Lane, LastProvider, ListQuery, SearchText},
+use crate::console::{
+    error::PageError,
+    format,
+    forms::Fields,
+    parameters::{Parameters, choose, link},
+    request::PageContext,
+    session::Access,
 };
 
 /// The name and label of each parameter, and the access needed to use it. Searching for an address needs `Inspect`,

@@ -3,21 +3,19 @@
 use std::{cmp::Reverse, collections::BTreeSet};
 
 use maud::{Markup, html};
+use postrider_email::message::Priority;
+use postrider_monitoring::problem::ProblemSubject;
+use postrider_operations::operator::{LaneName, Queue};
+use postrider_store::{Backlog, Lane, LaneBacklog, LaneMode};
 
-use crate::{
-    email::message::Priority,
-    monitoring::problem::ProblemSubject,
-    operations::operator::{LaneName, Queue},
-    server::console::{
-        error::PageError,
-        format::{self, Severity, dl_item},
-        forms,
-        layout::{Page, PageReply},
-        parameters::Parameters,
-        request::PageContext,
-        session::Access,
-    },
-    store::{Backlog, Lane, LaneBacklog, LaneMode},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity, dl_item},
+    forms,
+    layout::{Page, PageReply},
+    parameters::Parameters,
+    request::PageContext,
+    session::Access,
 };
 
 /// All lanes: first the paused ones, then by client, chain and priority.

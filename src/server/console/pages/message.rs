@@ -1,30 +1,28 @@
 //! The page of one message: its status, history and recipients. `content.rs` shows the email itself.
 
 use maud::{Markup, html};
+use postrider_email::{
+    delivery::{
+        DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecipientState, RecordedEvent, Skip, Status,
+        text_after_code,
+    },
+    message::EmailAddress,
+};
+use postrider_operations::{
+    operator::MessageContent,
+    status::{self, Disclosure, HistoryItem, Recipient},
+};
+use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{content, message_state::MessageState, suppressed};
-use crate::{
-    email::{
-        delivery::{
-            DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecipientState, RecordedEvent, Skip, Status,
-            text_after_code,
-        },
-        message::EmailAddress,
-    },
-    operations::{
-        operator::MessageContent,
-        status::{self, Disclosure, HistoryItem, Recipient},
-    },
-    server::console::{
-        error::PageError,
-        format::{self, Severity, dl_item},
-        headers,
-        layout::{Page, PageReply},
-        parameters::link,
-        request::PageContext,
-        session::Access,
-    },
-    store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity, dl_item},
+    headers,
+    layout::{Page, PageReply},
+    parameters::link,
+    request::PageContext,
+    session::Access,
 };
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {

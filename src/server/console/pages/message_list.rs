@@ -3,6 +3,14 @@
 use std::{collections::HashMap, time::Duration};
 
 use maud::{Markup, html};
+use postrider_email::{
+    delivery::{DeliveryEventKind, RecipientState, Status},
+    message::{MessageId, address_key},
+};
+use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
+use postrider_operations::{operator::way::way, status};
+use postrider_primitives::letter_case::fold;
+use postrider_store::{ListQuery, MessageStatus, PageCursor, SearchText, Summary};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
@@ -11,17 +19,7 @@ use super::{
     message::{answer, delivery_event},
     message_state::MessageState,
 };
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, RecipientState, Status},
-        message::{MessageId, address_key},
-    },
-    monitoring::wording::{self, SEARCHED_FIELDS},
-    operations::{operator::way::way, status},
-    primitives::letter_case::fold,
-    server::console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
-    store::{ListQuery, MessageStatus, PageCursor, SearchText, Summary},
-};
+use crate::console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access};
 
 /// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
 /// last query.

@@ -1,13 +1,11 @@
 //! The state that a badge shows for a message, or for one of its recipients.
 
 use maud::Markup;
+use postrider_email::delivery::{DeliveryEventKind, RecipientState, Status};
+use postrider_operations::status::{self, Recipient};
+use postrider_store::MessageStatus;
 
-use crate::{
-    email::delivery::{DeliveryEventKind, RecipientState, Status},
-    operations::status::{self, Recipient},
-    server::console::format::{self, Severity},
-    store::MessageStatus,
-};
+use crate::console::format::{self, Severity};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MessageState {

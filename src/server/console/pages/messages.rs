@@ -2,24 +2,22 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::message::{EmailAddress, MessageId};
+use postrider_operations::operator;
+use postrider_store::{DeliveryFilter, ListQuery, SearchText};
 
 use super::{
     address, bulk_resend, filter,
     message_list::{MessageList, Rows},
     refused,
 };
-use crate::{
-    email::message::{EmailAddress, MessageId},
-    operations::operator,
-    server::console::{
-        error::PageError,
-        forms::Fields,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::{DeliveryFilter, ListQuery, SearchText},
+use crate::console::{
+    error::PageError,
+    forms::Fields,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 /// The tabs above the list: the text of each, and its values for the parameters `status` and `delivery`. Other states

@@ -2,20 +2,18 @@
 //! the delivery events of the last 7 days, the number of messages in each status, and the busiest clients.
 
 use maud::{Markup, html};
+use postrider_email::delivery::Status;
+use postrider_monitoring::wording;
+use postrider_store::{Backlog, RunningVersion, Statistics};
 
 use super::{clients::ClientsView, deliveries, lanes, period, problems, setup};
-use crate::{
-    email::delivery::Status,
-    monitoring::wording,
-    server::console::{
-        charts,
-        error::PageError,
-        format::{self, Severity},
-        layout::{Page, PageReply},
-        parameters::link,
-        request::PageContext,
-    },
-    store::{Backlog, RunningVersion, Statistics},
+use crate::console::{
+    charts,
+    error::PageError,
+    format::{self, Severity},
+    layout::{Page, PageReply},
+    parameters::link,
+    request::PageContext,
 };
 
 /// The statuses whose tile is shown even if their count is zero.

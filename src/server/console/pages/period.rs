@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::server::console::{error::PageError, parameters::link, request::PageContext};
+use crate::console::{error::PageError, parameters::link, request::PageContext};
 
 /// A period: its value of the parameter `hours`, the number of hours, and its name.
 pub(crate) type Period = (&'static str, u32, &'static str);

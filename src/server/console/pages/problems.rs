@@ -1,22 +1,20 @@
 //! Shows on the overview whether email is going out, and a card for each incident, with buttons for the next steps.
 
 use maud::{Markup, html};
+use postrider_email::delivery::Status;
+use postrider_health::ProviderMode;
+use postrider_monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation};
+use postrider_operations::operator::{ProviderLabel, ProviderView, Queue};
+use postrider_store::{AuditAction, ERASED_ADDRESS};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{bulk_resend, filter, lanes, provider_mode};
-use crate::{
-    email::delivery::Status,
-    monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation},
-    operations::operator::{ProviderLabel, ProviderView, Queue},
-    provider::health::ProviderMode,
-    server::console::{
-        format::{self, Severity},
-        forms,
-        parameters::{Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::{AuditAction, ERASED_ADDRESS},
+use crate::console::{
+    format::{self, Severity},
+    forms,
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 /// How many incidents of one kind are shown. The rest are counted.

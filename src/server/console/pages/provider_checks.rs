@@ -2,19 +2,17 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::delivery::StepResult;
+use postrider_operations::operator::ProviderTest;
+use postrider_store::FailedAttempt;
 
-use crate::{
-    email::delivery::StepResult,
-    operations::operator::ProviderTest,
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms::{self, Fields},
-        layout::{Page, PageReply},
-        parameters::{InvalidField, Parameters},
-        request::PageContext,
-    },
-    store::FailedAttempt,
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    parameters::{InvalidField, Parameters},
+    request::PageContext,
 };
 
 pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {

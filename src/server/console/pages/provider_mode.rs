@@ -2,19 +2,17 @@
 //! that it has deferred or may have accepted.
 
 use maud::{Markup, html};
+use postrider_health::ProviderMode;
+use postrider_operations::operator::{ProviderLabel, ProviderView};
 
-use crate::{
-    operations::operator::{ProviderLabel, ProviderView},
-    provider::health::ProviderMode,
-    server::console::{
-        error::PageError,
-        format::Severity,
-        forms,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
+use crate::console::{
+    error::PageError,
+    format::Severity,
+    forms,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 /// Turns on a provider that is not, and tests any other.

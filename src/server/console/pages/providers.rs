@@ -1,24 +1,22 @@
 //! The Providers page. It shows each provider's state, limits and calls.
 
 use maud::{Markup, html};
+use postrider_config::{self as config, WhenBusy};
+use postrider_health::{DailyUsage, Demotion};
+use postrider_monitoring::problem::Problem;
+use postrider_operations::operator::ProviderView;
+use postrider_store::{FailedAttempt, Statistics};
 use time::OffsetDateTime;
 
 use super::{period, problems, provider_checks, provider_mode};
-use crate::{
-    config::{self, WhenBusy},
-    monitoring::problem::Problem,
-    operations::operator::ProviderView,
-    provider::health::{DailyUsage, Demotion},
-    server::console::{
-        charts,
-        error::PageError,
-        format::{self, Severity, dl_item},
-        layout::{Page, PageReply},
-        parameters::link,
-        request::PageContext,
-        session::Access,
-    },
-    store::{FailedAttempt, Statistics},
+use crate::console::{
+    charts,
+    error::PageError,
+    format::{self, Severity, dl_item},
+    layout::{Page, PageReply},
+    parameters::link,
+    request::PageContext,
+    session::Access,
 };
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {

@@ -2,20 +2,18 @@
 //! them as seen.
 
 use maud::{Markup, html};
+use postrider_operations::operator::input;
+use postrider_store::{ListQuery, RefusedEmail};
 use uuid::Uuid;
 
 use super::{PAGE_SIZE, filter};
-use crate::{
-    operations::operator::input,
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms,
-        layout::{Page, PageReply},
-        parameters::Parameters,
-        request::PageContext,
-    },
-    store::{ListQuery, RefusedEmail},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::Parameters,
+    request::PageContext,
 };
 
 /// How many refusals are shown above the messages of a search.

@@ -4,27 +4,25 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::{
+    delivery::{DeliveryEventKind, ProviderName, RecipientState, Status, SuppressionEntry, text_after_code},
+    message::{EmailAddress, MessageId},
+};
+use postrider_operations::{
+    operator::{self, ResendPlan, ResendRefusal, ResendRequest, ResendResult, input},
+    status::{self, Recipient},
+};
+use postrider_store::MessageStatus;
 
 use super::content;
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, ProviderName, RecipientState, Status, SuppressionEntry, text_after_code},
-        message::{EmailAddress, MessageId},
-    },
-    operations::{
-        operator::{self, ResendPlan, ResendRefusal, ResendRequest, ResendResult, input},
-        status::{self, Recipient},
-    },
-    server::console::{
-        error::PageError,
-        format::{self, Severity, dl_item},
-        forms::{self, Fields},
-        layout::{Page, PageReply},
-        parameters::{InvalidField, Parameters, link},
-        request::PageContext,
-        session::{Access, random_token},
-    },
-    store::MessageStatus,
+use crate::console::{
+    error::PageError,
+    format::{self, Severity, dl_item},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    parameters::{InvalidField, Parameters, link},
+    request::PageContext,
+    session::{Access, random_token},
 };
 
 /// The value of `recipient` for all recipients.

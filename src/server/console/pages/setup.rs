@@ -1,12 +1,10 @@
 //! The steps of a new installation: their list on the overview, and the page with the settings that they need.
 
 use maud::{Markup, html};
+use postrider_health::ChainCondition;
+use postrider_operations::operator::{ProviderSummary, ProviderView};
 
-use crate::{
-    operations::operator::{ProviderSummary, ProviderView},
-    provider::health::ChainCondition,
-    server::console::{layout::Page, parameters::link, request::PageContext, session::Access},
-};
+use crate::console::{layout::Page, parameters::link, request::PageContext, session::Access};
 
 /// The steps that need settings: the anchor, the heading, an explanation and an example.
 const SETTINGS: [(&str, &str, &str, &str); 3] = [

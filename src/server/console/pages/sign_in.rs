@@ -3,7 +3,7 @@
 use http::{Method, StatusCode};
 use maud::html;
 
-use crate::server::console::{
+use crate::console::{
     Console,
     error::PageError,
     format::Severity,

@@ -3,24 +3,22 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::{delivery::Status, message::MessageId};
+use postrider_operations::{
+    operator::{self, BulkRequest, Selection, SuppressedOnRetry},
+    status::{self, Recipient},
+};
+use postrider_store::MessageStatus;
 
 use super::{content, suppressions};
-use crate::{
-    email::{delivery::Status, message::MessageId},
-    operations::{
-        operator::{self, BulkRequest, Selection, SuppressedOnRetry},
-        status::{self, Recipient},
-    },
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms,
-        layout::{Page, PageReply},
-        parameters::{Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::MessageStatus,
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 const PAGE: &str = "remove-and-retry";

@@ -2,24 +2,22 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::{
+    delivery::{ProviderName, SuppressionEntry, SuppressionReason, text_after_code},
+    message::ClientId,
+};
+use postrider_operations::operator::{AddressRemoval, ListPage, RemovedAddress, input};
+use postrider_store::SuppressionFilter;
 
 use super::address_link;
-use crate::{
-    email::{
-        delivery::{ProviderName, SuppressionEntry, SuppressionReason, text_after_code},
-        message::ClientId,
-    },
-    operations::operator::{AddressRemoval, ListPage, RemovedAddress, input},
-    server::console::{
-        error::PageError,
-        format::{self, Severity, dl_item},
-        forms::{self, Fields},
-        layout::{Page, PageReply},
-        parameters::{InvalidField, Parameters, link, safe_return_url},
-        request::PageContext,
-        session::Access,
-    },
-    store::SuppressionFilter,
+use crate::console::{
+    error::PageError,
+    format::{self, Severity, dl_item},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    parameters::{InvalidField, Parameters, link, safe_return_url},
+    request::PageContext,
+    session::Access,
 };
 
 const LABELS: [(&str, &str); 5] =

@@ -2,21 +2,19 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use postrider_email::message::ClientId;
+use postrider_operations::operator::input;
+use postrider_store::{EventId, FailedWebhook, FailedWebhookCount};
 
 use super::PAGE_SIZE;
-use crate::{
-    email::message::ClientId,
-    operations::operator::input,
-    server::console::{
-        error::PageError,
-        format::{self, Severity},
-        forms::{self, Fields},
-        layout::{Page, PageReply},
-        parameters::{InvalidField, Parameters, link},
-        request::PageContext,
-        session::Access,
-    },
-    store::{EventId, FailedWebhook, FailedWebhookCount},
+use crate::console::{
+    error::PageError,
+    format::{self, Severity},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    parameters::{InvalidField, Parameters, link},
+    request::PageContext,
+    session::Access,
 };
 
 const TITLE: &str = "Failed webhooks";

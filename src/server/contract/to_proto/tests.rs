@@ -2,15 +2,17 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use postrider_email::{
+    delivery::{HealthCause, SkipEnd, Verdict},
+    message::{ClientId, EmailAddress, MessageId, RecipientIndex},
+};
 use time::macros::datetime;
 
 use super::*;
-use crate::email::delivery::{HealthCause, SkipEnd, Verdict};
-use crate::email::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 
 const ACCEPTED: OffsetDateTime = datetime!(2026-12-01 12:00:00.25 UTC);
 
-pub(crate) fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
+fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
     let recipients = ["ada@example.com", "bob@example.com"];
     MessageStatus {
         delivery_events: Vec::new(),
@@ -34,7 +36,7 @@ pub(crate) fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatu
         document_type: Some("INVOICE".into()),
         recipients: recipients.map(|address| EmailAddress::parse(address).expect("an address")).to_vec(),
         tags: Vec::new(),
-        metadata: crate::store::Metadata::default(),
+        metadata: postrider_store::Metadata::default(),
         copy_of: None,
         copies: Vec::new(),
         events,

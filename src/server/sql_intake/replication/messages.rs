@@ -28,7 +28,7 @@ const TEMPORARY_ERRORS: [&str; 6] = ["08", "40", "53", "55", "57", "58030"];
 
 /// A decoded event of the replication stream.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::server::sql_intake) enum LogEvent {
+pub(in crate::sql_intake) enum LogEvent {
     Begin,
     /// The content of a transactional message with our prefix.
     Message(Bytes),
@@ -175,10 +175,10 @@ fn decode_pgoutput(mut body: Bytes) -> Result<LogEvent, TryGetError> {
 
 #[cfg(test)]
 mod tests {
+    use postrider_test_base::generated;
     use proptest::{collection::vec, prelude::*, sample::Index};
 
     use super::*;
-    use crate::generated;
 
     fn frame(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
         let body = parts.concat();

@@ -6,16 +6,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_email::message::{MessageId, RecipientIndex};
 use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
-    email::message::{MessageId, RecipientIndex},
-    store::{
-        StoreError,
-        day::{Day, ids_since},
-        error::{interval, unreadable},
-    },
+    StoreError,
+    day::{Day, ids_since},
+    error::{interval, unreadable},
 };
 
 /// How far one statement advances the cursor, in positions. An event's position is its sequence number.
@@ -31,7 +29,7 @@ const COPY_LIMIT_PERIOD: Duration = Duration::from_mins(10);
 const ABANDONED_AFTER: Duration = Duration::from_mins(10);
 
 /// The clients whose blocked emails are sent again.
-pub(crate) struct ResendingClients<'a> {
+pub struct ResendingClients<'a> {
     /// If true, all clients except `exceptions` are included. If false, only `exceptions` are.
     pub resends_by_default: bool,
     pub exceptions: Vec<&'a str>,
@@ -39,7 +37,7 @@ pub(crate) struct ResendingClients<'a> {
 
 /// The recipients that wait for a copy.
 #[derive(Default)]
-pub(crate) struct BlockedRecipients {
+pub struct BlockedRecipients {
     pub messages: BTreeMap<MessageId, BlockedMessage>,
     /// For each recipient domain, the number of recent copies sent since a copy was last refused. A copy counts as
     /// refused if it bounced or was deferred through the provider's fault. A run may send more copies to a domain the
@@ -49,18 +47,18 @@ pub(crate) struct BlockedRecipients {
 
 /// A message with recipients that wait for a copy. Domains are in lower case.
 #[derive(Default)]
-pub(crate) struct BlockedMessage {
+pub struct BlockedMessage {
     pub sender_domain: String,
     /// The waiting recipients, each with its domain.
     pub recipients: Vec<(RecipientIndex, String)>,
 }
 
 impl ResendingClients<'_> {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         !self.resends_by_default && self.exceptions.is_empty()
     }
 
-    pub(crate) fn contains(&self, client: &str) -> bool {
+    pub fn contains(&self, client: &str) -> bool {
         self.exceptions.contains(&client) != self.resends_by_default
     }
 }
@@ -68,7 +66,7 @@ impl ResendingClients<'_> {
 impl EventLog {
     /// Claims the job's next run, which is due once per `period`. If this process got it, returns when the run after it
     /// is due. The very first run starts after the newest event. Runs one SQL statement.
-    pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<Option<OffsetDateTime>, StoreError> {
+    pub async fn claim_resend_run(&self, period: Duration) -> Result<Option<OffsetDateTime>, StoreError> {
         let statement = || {
             query_with_newest_position!(
                 "
@@ -89,7 +87,7 @@ impl EventLog {
 
     /// Moves the job's next run to another time. Returns `false`, and changes nothing, if another process has claimed a
     /// run since it was due at `from`. Runs one SQL statement.
-    pub(crate) async fn move_resend_run(&self, from: OffsetDateTime, to: OffsetDateTime) -> Result<bool, StoreError> {
+    pub async fn move_resend_run(&self, from: OffsetDateTime, to: OffsetDateTime) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!("update resend_cursor set due_at = $2 where due_at in ($1, $2)", from, to)
                 .execute(&self.database.slow_query_pool)
@@ -99,10 +97,10 @@ impl EventLog {
 
     /// Adds the recipients of the bounces that have arrived since the last call. Runs one SQL statement for each batch
     /// of events.
-    pub(crate) async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
+    pub async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!(
-                "src/store/events/blocked/add.sql",
+                "events/blocked/add.sql",
                 clients.resends_by_default,
                 &clients.exceptions as _,
                 EVENT_BATCH_SIZE,
@@ -115,7 +113,7 @@ impl EventLog {
     }
 
     /// The recipients that have waited longest at each domain. Runs two SQL statements, or one if none waits.
-    pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
+    pub async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
         let mut blocked = BlockedRecipients::default();
         let oldest = || {
             sqlx::query_scalar!("select message_id from blocked_recipient where copy_id is null order by 1 limit 1")
@@ -126,7 +124,7 @@ impl EventLog {
         };
         let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.database.clock.now());
         let statement = || {
-            sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS, min_id, max_id)
+            sqlx::query_file!("events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS, min_id, max_id)
                 .fetch_all(&self.database.slow_query_pool)
         };
         for row in self.database.slow_query_pool.with_retries("resend_blocked", statement).await? {
@@ -141,7 +139,7 @@ impl EventLog {
 
     /// Takes these recipients of the first message off the queue. `copy` is the copy that they got, or `None` if they
     /// get none. Runs one SQL statement.
-    pub(crate) async fn dequeue_blocked(
+    pub async fn dequeue_blocked(
         &self,
         first: MessageId,
         recipients: &[RecipientIndex],
@@ -175,7 +173,7 @@ impl EventLog {
 
     /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
     /// copies for earlier bounces. Runs one SQL statement.
-    pub(crate) async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
+    pub async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "

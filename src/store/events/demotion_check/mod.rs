@@ -7,24 +7,22 @@ mod state;
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
+use postrider_health::demotion::{
+    Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
+    MAX_EVIDENCE_AGE, MAX_REPORTS, ReportedEvent, SentEmail, decide, domain_of, mailbox_of,
+};
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::{rfc3339, sha256};
 use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
-    email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
-    monitoring::telemetry::log,
-    primitives::{rfc3339, sha256},
-    provider::health::demotion::{
-        Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
-        MAX_EVIDENCE_AGE, MAX_REPORTS, ReportedEvent, SentEmail, decide, domain_of, mailbox_of,
-    },
-    store::{
-        ERASED_ADDRESS, StoreError,
-        cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
-        database::{BY_INDEX, Tx},
-        day::{Day, ids_sent_since, ids_since},
-        error::interval,
-    },
+    ERASED_ADDRESS, StoreError,
+    cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
+    database::{BY_INDEX, Tx},
+    day::{Day, ids_sent_since, ids_since},
+    error::interval,
 };
 use state::{read_history, read_state, write_state};
 
@@ -56,7 +54,7 @@ impl EventLog {
     }
 
     /// The delivery history of each provider that this job examines. Runs one SQL statement.
-    pub(crate) async fn delivery_histories(&self) -> Result<BTreeMap<String, DeliveryHistory>, StoreError> {
+    pub async fn delivery_histories(&self) -> Result<BTreeMap<String, DeliveryHistory>, StoreError> {
         let pool = &self.database.general_pool;
         pool.with_retries("demotion", || read_histories(pool, "")).await
     }
@@ -203,7 +201,7 @@ impl DemotionCheck {
 
     async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<ReportedEvent>> {
         let oldest = sqlx::query_file_scalar!(
-            "src/store/events/demotion_check/oldest_reported.sql",
+            "events/demotion_check/oldest_reported.sql",
             self.provider,
             after,
             last,
@@ -212,7 +210,7 @@ impl DemotionCheck {
         let Some(oldest) = oldest.fetch_optional(&mut *tx).await? else { return Ok(Vec::new()) };
         let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.events.database.clock.now());
         let statement = sqlx::query_file!(
-            "src/store/events/demotion_check/reports.sql",
+            "events/demotion_check/reports.sql",
             self.provider,
             after,
             last,
@@ -251,7 +249,7 @@ impl DemotionCheck {
         let (min_id, max_id) = ids_sent_since(now - MAX_EVIDENCE_AGE, now);
         let min_id = trial_ids.iter().copied().fold(min_id, Ord::min);
         let statement = sqlx::query_file!(
-            "src/store/events/demotion_check/emails.sql",
+            "events/demotion_check/emails.sql",
             self.provider,
             now - MAX_EVIDENCE_AGE,
             sample_until,

@@ -3,17 +3,15 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_email::delivery::EventCause;
+use postrider_health::demotion::{
+    AddressResult, DecisionState, DeliveryHistory, DemotionScope, DomainRecord, RecentlyEndedDemotion, ResultWindow,
+    Share, UnreportedEmails,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{
-    email::delivery::EventCause,
-    provider::health::demotion::{
-        AddressResult, DecisionState, DeliveryHistory, DemotionScope, DomainRecord, RecentlyEndedDemotion,
-        ResultWindow, Share, UnreportedEmails,
-    },
-    store::cluster::demotions::{StoredEmail, StoredTime},
-};
+use crate::cluster::demotions::{StoredEmail, StoredTime};
 
 /// Parses the stored state. Unreadable JSON gives an empty state, which later events rebuild.
 pub(super) fn read_state(json: &Value) -> DecisionState {
@@ -198,10 +196,10 @@ impl StoredEnd {
 
 #[cfg(test)]
 mod tests {
+    use postrider_health::demotion::EmailFacts;
     use time::{OffsetDateTime, macros::datetime};
 
     use super::*;
-    use crate::provider::health::demotion::EmailFacts;
 
     fn at(microseconds: u64) -> OffsetDateTime {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_micros(microseconds)

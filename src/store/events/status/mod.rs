@@ -14,11 +14,10 @@ mod recipients;
 
 use std::{collections::HashSet, time::Duration};
 
+use postrider_email::{delivery::StatusEventKind, message::ClientId};
+
 use super::EventLog;
-use crate::{
-    email::{delivery::StatusEventKind, message::ClientId},
-    store::{StoreError, database::transaction, error::interval, read_position::ReadPosition},
-};
+use crate::{StoreError, database::transaction, error::interval, read_position::ReadPosition};
 
 /// The maximum number of events that one statement publishes.
 const MAX_BATCH_EVENTS: i64 = 2_000;
@@ -28,11 +27,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 impl EventLog {
     /// Begins or renews a client's subscription to these kinds. Runs one SQL statement.
-    pub(in crate::store) async fn subscribe(
-        &self,
-        client: &ClientId,
-        kinds: &[StatusEventKind],
-    ) -> Result<(), StoreError> {
+    pub(crate) async fn subscribe(&self, client: &ClientId, kinds: &[StatusEventKind]) -> Result<(), StoreError> {
         let kinds: Vec<&str> = kinds.iter().map(|kind| kind.as_str()).collect();
         let statement = || {
             sqlx::query!(
@@ -54,17 +49,17 @@ impl EventLog {
     }
 
     /// From where the staged events are read; `None` if they have to be scanned.
-    pub(in crate::store) fn staged_position(&self) -> Option<ReadPosition> {
+    pub(crate) fn staged_position(&self) -> Option<ReadPosition> {
         self.staged_position.lock().filter(|position| !position.needs_scan())
     }
 
     /// Gives the staged events of all clients their positions, and returns those clients. Runs one SQL statement for
     /// every 2,000 events.
-    pub(in crate::store) async fn publish_status_events(&self) -> Result<HashSet<String>, StoreError> {
+    pub(crate) async fn publish_status_events(&self) -> Result<HashSet<String>, StoreError> {
         let position = self.staged_position().unwrap_or_else(ReadPosition::beginning);
         let statement = || {
             sqlx::query_file!(
-                "src/store/events/status/publish.sql",
+                "events/status/publish.sql",
                 MAX_BATCH_EVENTS,
                 transaction::EVENT_POSITIONS_LOCK,
                 position.since()
@@ -85,7 +80,7 @@ impl EventLog {
     /// Removes the status events that are older than `kept_for`, in batches.
     pub(super) async fn remove_status_events(&self, kept_for: Duration, batch: u32) -> Result<(), StoreError> {
         let statement = || {
-            sqlx::query_file!("src/store/events/status/remove.sql", interval(kept_for), i64::from(batch))
+            sqlx::query_file!("events/status/remove.sql", interval(kept_for), i64::from(batch))
                 .execute(&self.database.slow_query_pool)
         };
         while self.database.slow_query_pool.with_retries("remove", statement).await?.rows_affected() > 0 {}

@@ -3,16 +3,14 @@
 
 use std::collections::HashMap;
 
+use postrider_email::delivery::{RecipientResult, RecordedVerdict, Status, recipient_results};
+use postrider_monitoring::telemetry::log;
 use uuid::Uuid;
 
 use crate::{
-    email::delivery::{RecipientResult, RecordedVerdict, Status, recipient_results},
-    monitoring::telemetry::log,
-    store::{
-        ClientEvent, EventBody, EventLog, StoreError,
-        day::id_range,
-        outbox::{VerdictColumns, read_provider},
-    },
+    ClientEvent, EventBody, EventLog, StoreError,
+    day::id_range,
+    outbox::{VerdictColumns, read_provider},
 };
 
 /// One attempt in the history of a status event's message.
@@ -34,7 +32,7 @@ struct AttemptRow {
 
 impl EventLog {
     /// Fills in the recipients of the status events among `events`. Runs one SQL statement if there are any.
-    pub(in crate::store) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
+    pub(crate) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
         let status_events = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
         let (ids, ordinals): (Vec<Uuid>, Vec<i64>) =
             status_events.map(|event| (event.id.message_id, event.id.fingerprint)).unzip();
@@ -43,7 +41,7 @@ impl EventLog {
         }
         let (min_id, max_id) = id_range(&ids);
         let statement = || {
-            sqlx::query_file_as!(AttemptRow, "src/store/events/status/recipients.sql", &ids, &ordinals, min_id, max_id)
+            sqlx::query_file_as!(AttemptRow, "events/status/recipients.sql", &ids, &ordinals, min_id, max_id)
                 .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("event_recipients", statement).await?;

@@ -7,21 +7,19 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config::Settings;
+use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
+use postrider_health::{
+    demotion::{DeliveryHistory, domain_of},
+    undelivered::{REMEMBERED_FOR, UndeliveredAddresses, UndeliveredEmail},
+};
 use time::OffsetDateTime;
 
 use super::EventLog;
 use crate::{
-    config::Settings,
-    email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
-    provider::health::{
-        demotion::{DeliveryHistory, domain_of},
-        undelivered::{REMEMBERED_FOR, UndeliveredAddresses, UndeliveredEmail},
-    },
-    store::{
-        ERASED_ADDRESS, StoreError,
-        database::BY_INDEX,
-        day::{id_range, ids_sent_since},
-    },
+    ERASED_ADDRESS, StoreError,
+    database::BY_INDEX,
+    day::{id_range, ids_sent_since},
 };
 
 /// How many events a run reads, and how many sent messages. If there are more, it reads the newest.
@@ -75,7 +73,7 @@ impl UndeliveredReader {
         let (min_id, max_id) = ids_sent_since(now - REMEMBERED_FOR, now);
         let mut tx = self.events.database.general_pool.begin(BY_INDEX).await?;
         let statement = sqlx::query_file!(
-            "src/store/events/undelivered/reports.sql",
+            "events/undelivered/reports.sql",
             self.position,
             MAX_ROWS,
             ERASED_ADDRESS,
@@ -117,7 +115,7 @@ impl UndeliveredReader {
         let (min_id, max_id) = ids_sent_since(since, self.events.database.clock.now());
         let mut tx = self.events.database.general_pool.begin(BY_INDEX).await?;
         let statement = sqlx::query_file!(
-            "src/store/events/undelivered/silent.sql",
+            "events/undelivered/silent.sql",
             &watched,
             since,
             until,

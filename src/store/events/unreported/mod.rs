@@ -6,11 +6,10 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::telemetry::UnreportedMessages;
+
 use super::EventLog;
-use crate::{
-    monitoring::telemetry::UnreportedMessages,
-    store::{StoreError, database::BY_INDEX, day::ids_sent_since, error::interval},
-};
+use crate::{StoreError, database::BY_INDEX, day::ids_sent_since, error::interval};
 
 /// How long a message still counts as unreported after `ReportCheck::timeout` has passed.
 const COUNTED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
@@ -79,7 +78,7 @@ impl ReportCheck {
         // `remove.sql` must run before `add.sql`. Then `add.sql` sees every event that the cursor over delivery events
         // has passed, and does not add the message of such an event.
         let remove = sqlx::query_file_scalar!(
-            "src/store/events/unreported/remove.sql",
+            "events/unreported/remove.sql",
             provider,
             check.event_position,
             check.messages,
@@ -91,7 +90,7 @@ impl ReportCheck {
         let more_to_remove = remove.fetch_one(&mut tx).await?;
         let (min_id, max_id) = ids_sent_since(check.sent_until, now);
         let add = sqlx::query_file_scalar!(
-            "src/store/events/unreported/add.sql",
+            "events/unreported/add.sql",
             provider,
             check.sent_until,
             timeout,

@@ -3,18 +3,16 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use postrider_email::message::{
+    Attachment, BlanketMark, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, Origin, Original,
+    Requirement,
+};
+use postrider_proto::stored;
 use prost::{Message as _, encode_length_delimiter, length_delimiter_len};
 use time::OffsetDateTime;
 
 use super::{ContentKind, NEWEST_VERSION};
-use crate::{
-    email::message::{
-        Attachment, BlanketMark, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, Origin, Original,
-        Requirement,
-    },
-    proto::stored,
-    store::{StoreError, error::unreadable},
-};
+use crate::{StoreError, error::unreadable};
 
 /// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of
 /// strings.
@@ -29,9 +27,9 @@ const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
 const MAX_HEAD_FILENAMES: usize = 50;
 
 /// Encoded content that is neither compressed nor uploaded.
-pub(crate) struct PlainContent {
-    pub(in crate::store::outbox) kind: ContentKind,
-    pub(crate) bytes: Vec<u8>,
+pub struct PlainContent {
+    pub(in crate::outbox) kind: ContentKind,
+    pub bytes: Vec<u8>,
     /// The position of the head in `bytes`. The body follows it.
     pub(super) head: Range<usize>,
 }
@@ -42,7 +40,7 @@ impl PlainContent {
     }
 }
 
-pub(crate) fn encode_message(message: &Message) -> PlainContent {
+pub fn encode_message(message: &Message) -> PlainContent {
     let flags = stored::Content {
         ignores_suppression: message.ignores_suppression,
         sensitive: message.sensitive,
@@ -85,7 +83,7 @@ pub(super) fn into_blanket_mark(mark: stored::BlanketMark) -> Option<BlanketMark
 
 /// Strips the body from a sensitive email, and returns the format version and the content. The content is not packed,
 /// so that older releases can also search and erase it. Unreadable content is removed completely.
-pub(in crate::store::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
+pub(in crate::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
     let Some(plain) = encode_without_body(version, content) else { return (version, Vec::new()) };
     (plain.kind.plain_version(), plain.bytes)
 }
@@ -180,7 +178,7 @@ pub(super) fn with_head_length(head_bytes: usize, body_bytes: usize) -> Vec<u8> 
     bytes
 }
 
-pub(in crate::store::outbox) fn parse(bytes: Bytes) -> Result<stored::Content, StoreError> {
+pub(in crate::outbox) fn parse(bytes: Bytes) -> Result<stored::Content, StoreError> {
     stored::Content::decode(bytes).map_err(unreadable)
 }
 

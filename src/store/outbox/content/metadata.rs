@@ -3,10 +3,11 @@
 
 use std::{collections::BTreeMap, fmt};
 
+use postrider_email::message::Message;
+use postrider_proto::stored;
 use prost::Message as _;
 
 use super::{packing::add_body, parse};
-use crate::{email::message::Message, proto::stored};
 
 /// The largest body that the SQL function `stored_metadata` returns, once it is decompressed.
 const MAX_BODY_BYTES: usize = 256 * 1024;
@@ -16,21 +17,21 @@ const MAX_BODY_BYTES: usize = 256 * 1024;
 pub struct Metadata(pub BTreeMap<String, String>);
 
 impl Metadata {
-    pub(crate) fn of(message: &Message) -> Self {
+    pub fn of(message: &Message) -> Self {
         if message.sensitive { Self::default() } else { Self(message.email.metadata.clone()) }
     }
 
-    pub(in crate::store) fn size_bytes(&self) -> usize {
+    pub(crate) fn size_bytes(&self) -> usize {
         self.0.iter().map(|(key, value)| key.len() + value.len()).sum()
     }
 
-    pub(in crate::store) fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         stored::Content { metadata: self.0.into_iter().collect(), ..Default::default() }.encode_to_vec()
     }
 
     /// Reads the column, or the result of the SQL function `stored_metadata`. Unreadable bytes give no entries, so that
     /// they hold back no status and no event.
-    pub(in crate::store) fn decode(bytes: Vec<u8>) -> Self {
+    pub(crate) fn decode(bytes: Vec<u8>) -> Self {
         let Ok(mut content) = parse(bytes.into()) else { return Self::default() };
         // For a row of an older version, the bytes are the whole content.
         if content.sensitive {

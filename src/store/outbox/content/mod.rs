@@ -16,33 +16,31 @@ use futures_util::{
     FutureExt as _,
     future::{BoxFuture, join_all},
 };
+use postrider_email::{
+    delivery::SuppressedRecipients,
+    message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
+};
+use postrider_proto::stored;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
-    email::{
-        delivery::SuppressedRecipients,
-        message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
-    },
-    proto::stored,
-    store::{
-        StoreError,
-        content_store::{Location, PartRead, RequestErrorKind},
-        day::{Day, id_range},
-        error::{read_priority, unreadable},
-        read_suppressed,
-    },
+    StoreError,
+    content_store::{Location, PartRead, RequestErrorKind},
+    day::{Day, id_range},
+    error::{read_priority, unreadable},
+    read_suppressed,
 };
-pub(crate) use encoding::encode_message;
+pub use encoding::encode_message;
 pub(super) use encoding::{parse, remove_body};
 pub use metadata::Metadata;
 pub(super) use packing::{Packing, into_location};
-pub(crate) use packing::{RowContent, max_wait_for_memory, with_call_timeout};
+pub use packing::{RowContent, max_wait_for_memory, with_call_timeout};
 
 /// The newest content version that this build can read. Fields may be added within a version. A row gets a later
 /// version only if an older reader would send something other than what was accepted.
-pub(in crate::store) const NEWEST_VERSION: i16 = ContentKind::Mime.packed_version();
+pub(crate) const NEWEST_VERSION: i16 = ContentKind::Mime.packed_version();
 
 /// The maximum size of an encoded mailbox in bytes: a 254-byte address, a 256-character name, and their protobuf tags.
 pub(super) const MAX_MAILBOX_BYTES: i32 = 1_500;
@@ -94,10 +92,10 @@ struct ContentRow {
 
 /// A message with its recipients that are on the suppression list. They are `None` if [`read_suppressed`] cannot tell,
 /// and the caller must look them up.
-type MessageToSend = (Message, Option<SuppressedRecipients>);
+pub type MessageToSend = (Message, Option<SuppressedRecipients>);
 
 /// A future that finishes a read: it fetches and unpacks the body of one message, without using the database.
-pub(crate) type MessageRead = BoxFuture<'static, Result<MessageToSend, StoreError>>;
+pub type MessageRead = BoxFuture<'static, Result<MessageToSend, StoreError>>;
 
 /// Who a message is read for, which determines whether its body is loaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,7 +122,7 @@ enum Body {
 
 impl Outbox {
     /// Reads messages, with a result for each id: one that cannot be read does not affect the others. A sensitive email
-    /// is returned [without its body](crate::email::message::Email::without_body).
+    /// is returned [without its body](postrider_email::message::Email::without_body).
     pub async fn contents(
         &self,
         ids: &[MessageId],
@@ -137,14 +135,14 @@ impl Outbox {
 
     /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. Runs one SQL
     /// statement.
-    pub(crate) async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
+    pub async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
         let read = join_all(self.read_contents(&[id], Reader::HeadOnly).await?).await;
         Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
     }
 
     /// Reads whole messages in the order of `ids`, and looks up their recipients in the suppression list. Runs one SQL
     /// statement. Each message has its own future, so a slow read from the content store does not delay the others.
-    pub(crate) async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
+    pub async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
         self.read_contents(ids, Reader::Provider).await
     }
 

@@ -13,6 +13,10 @@ use std::{
 };
 
 use bytes::Bytes;
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::blocking;
+use postrider_proto::stored;
 use prost::Message as _;
 use time::Date;
 use tokio::time::Instant;
@@ -24,16 +28,10 @@ use super::{
     encoding::{PlainContent, with_head_length},
 };
 use crate::{
-    email::message::MessageId,
-    monitoring::telemetry::log,
-    primitives::blocking,
-    proto::stored,
-    store::{
-        Outbox, StoreError,
-        content_store::{ContentStore, Location, RequestError, SealedPart},
-        day::Day,
-        error::unreadable,
-    },
+    Outbox, StoreError,
+    content_store::{ContentStore, Location, RequestError, SealedPart},
+    day::Day,
+    error::unreadable,
 };
 
 const ZSTD_LEVEL: i32 = 1;
@@ -66,13 +64,13 @@ tokio::task_local! {
 
 /// Runs a client's call, and tells the uploads within it that the call times out after `limit`. An upload to a slow
 /// content store then gives up early enough to leave time for the response. This does not enforce the timeout.
-pub(crate) fn with_call_timeout<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
+pub fn with_call_timeout<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
     CALL_DEADLINE.scope(Instant::now() + limit, call)
 }
 
 /// How long the call that this task serves may wait for memory. It is at most half of the time that is left, so that the
 /// caller learns that nothing was stored, instead of passing its deadline.
-pub(crate) fn max_wait_for_memory() -> Duration {
+pub fn max_wait_for_memory() -> Duration {
     const MAX_WAIT: Duration = Duration::from_secs(10);
     let time_left = CALL_DEADLINE.try_with(|deadline| deadline.saturating_duration_since(Instant::now()));
     time_left.map_or(MAX_WAIT, |time_left| MAX_WAIT.min(time_left / 2))
@@ -80,7 +78,7 @@ pub(crate) fn max_wait_for_memory() -> Duration {
 
 /// How an outbox stores content. Clones share `common_version`.
 #[derive(Clone, Default)]
-pub(in crate::store::outbox) struct Packing {
+pub(in crate::outbox) struct Packing {
     is_compression_off: bool,
     /// The highest content version that every running process reads; 0 until this process has learned it from its first
     /// heartbeat.
@@ -89,31 +87,31 @@ pub(in crate::store::outbox) struct Packing {
 }
 
 /// Content as it is written to a row.
-pub(crate) struct RowContent {
-    pub(in crate::store::outbox) version: i16,
-    pub(in crate::store::outbox) bytes: Vec<u8>,
+pub struct RowContent {
+    pub(in crate::outbox) version: i16,
+    pub(in crate::outbox) bytes: Vec<u8>,
     /// The size before it was packed, which says how much memory a send needs.
-    pub(crate) size_bytes: usize,
+    pub size_bytes: usize,
     /// If the body was uploaded, the day whose folder has it. The content store has one folder for each day.
     uploaded_for: Option<Day>,
 }
 
 impl RowContent {
     /// The number of bytes that are written to the database.
-    pub(crate) fn row_bytes(&self) -> usize {
+    pub fn row_bytes(&self) -> usize {
         self.bytes.len()
     }
 
     /// Whether this content can be stored under that id. An uploaded body must be in the folder of the id's day,
     /// because retention looks for it there.
-    pub(crate) fn is_valid_for(&self, id: MessageId) -> bool {
+    pub fn is_valid_for(&self, id: MessageId) -> bool {
         self.uploaded_for.is_none_or(|day| day == Day::from_time(id.time()))
     }
 }
 
 impl Outbox {
     /// Turns the compression of content on or off. Without it nothing is uploaded either.
-    pub(crate) fn with_compression(mut self, is_on: bool) -> Self {
+    pub fn with_compression(mut self, is_on: bool) -> Self {
         self.packing.is_compression_off = !is_on;
         self
     }
@@ -137,7 +135,7 @@ impl Outbox {
 
     /// Returns the name of the outbox's folder in the content store, or `None` if no process has ever used a content
     /// store. Runs one SQL statement.
-    pub(crate) async fn content_folder_id(&self) -> Result<Option<Uuid>, StoreError> {
+    pub async fn content_folder_id(&self) -> Result<Option<Uuid>, StoreError> {
         let statement =
             || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general_pool);
         self.database.general_pool.with_retries("query", statement).await
@@ -168,7 +166,7 @@ impl Outbox {
 
     /// Prepares content for the row of message `id`. Uploads the body if it belongs in the content store. If the upload
     /// fails and the settings allow it, the body stays in the row.
-    pub(crate) async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
+    pub async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
         let Packing { is_compression_off, common_version, store } = &self.packing;
         let size_bytes = plain.bytes.len();
         if *is_compression_off
@@ -270,7 +268,7 @@ fn from_location(Location { object, range, key, .. }: &Location) -> stored::Loca
 }
 
 /// Converts a stored location. `day` is the day of the message's id.
-pub(in crate::store::outbox) fn into_location(location: &stored::Location, day: Day) -> Result<Location, StoreError> {
+pub(in crate::outbox) fn into_location(location: &stored::Location, day: Day) -> Result<Location, StoreError> {
     let stored::Location { object, offset, length, key } = location;
     let end = offset.checked_add(*length).filter(|end| end > offset);
     match (Uuid::from_slice(object), end, key.as_ref().try_into()) {

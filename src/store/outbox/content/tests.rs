@@ -1,9 +1,9 @@
+use postrider_email::message::{
+    Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Origin, Original, Requirement,
+};
 use prost::Message as _;
 
 use super::{encoding::into_email, *};
-use crate::email::message::{
-    Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Origin, Original, Requirement,
-};
 
 fn encode(email: &Email) -> Vec<u8> {
     encoding::encode(email, stored::Content::default()).bytes

@@ -1,11 +1,13 @@
 //! Stores and lists the reasons why individual messages are blocked, and unblocks the messages when a reason is gone.
 
+use postrider_email::{
+    delivery::{BlockReason, DailyDemand, DemotionKey, DemotionWait, ProviderName, named_enum},
+    message::{ClientId, Priority},
+};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::email::delivery::{BlockReason, DailyDemand, DemotionKey, DemotionWait, ProviderName, named_enum};
-use crate::email::message::{ClientId, Priority};
-use crate::store::{LaneId, Outbox, StoreError};
+use crate::{LaneId, Outbox, StoreError};
 
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
 const MAX_REASON_BYTES: usize = 2000;
@@ -60,7 +62,7 @@ named_enum! {
 
 impl ContentFault {
     /// The end of the text "its content could not be read".
-    pub(crate) fn cause_text(self) -> &'static str {
+    pub fn cause_text(self) -> &'static str {
         match self {
             Self::StoreUnavailable => " because the content store is unavailable",
             Self::Missing => " because its body is missing from the content store",
@@ -130,7 +132,7 @@ impl Outbox {
     }
 
     /// Unblocks up to `limit` messages that wait for the content store.
-    pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
+    pub async fn unblock_for_store(&self, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
@@ -177,7 +179,7 @@ r#"
 }
 
 /// Serializes a block reason. Returns `None` if it is too long; its messages then simply wait until they are due.
-pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
+pub(crate) fn write(block_reason: &BlockReason) -> Option<String> {
     let stored = StoredBlockReason {
         chain: block_reason.chain.clone(),
         bound_to: block_reason.bound_to.as_ref().map(|provider| provider.as_str().to_owned()),

@@ -6,6 +6,11 @@
 //! has read. If the process dies in between, nothing has changed. A transaction would keep the rows locked for 10 s if
 //! its connection stopped answering.
 
+use postrider_email::{
+    delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
+    message::{MessageId, TraceContext, UnknownOutcome},
+};
+use postrider_monitoring::telemetry::{self, log};
 use sqlx::types::Json;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -15,18 +20,11 @@ use super::{
     records::{ReclaimRecord, Timestamp},
     waits::{Wait, stored_wait},
 };
-use crate::email::{
-    delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
-    message::{MessageId, TraceContext, UnknownOutcome},
-};
 use crate::{
-    monitoring::telemetry::{self, log},
-    store::{
-        ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox,
-        Remaining, StoreError,
-        day::id_range,
-        error::{interval, unreadable},
-    },
+    ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox, Remaining,
+    StoreError,
+    day::id_range,
+    error::{interval, unreadable},
 };
 
 /// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
@@ -159,7 +157,7 @@ impl Outbox {
         let (tokens, sent_at) = (new_tokens(request.limit), self.database.clock.now());
         let rows = sqlx::query_file_as!(
             ClaimRow,
-            "src/store/outbox/dispatch/claim.sql",
+            "outbox/dispatch/claim.sql",
             &lanes.id,
             &lanes.since,
             &limits,
@@ -216,7 +214,7 @@ impl Outbox {
         let statement = || {
             sqlx::query_file_as!(
                 ReclaimRow,
-                "src/store/outbox/dispatch/reclaim.sql",
+                "outbox/dispatch/reclaim.sql",
                 &lanes.id,
                 &lanes.since,
                 i64::try_from(limit).unwrap_or(i64::MAX),
@@ -257,7 +255,7 @@ impl Outbox {
                 .collect();
             let rows = sqlx::query_file_as!(
                 ClaimRow,
-                "src/store/outbox/dispatch/settle_reclaimed.sql",
+                "outbox/dispatch/settle_reclaimed.sql",
                 &records as _,
                 interval(lease),
                 self.longest_wait.map(interval),

@@ -1,28 +1,26 @@
 //! Converts verdicts and skipped providers to and from their stored form.
 
+use postrider_email::{
+    delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
+    message::RecipientIndex,
+};
+use postrider_primitives::rfc3339;
 use serde::{Deserialize, Serialize};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{
-    email::{
-        delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
-        message::RecipientIndex,
-    },
-    primitives::rfc3339,
-    store::{StoreError, error::unreadable},
-};
+use crate::{StoreError, error::unreadable};
 
 /// The provider name stored for an attempt that called no provider. Earlier versions and the table constraints require
 /// a non-null name.
-pub(in crate::store) const NO_PROVIDER: &str = "";
+pub(crate) const NO_PROVIDER: &str = "";
 
 /// The provider that a stored attempt called, if any.
-pub(in crate::store) fn read_provider(stored: Option<&str>) -> Option<ProviderName> {
+pub(crate) fn read_provider(stored: Option<&str>) -> Option<ProviderName> {
     stored.filter(|name| *name != NO_PROVIDER).map(ProviderName::new)
 }
 
 /// Returns the recipients that were accepted in these attempts.
-pub(in crate::store) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
+pub(crate) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
     attempts
         .iter()
         .flat_map(|attempt| &attempt.outcome.verdicts)
@@ -30,7 +28,7 @@ pub(in crate::store) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterat
         .map(|(recipient, _)| *recipient)
 }
 
-pub(in crate::store) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
+pub(crate) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
     numbers.iter().map(|&number| RecipientIndex(u16::try_from(number).unwrap_or(u16::MAX))).collect()
 }
 
@@ -63,18 +61,18 @@ pub(super) fn stored_verdicts(verdicts: &[(RecipientIndex, Verdict)]) -> Vec<Sto
 }
 
 /// The columns of `event` that hold the verdicts of an attempt.
-pub(in crate::store) struct VerdictColumns<'a> {
-    pub(in crate::store) class: Option<&'a str>,
-    pub(in crate::store) scope: Option<&'a str>,
-    pub(in crate::store) code: Option<&'a str>,
-    pub(in crate::store) detail: Option<&'a str>,
-    pub(in crate::store) offered: Option<&'a [i16]>,
-    pub(in crate::store) verdicts: Option<&'a serde_json::Value>,
+pub(crate) struct VerdictColumns<'a> {
+    pub(crate) class: Option<&'a str>,
+    pub(crate) scope: Option<&'a str>,
+    pub(crate) code: Option<&'a str>,
+    pub(crate) detail: Option<&'a str>,
+    pub(crate) offered: Option<&'a [i16]>,
+    pub(crate) verdicts: Option<&'a serde_json::Value>,
 }
 
 impl VerdictColumns<'_> {
     /// Returns the verdict for each recipient offered to the provider. `recipient_count` is the message's total.
-    pub(in crate::store) fn read(&self, recipient_count: usize) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
+    pub(crate) fn read(&self, recipient_count: usize) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
         if let Some(json) = self.verdicts {
             return verdicts_from_json(json.clone());
         }
@@ -99,11 +97,11 @@ fn verdicts_from_json(json: serde_json::Value) -> Result<Vec<(RecipientIndex, Ve
     Ok(verdicts)
 }
 
-pub(in crate::store) fn parse_class(word: &str) -> Result<OutcomeClass, StoreError> {
+pub(crate) fn parse_class(word: &str) -> Result<OutcomeClass, StoreError> {
     OutcomeClass::parse(word).ok_or_else(|| unreadable(format_args!("unknown class {word}")))
 }
 
-pub(in crate::store) fn parse_scope(word: &str) -> Result<OutcomeScope, StoreError> {
+pub(crate) fn parse_scope(word: &str) -> Result<OutcomeScope, StoreError> {
     OutcomeScope::parse(word).ok_or_else(|| unreadable(format_args!("unknown scope {word}")))
 }
 
@@ -146,7 +144,7 @@ pub(super) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
     Some(stored)
 }
 
-pub(in crate::store) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Skip>, StoreError> {
+pub(crate) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Skip>, StoreError> {
     let Some(json) = json else { return Ok(Vec::new()) };
     let stored: Vec<StoredSkip> = serde_json::from_value(json).map_err(unreadable)?;
     stored

@@ -2,6 +2,10 @@
 
 use std::{collections::HashMap, time::Duration};
 
+use postrider_email::{
+    delivery::{self, Attempt, Next, ProviderName, Round},
+    message::{MessageId, RecipientIndex},
+};
 use sqlx::types::Json;
 use uuid::Uuid;
 
@@ -10,13 +14,7 @@ use super::{
     records::AttemptRecord,
     refused_text::{TextFallback, retry_if_refused},
 };
-use crate::{
-    email::{
-        delivery::{self, Attempt, Next, ProviderName, Round},
-        message::{MessageId, RecipientIndex},
-    },
-    store::{ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
-};
+use crate::{ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval};
 
 /// The metric label of the statements that record and read the start of an attempt. It keeps its released name.
 const ATTEMPT_START_LABEL: &str = "hand_over";
@@ -75,7 +73,7 @@ impl Outbox {
         let (id, token) = (lease.id.as_uuid(), lease.token);
         let query = || {
             sqlx::query_file!(
-                "src/store/outbox/dispatch/record_attempt.sql",
+                "outbox/dispatch/record_attempt.sql",
                 &attempts as _,
                 id,
                 token,
@@ -117,7 +115,7 @@ impl Outbox {
 
     /// Returns the account hash that [`record_attempt_start`](Self::record_attempt_start) last recorded for an
     /// unfinished message. Older versions record no hash. Runs one SQL statement.
-    pub(crate) async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
+    pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
                 .fetch_optional(&self.database.general_pool)
@@ -196,7 +194,7 @@ impl Outbox {
         let (ids, tokens) = lease_columns(leases);
         let fault = fault.map(|fault| fault.as_str());
         let statement = || {
-            sqlx::query_file_scalar!("src/store/outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
+            sqlx::query_file_scalar!("outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
                 .fetch_one(&self.database.general_pool)
         };
         let released = self.database.general_pool.with_retries("lease", statement).await?;

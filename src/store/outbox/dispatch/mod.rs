@@ -14,15 +14,14 @@ pub(super) mod waits;
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use time::OffsetDateTime;
-
-use crate::email::{
+use postrider_email::{
     delivery::{
         self, Attempt, DeliveryState, Next, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, Round, Skip,
         Status, Verdict, named_enum,
     },
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
 };
+use time::OffsetDateTime;
 
 /// Which messages to claim.
 #[derive(Clone, Debug)]
@@ -321,11 +320,11 @@ named_enum! {
 pub struct LaneId(i32);
 
 impl LaneId {
-    pub(crate) fn new(id: i32) -> Self {
+    pub fn new(id: i32) -> Self {
         Self(id)
     }
 
-    pub(crate) fn as_i32(self) -> i32 {
+    pub fn as_i32(self) -> i32 {
         self.0
     }
 }

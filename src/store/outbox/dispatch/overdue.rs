@@ -4,14 +4,13 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-
-use crate::monitoring::telemetry::log;
+use postrider_monitoring::telemetry::log;
 
 const LOG_DELAY: Duration = Duration::from_secs(5);
 
 /// The counts of overdue messages that are not logged yet. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(in crate::store) struct OverdueLog(Arc<Mutex<Counts>>);
+pub(crate) struct OverdueLog(Arc<Mutex<Counts>>);
 
 #[derive(Debug, Default)]
 struct Counts {
@@ -21,7 +20,7 @@ struct Counts {
 }
 
 impl OverdueLog {
-    pub(in crate::store) fn record(&self, never_tried: usize, given_up: usize) {
+    pub(crate) fn record(&self, never_tried: usize, given_up: usize) {
         if never_tried + given_up == 0 {
             return;
         }
@@ -39,7 +38,7 @@ impl OverdueLog {
         }
     }
 
-    pub(in crate::store) fn log_counts(&self) {
+    pub(crate) fn log_counts(&self) {
         let Counts { never_tried, given_up } = std::mem::take(&mut *self.0.lock());
         if never_tried > 0 {
             log::warn!(

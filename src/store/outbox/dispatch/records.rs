@@ -3,6 +3,11 @@
 //!
 //! A parameter is an array of JSON objects (`jsonb[]`) and not one JSON array, so that the planner knows its length.
 
+use postrider_email::{
+    delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, Status},
+    message::RecipientIndex,
+};
+use postrider_primitives::rfc3339;
 use serde::{Serialize, Serializer, ser::Error as _};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -11,14 +16,7 @@ use super::{
     block_reasons,
     history::{self, NO_PROVIDER, StoredSkip, StoredVerdict, replace_nul},
 };
-use crate::{
-    email::{
-        delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, Status},
-        message::RecipientIndex,
-    },
-    primitives::rfc3339,
-    store::Settlement,
-};
+use crate::Settlement;
 
 /// The result of a round, for `settle.sql`.
 #[derive(Default, Serialize)]
@@ -172,11 +170,11 @@ fn closes_all_recipients(settlement: &Settlement) -> bool {
 mod tests {
     use std::{collections::BTreeSet, time::Duration};
 
+    use postrider_email::delivery::{Outcome, ProviderSignal, Verdict};
     use serde_json::json;
     use time::macros::datetime;
 
     use super::*;
-    use crate::email::delivery::{Outcome, ProviderSignal, Verdict};
 
     /// Postgres takes a missing field for null, and ignores an unknown one.
     #[test]

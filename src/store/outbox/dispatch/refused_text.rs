@@ -1,11 +1,10 @@
 //! Strips a provider's text from an outcome that Postgres cannot store. If the outcome were never stored, the email
 //! would be sent again each time its lease expires.
 
-use crate::{
-    email::delivery::{Attempt, Next, Skip},
-    monitoring::telemetry::log,
-    store::{Lease, Settlement, StoreError},
-};
+use postrider_email::delivery::{Attempt, Next, Skip};
+use postrider_monitoring::telemetry::log;
+
+use crate::{Lease, Settlement, StoreError};
 
 /// How much of each text is kept when the write is retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

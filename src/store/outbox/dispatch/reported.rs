@@ -6,23 +6,21 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{
+        Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Status, Verdict,
+    },
+    message::{MessageId, RecipientIndex},
+};
+use postrider_monitoring::telemetry::log;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{
-    email::{
-        delivery::{
-            Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Status, Verdict,
-        },
-        message::{MessageId, RecipientIndex},
-    },
-    monitoring::telemetry::log,
-    store::{Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range},
-};
+use crate::{Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range};
 
 /// What to do if events show only some of the open recipients of a message that is still to be sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PartialReports {
+pub enum PartialReports {
     Settle,
     /// Change nothing. A retry for fewer recipients is a different request, which the provider would not deduplicate.
     Ignore,
@@ -51,7 +49,7 @@ struct ReportedRecipient {
 impl Outbox {
     /// Settles the unknown outcomes of these distinct messages as far as their events allow, and returns whether that
     /// has changed a message. Runs one SQL statement, and a transaction if there is something to settle.
-    pub(crate) async fn settle_reported(&self, ids: &[Uuid], partial: PartialReports) -> Result<bool, StoreError> {
+    pub async fn settle_reported(&self, ids: &[Uuid], partial: PartialReports) -> Result<bool, StoreError> {
         let reported = self.reported_recipients(ids, CurrentAttempt::InProgress).await?;
         let settlements: Vec<Settlement> = reported
             .chunk_by(|one, other| one.id == other.id)
@@ -85,7 +83,7 @@ impl Outbox {
 
     /// Whether events show that the provider has the email for all these recipients. The caller holds the lease, and
     /// its attempt has ended with an unknown outcome. Runs one SQL statement.
-    pub(crate) async fn is_reported(&self, id: MessageId, open: &[RecipientIndex]) -> Result<bool, StoreError> {
+    pub async fn is_reported(&self, id: MessageId, open: &[RecipientIndex]) -> Result<bool, StoreError> {
         let reported = self.reported_recipients(&[id.as_uuid()], CurrentAttempt::Unknown).await?;
         Ok(open.iter().all(|index| reported.iter().any(|recipient| recipient.index() == *index)))
     }
@@ -102,7 +100,7 @@ impl Outbox {
         let statement = || {
             sqlx::query_file_as!(
                 ReportedRecipient,
-                "src/store/outbox/dispatch/reported.sql",
+                "outbox/dispatch/reported.sql",
                 ids,
                 min_id,
                 max_id,

@@ -6,6 +6,11 @@ use std::{
     time::SystemTime,
 };
 
+use postrider_email::{
+    delivery::{Next, OutcomeClass, Status},
+    message::{MessageId, TraceContext},
+};
+use postrider_monitoring::telemetry::{self, MessageTrace};
 use sqlx::types::Json;
 use uuid::Uuid;
 
@@ -13,14 +18,7 @@ use super::{
     records::{AttemptRecord, LateRecord, OutcomeRecord},
     refused_text::{TextFallback, retry_if_refused},
 };
-use crate::{
-    email::{
-        delivery::{Next, OutcomeClass, Status},
-        message::{MessageId, TraceContext},
-    },
-    monitoring::telemetry::{self, MessageTrace},
-    store::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range, outbox::partly_sent},
-};
+use crate::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range, outbox::partly_sent};
 
 impl Outbox {
     /// Stores the results of rounds, and returns a result for each, in input order.
@@ -76,7 +74,7 @@ impl Outbox {
         let attempts = Vec::from_iter(sent.iter().copied().flat_map(AttemptRecord::all));
         let statement = || {
             sqlx::query_file!(
-                "src/store/outbox/dispatch/settle_sent.sql",
+                "outbox/dispatch/settle_sent.sql",
                 &column(&sent, |settlement| settlement.lease.id.as_uuid()),
                 &column(&sent, |settlement| settlement.lease.token),
                 &column(&attempts, |attempt| attempt.round),
@@ -102,7 +100,7 @@ impl Outbox {
     /// The lock makes retries safe. After a lost connection, the first try may still be running on the server. A
     /// statement sees only what was committed before it began. So without the lock, a retry would write everything
     /// twice.
-    pub(in crate::store) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
+    pub(crate) async fn begin_with_message_locks(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
         // The transaction needs no settings of its own.
         let mut tx = self.database.general_pool.begin("").await?;
         lock_messages(&mut tx, ids).await?;
@@ -123,7 +121,7 @@ impl Outbox {
         let statement = || async {
             let mut tx = self.begin_with_message_locks(&ids).await?;
             let held = sqlx::query_file!(
-                "src/store/outbox/dispatch/settle.sql",
+                "outbox/dispatch/settle.sql",
                 &outcomes as _,
                 min_id,
                 max_id,
@@ -174,7 +172,7 @@ impl Outbox {
         let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_with_message_locks(&ids).await?;
-            let rows = sqlx::query_file!("src/store/outbox/dispatch/settle_late.sql", &outcomes as _, min_id, max_id)
+            let rows = sqlx::query_file!("outbox/dispatch/settle_late.sql", &outcomes as _, min_id, max_id)
                 .fetch_all(&mut tx)
                 .await?;
             tx.commit().await?;
@@ -198,7 +196,7 @@ impl Outbox {
 }
 
 /// Locks the history of these messages until the transaction ends.
-pub(in crate::store) async fn lock_messages(tx: &mut Tx, ids: &[Uuid]) -> sqlx::Result<()> {
+pub(crate) async fn lock_messages(tx: &mut Tx, ids: &[Uuid]) -> sqlx::Result<()> {
     let mut keys: Vec<i64> = ids.iter().map(|id| lock_key(*id)).collect();
     keys.sort_unstable();
     sqlx::query!("select pg_advisory_xact_lock(key) from unnest($1::bigint[]) as key", &keys).execute(tx).await?;

@@ -5,16 +5,14 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::log;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use crate::{
-    email::message::MessageId,
-    monitoring::telemetry::log,
-    store::{
-        FaultKind, Lease, Outbox, StoreError,
-        error::{interval, is_lost_connection},
-    },
+    FaultKind, Lease, Outbox, StoreError,
+    error::{interval, is_lost_connection},
 };
 
 /// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.
@@ -22,7 +20,7 @@ const FIRST_DELAY: Duration = Duration::from_secs(1);
 
 /// The unconfirmed claims of this process. Clones share them.
 #[derive(Clone, Default)]
-pub(in crate::store) struct UnconfirmedClaims(Arc<Mutex<Vec<UnconfirmedClaim>>>);
+pub(crate) struct UnconfirmedClaims(Arc<Mutex<Vec<UnconfirmedClaim>>>);
 
 struct UnconfirmedClaim {
     lanes: Vec<i32>,
@@ -50,7 +48,7 @@ impl UnconfirmedClaims {
     }
 
     /// Remembers a claim by its tokens, which no other claim may use.
-    pub(in crate::store) fn record(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
+    pub(crate) fn record(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
         let (look_up_at, delay) = (Instant::now(), FIRST_DELAY);
         self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, look_up_at, delay });
     }

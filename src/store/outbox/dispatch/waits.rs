@@ -16,22 +16,20 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{SkipEnd, Status},
+    message::{MessageId, TraceContext},
+};
+use postrider_health::{registry::QueueReason, skip_text};
+use postrider_monitoring::telemetry::{MIN_WAIT, MessageTrace};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::history::skips_from_json;
-use crate::{
-    email::{
-        delivery::{SkipEnd, Status},
-        message::{MessageId, TraceContext},
-    },
-    monitoring::telemetry::{MIN_WAIT, MessageTrace},
-    provider::health::{registry::QueueReason, skip_text},
-    store::{ClaimRequest, ContentFault, LaneId, Outbox, day::id_range},
-};
+use crate::{ClaimRequest, ContentFault, LaneId, Outbox, day::id_range};
 
 /// How often [`Outbox::record_lane_wait`] is to be called for each lane.
-pub(crate) const LANE_WAIT_INTERVAL: Duration = Duration::from_millis(200);
+pub const LANE_WAIT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How many reasons are kept for each lane. This also limits the spans of one wait.
 const MAX_REASONS: usize = 32;
@@ -42,7 +40,7 @@ const MANUAL_ACTION: &str = "manual action";
 
 /// What has held back the claims of this process. Clones share it.
 #[derive(Clone, Default)]
-pub(in crate::store) struct LaneWaits {
+pub(crate) struct LaneWaits {
     /// The reasons of each lane, oldest first.
     periods: Arc<Mutex<HashMap<LaneId, VecDeque<Period>>>>,
     /// Until when expired leases were left to their owners, as they are after an outage of the database.
@@ -62,26 +60,26 @@ type Period = (OffsetDateTime, Arc<QueueReason>);
 /// What a message's row says about its latest wait.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Wait {
-    pub(in crate::store) id: MessageId,
-    pub(in crate::store) lane: LaneId,
+    pub(crate) id: MessageId,
+    pub(crate) lane: LaneId,
     /// When it was last claimed, released or settled, or when its interrupted attempt began.
-    pub(in crate::store) since: Option<OffsetDateTime>,
+    pub(crate) since: Option<OffsetDateTime>,
     /// When it was claimed or ended.
-    pub(in crate::store) until: OffsetDateTime,
+    pub(crate) until: OffsetDateTime,
     /// `None` if it has failed.
-    pub(in crate::store) due_at: Option<OffsetDateTime>,
-    pub(in crate::store) give_up_at: OffsetDateTime,
-    pub(in crate::store) longest_wait_ms: Option<i64>,
-    pub(in crate::store) rounds: i32,
-    pub(in crate::store) is_takeover: bool,
+    pub(crate) due_at: Option<OffsetDateTime>,
+    pub(crate) give_up_at: OffsetDateTime,
+    pub(crate) longest_wait_ms: Option<i64>,
+    pub(crate) rounds: i32,
+    pub(crate) is_takeover: bool,
     /// The stored block reason or content fault.
-    pub(in crate::store) obstacle: Option<String>,
-    pub(in crate::store) skipped: Option<serde_json::Value>,
+    pub(crate) obstacle: Option<String>,
+    pub(crate) skipped: Option<serde_json::Value>,
 }
 
 impl Outbox {
     /// Records what a due message of this lane would wait for at this moment.
-    pub(crate) fn record_lane_wait(&self, lane: LaneId, reason: &QueueReason) {
+    pub fn record_lane_wait(&self, lane: LaneId, reason: &QueueReason) {
         let now = self.clock().now();
         let mut lanes = self.lane_waits.periods.lock();
         let periods = lanes.entry(lane).or_default();
@@ -104,7 +102,7 @@ impl Outbox {
     }
 
     /// Writes the spans of a claimed message up to this moment, at which its content has been read.
-    pub(crate) fn trace_claimed(&self, wait: &Wait, context: &TraceContext) {
+    pub fn trace_claimed(&self, wait: &Wait, context: &TraceContext) {
         let Some(trace) = MessageTrace::stored(wait.id, context) else { return };
         self.write_waits(&trace, wait);
         self.write_wait(&trace, "its content to be read", wait.until, self.clock().now());
@@ -112,7 +110,7 @@ impl Outbox {
 
     /// Writes the spans of claimed messages whose content was not read. The trace context comes with the content, so
     /// this takes a statement, unless there is no wait. If that fails, the spans are lost.
-    pub(crate) async fn trace_unread(&self, waits: &[&Wait]) {
+    pub async fn trace_unread(&self, waits: &[&Wait]) {
         if waits.is_empty() {
             return;
         }
@@ -138,7 +136,7 @@ impl Outbox {
     }
 
     /// Writes the spans of a message that has ended without a round.
-    pub(in crate::store) fn trace_ended(&self, wait: &Wait, context: &TraceContext, status: Status) {
+    pub(crate) fn trace_ended(&self, wait: &Wait, context: &TraceContext, status: Status) {
         let Some(trace) = MessageTrace::stored(wait.id, context) else { return };
         self.write_waits(&trace, wait);
         trace.write_end(status, self.local_time(wait.until));

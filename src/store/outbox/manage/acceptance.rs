@@ -1,15 +1,13 @@
 //! Reads facts that were recorded at a message's intake, such as its idempotency key, priority and size.
 
+use postrider_email::message::{MessageId, Priority};
 use uuid::Uuid;
 
-use crate::{
-    email::message::{MessageId, Priority},
-    store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind},
-};
+use crate::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind};
 
 /// The facts of a message's intake, which are kept even if its content is removed. No `Debug`, since the key may
 /// contain an address.
-pub(crate) struct Acceptance {
+pub struct Acceptance {
     pub idempotency_key: Option<String>,
     pub priority: Priority,
     /// Whether it was submitted by SMTP.
@@ -19,7 +17,7 @@ pub(crate) struct Acceptance {
 impl Outbox {
     /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. Runs one
     /// SQL statement.
-    pub(crate) async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
+    pub async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let statement = || {
@@ -46,7 +44,7 @@ impl Outbox {
     }
 
     /// Reads how a message was accepted; `None` if there is no such message. Runs one SQL statement.
-    pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
+    pub async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
         let statement = || {
             sqlx::query!(
                 r#"

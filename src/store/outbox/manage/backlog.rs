@@ -3,23 +3,21 @@
 use std::{cmp::Reverse, collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, Status},
+    message::MessageId,
+};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use crate::{
-    email::{
-        delivery::{OutcomeClass, ProviderName, Status},
-        message::MessageId,
-    },
-    store::{
-        Database, LaneId, Outbox, StoreError,
-        day::{Day, ids_since},
-        error::{interval, unreadable},
-        outbox::{
-            dispatch::history::read_provider,
-            partly_sent::{self, PartlySentGroup},
-        },
+    Database, LaneId, Outbox, StoreError,
+    day::{Day, ids_since},
+    error::{interval, unreadable},
+    outbox::{
+        dispatch::history::read_provider,
+        partly_sent::{self, PartlySentGroup},
     },
 };
 
@@ -34,7 +32,7 @@ const COUNT_WAIT: Duration = Duration::from_secs(2);
 
 /// The unfinished messages at one time.
 #[derive(Debug)]
-pub(crate) struct Backlog {
+pub struct Backlog {
     pub counted_at: OffsetDateTime,
     lanes: HashMap<LaneId, LaneBacklog>,
     /// The failed messages other than those in `wrong_addresses`, the largest group first.
@@ -46,7 +44,7 @@ pub(crate) struct Backlog {
 
 /// The unfinished messages of one lane.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct LaneBacklog {
+pub struct LaneBacklog {
     /// The number of messages that are neither scheduled nor failed.
     pub waiting: u64,
     /// The number of messages whose `send_at` is in the future.
@@ -60,7 +58,7 @@ pub(crate) struct LaneBacklog {
 
 /// The message that has waited longest.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OldestWaiting {
+pub struct OldestWaiting {
     pub id: MessageId,
     /// When it was accepted, reached its `send_at`, was retried by an operator, or had its deadline extended because
     /// it had never been tried.
@@ -69,7 +67,7 @@ pub(crate) struct OldestWaiting {
 
 /// The failed messages of a client that have the same status and last attempt.
 #[derive(Debug)]
-pub(crate) struct FailedGroup {
+pub struct FailedGroup {
     pub client: String,
     pub status: Status,
     /// `None` if no provider was called.
@@ -86,7 +84,7 @@ pub(crate) struct FailedGroup {
 
 /// The messages of a client that have failed because their recipients were rejected or suppressed.
 #[derive(Clone, Debug)]
-pub(crate) struct WrongAddresses {
+pub struct WrongAddresses {
     pub client: String,
     /// The provider that rejected them; `None` if they were suppressed.
     pub provider: Option<ProviderName>,
@@ -115,15 +113,15 @@ struct BacklogRow {
 }
 
 impl Backlog {
-    pub(crate) fn lane(&self, lane: LaneId) -> LaneBacklog {
+    pub fn lane(&self, lane: LaneId) -> LaneBacklog {
         self.lanes.get(&lane).copied().unwrap_or_default()
     }
 
-    pub(crate) fn oldest(&self) -> Option<OldestWaiting> {
+    pub fn oldest(&self) -> Option<OldestWaiting> {
         self.lanes.values().filter_map(|lane| lane.oldest).min_by_key(|oldest| oldest.since)
     }
 
-    pub(crate) fn waiting(&self) -> u64 {
+    pub fn waiting(&self) -> u64 {
         self.lanes.values().map(|lane| lane.waiting).sum()
     }
 
@@ -229,7 +227,7 @@ impl FailedGroup {
 /// Counts and caches the backlog. A large backlog is counted less often, so that open console pages do not slow down
 /// sending.
 #[derive(Clone)]
-pub(crate) struct BacklogCache {
+pub struct BacklogCache {
     outbox: Outbox,
     /// How long finished messages are kept.
     retention: Duration,
@@ -257,18 +255,18 @@ impl Cached {
 }
 
 impl BacklogCache {
-    pub(crate) fn new(outbox: Outbox, retention: Duration) -> Self {
+    pub fn new(outbox: Outbox, retention: Duration) -> Self {
         Self { outbox, retention, count_lock: Arc::default(), cached: Arc::default() }
     }
 
     /// The current count, or the previous one while a slow count runs. Runs at most one SQL statement.
-    pub(crate) async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
+    pub async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
         let Some(previous) = self.cached.lock().backlog.clone() else { return self.current().await };
         timeout(COUNT_WAIT, self.current()).await.unwrap_or(Ok(previous))
     }
 
     /// Invalidates the cached count, so that the next console page shows the effect of an operator's action.
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         let mut cached = self.cached.lock();
         cached.valid_until = None;
         cached.cleared_at = Some(Instant::now());
@@ -310,7 +308,7 @@ impl BacklogCache {
             let max_age = interval(partly_sent::MAX_AGE.min(self.retention));
             sqlx::query_file_as!(
                 BacklogRow,
-                "src/store/outbox/manage/backlog.sql",
+                "outbox/manage/backlog.sql",
                 yesterday,
                 longest_wait,
                 max_age,

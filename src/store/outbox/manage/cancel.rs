@@ -1,18 +1,16 @@
-//! Cancels messages. A message that is being sent stays with its dispatcher, and [`crate::email::delivery::next`]
+//! Cancels messages. A message that is being sent stays with its dispatcher, and [`postrider_email::delivery::next`]
 //! decides what happens after the current attempt.
 
 use std::collections::{BTreeSet, HashMap};
 
+use postrider_email::{
+    delivery::Status,
+    message::{ClientId, MessageId, TraceContext},
+};
+use postrider_monitoring::telemetry;
 use uuid::Uuid;
 
-use crate::{
-    email::{
-        delivery::Status,
-        message::{ClientId, MessageId, TraceContext},
-    },
-    monitoring::telemetry,
-    store::{LaneId, Outbox, StoreError, Wait, day::id_range, error::unreadable},
-};
+use crate::{LaneId, Outbox, StoreError, Wait, day::id_range, error::unreadable};
 
 /// How many times a cancellation is tried. A try runs one statement that cancels, and one that reads the status of the
 /// messages that the first did not find. A message that is stored between the two needs another try.
@@ -85,7 +83,7 @@ impl Outbox {
 
     /// Returns the same result as [`cancel_many`](Self::cancel_many), without canceling anything. Runs one SQL
     /// statement.
-    pub(crate) async fn preview_cancel(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
+    pub async fn preview_cancel(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
     }
@@ -102,7 +100,7 @@ impl Outbox {
         let client = client.map(ClientId::as_str);
         let is_dry_run = dry_run == DryRun::Yes;
         let statement = || {
-            sqlx::query_file!("src/store/outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
+            sqlx::query_file!("outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
                 .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("cancel", statement).await?;

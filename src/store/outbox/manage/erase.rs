@@ -3,20 +3,18 @@
 
 use std::collections::BTreeSet;
 
+use postrider_email::message::EmailAddress;
 use uuid::Uuid;
 
 use crate::{
-    email::message::EmailAddress,
-    store::{
-        Outbox, PageCursor, Phase, StoreError,
-        address_pattern::AddressPattern,
-        database::{BY_INDEX, Tx, transaction},
-        day::{Day, id_range},
-        outbox::{
-            content,
-            dispatch::settle::lock_messages,
-            partitions::{PartitionState, content_lock_key},
-        },
+    Outbox, PageCursor, Phase, StoreError,
+    address_pattern::AddressPattern,
+    database::{BY_INDEX, Tx, transaction},
+    day::{Day, id_range},
+    outbox::{
+        content,
+        dispatch::settle::lock_messages,
+        partitions::{PartitionState, content_lock_key},
     },
 };
 
@@ -31,7 +29,7 @@ const FORCE_INDEX_LOOKUPS: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
 /// Replaces an erased address. Nobody can own an address under `.invalid` (RFC 2606, section 2).
-pub(crate) const ERASED_ADDRESS: &str = "erased@erased.invalid";
+pub const ERASED_ADDRESS: &str = "erased@erased.invalid";
 
 /// Whether messages are erased, or only counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +77,7 @@ impl ErasureCandidates {
         if self.to_erase.is_empty() {
             return Ok(());
         }
-        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.to_erase, pattern.exact());
+        let rows = sqlx::query_file!("outbox/manage/erase_linked.sql", &self.to_erase, pattern.exact());
         let rows = rows.fetch_all(tx).await?;
         let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
         self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
@@ -172,7 +170,7 @@ impl Outbox {
         let pattern = AddressPattern::new(address.as_str());
         let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
-            "src/store/outbox/manage/erase_candidates.sql",
+            "outbox/manage/erase_candidates.sql",
             min_id,
             below,
             i64::try_from(MAX_EXAMINED).unwrap_or(i64::MAX),
@@ -232,7 +230,7 @@ impl Outbox {
         .await?;
         sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS_LOCK).execute(&mut tx).await?;
         let row = sqlx::query_file!(
-            "src/store/outbox/manage/erase.sql",
+            "outbox/manage/erase.sql",
             &sorted,
             min_id,
             max_id,
@@ -248,10 +246,7 @@ impl Outbox {
 
     /// Begins a transaction for removing content from messages of these days. Waits while retention is emptying one of
     /// the days: retention saves the rows that it keeps and writes them back, which would restore the removed content.
-    pub(in crate::store) async fn begin_with_content_locks(
-        &self,
-        days: impl IntoIterator<Item = Day>,
-    ) -> sqlx::Result<Tx> {
+    pub(crate) async fn begin_with_content_locks(&self, days: impl IntoIterator<Item = Day>) -> sqlx::Result<Tx> {
         let keys: Vec<i64> = days.into_iter().map(content_lock_key).collect();
         let mut tx = self.database.slow_query_pool.begin(FORCE_INDEX_LOOKUPS).await?;
         sqlx::query!("select pg_advisory_xact_lock_shared(key) from unnest($1::bigint[]) as key", &keys)

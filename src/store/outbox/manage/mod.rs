@@ -9,6 +9,10 @@ pub(super) mod requeue;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use postrider_email::{
+    delivery::{ProviderName, Status, Verdict},
+    message::{ClientId, EmailAddress, MessageId, RecipientIndex},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -17,16 +21,10 @@ use super::{
     dispatch::history::{self, VerdictColumns, parse_class, parse_scope},
 };
 use crate::{
-    email::{
-        delivery::{ProviderName, Status, Verdict},
-        message::{ClientId, EmailAddress, MessageId, RecipientIndex},
-    },
-    store::{
-        ContentFault, HistoryEntry, HistoryKind, MessageStatus, StoreError,
-        cluster::HEARTBEAT_TIMEOUT,
-        day::id_range,
-        error::{interval, read_priority, unreadable},
-    },
+    ContentFault, HistoryEntry, HistoryKind, MessageStatus, StoreError,
+    cluster::HEARTBEAT_TIMEOUT,
+    day::id_range,
+    error::{interval, read_priority, unreadable},
 };
 
 /// An opaque version of a message's status. It changes whenever the message does.
@@ -125,7 +123,7 @@ impl Outbox {
         let statement = || {
             sqlx::query_file_as!(
                 StatusRow,
-                "src/store/outbox/manage/status.sql",
+                "outbox/manage/status.sql",
                 &uuids,
                 client,
                 min_id,

@@ -3,18 +3,16 @@
 
 use std::time::Duration;
 
+use postrider_config::DEFAULT_CHAIN;
+use postrider_email::message::{ClientId, MessageId, Priority};
 use uuid::Uuid;
 
 use crate::{
-    config::DEFAULT_CHAIN,
-    email::message::{ClientId, MessageId, Priority},
-    store::{
-        LaneId, Outbox, StoreError,
-        cluster::CHAIN_GRACE_PERIOD,
-        database::{LONG_TIMEOUT, Runner},
-        error::{interval, read_priority},
-        outbox::lanes::find_or_create,
-    },
+    LaneId, Outbox, StoreError,
+    cluster::CHAIN_GRACE_PERIOD,
+    database::{LONG_TIMEOUT, Runner},
+    error::{interval, read_priority},
+    outbox::lanes::find_or_create,
 };
 
 /// The maximum number of messages that one statement moves.
@@ -143,16 +141,9 @@ impl Outbox {
         let limit = limit.and_then(|limit| i64::try_from(limit).ok());
         let statement = || async {
             let longest_wait = interval(longest_wait);
-            sqlx::query_file!(
-                "src/store/outbox/manage/retry.sql",
-                &uuids,
-                include_outcome_unknown,
-                longest_wait,
-                dry_run,
-                limit
-            )
-            .fetch_all(&self.database.general_pool)
-            .await
+            sqlx::query_file!("outbox/manage/retry.sql", &uuids, include_outcome_unknown, longest_wait, dry_run, limit)
+                .fetch_all(&self.database.general_pool)
+                .await
         };
         let rows = self.database.general_pool.with_retries("retry", statement).await?;
         self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });

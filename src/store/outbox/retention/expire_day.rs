@@ -1,17 +1,15 @@
 //! Removes the messages of days past retention: empties their partitions, puts back what has to be kept, and drops
 //! partitions that are empty. If too much has to be kept, it deletes rows instead.
 
+use postrider_monitoring::telemetry::log;
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Postgres, Row as _, postgres::PgRow};
 
 use crate::{
-    monitoring::telemetry::log,
-    store::{
-        Outbox, StoreError,
-        database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
-        day::Day,
-        error::has_code,
-        outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
-    },
+    Outbox, StoreError,
+    database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
+    day::Day,
+    error::has_code,
+    outbox::partitions::{Partition, PartitionState, TABLES, content_lock_key},
 };
 
 /// Other sessions queue behind a DDL statement that waits for a lock, so it gives up soon.
@@ -119,7 +117,7 @@ const STEP_TIMEOUT: &str = "set local statement_timeout = '5s'";
 
 /// What happened to a day past retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::store) enum ExpiryResult {
+pub(crate) enum ExpiryResult {
     /// The partitions were emptied, and this many messages were removed.
     Emptied(u64),
     /// None of the day's messages was past retention.
@@ -144,12 +142,7 @@ impl Outbox {
     /// Removes the messages of a day that were finished before `cutoff_day`, by emptying its partitions and putting the
     /// other messages back. That is one transaction, which blocks other sessions only for a limited time. If the
     /// messages that must be kept are both more than half of the day's and more than `batch`, deletes rows instead.
-    pub(in crate::store) async fn empty_day(
-        &self,
-        day: Day,
-        cutoff_day: Day,
-        batch: u32,
-    ) -> sqlx::Result<ExpiryResult> {
+    pub(crate) async fn empty_day(&self, day: Day, cutoff_day: Day, batch: u32) -> sqlx::Result<ExpiryResult> {
         let expire = async {
             let mut tx = self.database.slow_query_pool.begin(EMPTY_DAY_SETTINGS).await?;
             let mut result = empty_day(&mut tx, day, cutoff_day, batch).await?;
@@ -183,7 +176,7 @@ impl Outbox {
         }
     }
 
-    pub(in crate::store) async fn count_finished(&self, day: Day) -> sqlx::Result<u64> {
+    pub(crate) async fn count_finished(&self, day: Day) -> sqlx::Result<u64> {
         let (total, pending) = tally_of(&self.database.slow_query_pool, day).await?;
         Ok(u64::try_from(total - pending).unwrap_or(0))
     }

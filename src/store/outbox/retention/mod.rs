@@ -12,15 +12,13 @@ use std::{
     time::Duration,
 };
 
+use postrider_config as config;
+use postrider_email::message::MessageId;
+use postrider_monitoring::telemetry::log;
 use time::OffsetDateTime;
 
 use super::{Outbox, partitions::Partition, partly_sent};
-use crate::{
-    config,
-    email::message::MessageId,
-    monitoring::telemetry::log,
-    store::{StoreError, day::Day},
-};
+use crate::{StoreError, day::Day};
 use expire_day::ExpiryResult;
 
 /// Removes the data that is past retention. Any number of processes may run the job concurrently: only one of them at a

@@ -9,16 +9,14 @@
 
 use std::time::Duration;
 
+use postrider_monitoring::telemetry::log;
 use uuid::Uuid;
 
 use super::RetentionJob;
 use crate::{
-    monitoring::telemetry::log,
-    store::{
-        Outbox, StoreError,
-        content_store::{ContentStore, Mark},
-        error::interval,
-    },
+    Outbox, StoreError,
+    content_store::{ContentStore, Mark},
+    error::interval,
 };
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If this
@@ -36,8 +34,7 @@ impl RetentionJob {
     pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
         let database = &self.outbox.database.general_pool;
         let wait = WAIT_ON_NEW_SERVER + self.settings.interval;
-        let statement =
-            || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
+        let statement = || sqlx::query_file!("outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
         let folder = database.with_retries("remove", statement).await?;
         if !folder.is_owner {
             self.warn_of_clone(
@@ -63,7 +60,7 @@ impl RetentionJob {
     }
 
     /// The warning of the last sweep, if it deleted nothing because this database is a clone or has a running clone.
-    pub(crate) fn clone_warning(&self) -> Option<&'static str> {
+    pub fn clone_warning(&self) -> Option<&'static str> {
         self.clone_warning
     }
 

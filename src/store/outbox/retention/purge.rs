@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, time::Duration};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::store::{
+use crate::{
     Outbox, StoreError,
     database::BY_INDEX,
     day::{Day, id_range},
@@ -18,7 +18,7 @@ const MAX_OLDEST_FAILED: i64 = 10_000;
 
 impl Outbox {
     /// Removes, in batches, the messages that failed more than `max_age` ago. Returns how many it removed.
-    pub(in crate::store) async fn remove_failed(&self, max_age: Duration, batch: u32) -> Result<u64, StoreError> {
+    pub(crate) async fn remove_failed(&self, max_age: Duration, batch: u32) -> Result<u64, StoreError> {
         let days = sqlx::query_scalar!(
             r#"
             select distinct day_of(id) as "day!"
@@ -47,7 +47,7 @@ impl Outbox {
         let mut removed = 0;
         loop {
             let statement = || {
-                sqlx::query_file_scalar!("src/store/outbox/retention/remove.sql", from, to, interval(max_age), batch)
+                sqlx::query_file_scalar!("outbox/retention/remove.sql", from, to, interval(max_age), batch)
                     .fetch_one(&self.database.slow_query_pool)
             };
             let count = self.database.slow_query_pool.with_retries("remove", statement).await?;
@@ -67,7 +67,7 @@ impl Outbox {
         let mut from = if oldest == Some(day) { Uuid::nil() } else { first };
         loop {
             let statement = || {
-                sqlx::query_file_scalar!("src/store/outbox/retention/orphans.sql", from, to, i64::from(batch))
+                sqlx::query_file_scalar!("outbox/retention/orphans.sql", from, to, i64::from(batch))
                     .fetch_optional(&self.database.slow_query_pool)
             };
             let last = self.database.slow_query_pool.with_retries("remove", statement).await?;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use uuid::Uuid;
 
-use crate::store::{
+use crate::{
     Outbox, StoreError,
     day::{Day, id_range},
     outbox::{content, dispatch::settle::lock_messages},
@@ -24,12 +24,8 @@ impl Outbox {
         let (database, mut removed) = (&self.database.slow_query_pool, 0);
         loop {
             let statement = || {
-                sqlx::query_file_scalar!(
-                    "src/store/outbox/retention/sensitive_finished.sql",
-                    BATCH_MESSAGES,
-                    BATCH_BYTES
-                )
-                .fetch_all(database)
+                sqlx::query_file_scalar!("outbox/retention/sensitive_finished.sql", BATCH_MESSAGES, BATCH_BYTES)
+                    .fetch_all(database)
             };
             let ids = database.with_retries("spent", statement).await?;
             if ids.is_empty() {
@@ -47,9 +43,8 @@ impl Outbox {
         let mut tx = self.begin_with_content_locks(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
         lock_messages(&mut tx, ids).await?;
-        let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, min_id, max_id)
-            .fetch_all(&mut tx)
-            .await?;
+        let rows =
+            sqlx::query_file!("outbox/retention/sensitive_take.sql", ids, min_id, max_id).fetch_all(&mut tx).await?;
 
         let (mut found, mut versions, mut contents) = (Vec::new(), Vec::new(), Vec::new());
         for row in rows {
@@ -59,18 +54,10 @@ impl Outbox {
             contents.push(content);
         }
 
-        let replace = sqlx::query_file!(
-            "src/store/outbox/retention/sensitive_replace.sql",
-            &found,
-            &contents,
-            min_id,
-            max_id,
-            &versions
-        );
+        let replace =
+            sqlx::query_file!("outbox/retention/sensitive_replace.sql", &found, &contents, min_id, max_id, &versions);
         let removed = replace.execute(&mut tx).await?.rows_affected();
-        sqlx::query_file!("src/store/outbox/retention/sensitive_keys.sql", ids, min_id, max_id)
-            .execute(&mut tx)
-            .await?;
+        sqlx::query_file!("outbox/retention/sensitive_keys.sql", ids, min_id, max_id).execute(&mut tx).await?;
         tx.commit().await?;
         Ok(removed)
     }

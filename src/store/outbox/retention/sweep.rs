@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use uuid::Uuid;
 
 use super::RetentionJob;
-use crate::store::{
+use crate::{
     Outbox, StoreError,
     day::Day,
     outbox::content::{self, ContentKind, NEWEST_VERSION},
@@ -69,13 +69,8 @@ impl Outbox {
                 let mut tx = self.begin_with_content_locks([day]).await?;
                 // Only packed content can have its body in the content store.
                 let min_packed_version = ContentKind::Fields.packed_version();
-                let rows = sqlx::query_file!(
-                    "src/store/outbox/retention/locations.sql",
-                    from,
-                    to,
-                    min_packed_version,
-                    i64::from(batch)
-                );
+                let rows =
+                    sqlx::query_file!("outbox/retention/locations.sql", from, to, min_packed_version, i64::from(batch));
                 let rows = rows.fetch_all(&mut tx).await?;
                 tx.commit().await.map(|()| rows)
             };

@@ -3,12 +3,9 @@
 use std::fs;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{email::message::MessageId, proto::v1::Status};
-use serde_json::{Value, json};
-use time::OffsetDateTime;
-
-use super::{Account, Kind, UNKNOWN_USER, email_to_all, particulars::suspended_at};
-use crate::support::{
+use postrider_email::message::MessageId;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     events::{
         Sent,
         bodies::Fact,
@@ -18,6 +15,10 @@ use crate::support::{
     postfix::Postfix,
     program::{CommandOutput, postrider, run_with_input},
 };
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+
+use super::{Account, Kind, UNKNOWN_USER, email_to_all, particulars::suspended_at};
 
 async fn pipe(account: &Account, secret: &str, options: &[&str], email: &[u8]) -> CommandOutput {
     let file = tempfile::NamedTempFile::new().unwrap();

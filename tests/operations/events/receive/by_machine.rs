@@ -1,5 +1,12 @@
 //! Signed events of every provider, with generated changes.
 
+use postrider_test_base::generated;
+use postrider_test_support::events::{
+    Sent,
+    bodies::Fact,
+    now,
+    signing::{Post, Signer},
+};
 use proptest::{
     collection::vec,
     prelude::*,
@@ -8,15 +15,6 @@ use proptest::{
 use serde_json::{Value, json};
 
 use super::{Account, Kind, UNKNOWN_USER};
-use crate::support::{
-    events::{
-        Sent,
-        bodies::Fact,
-        now,
-        signing::{Post, Signer},
-    },
-    generated,
-};
 
 const KINDS: [Kind; 7] =
     [Kind::Http, Kind::Sendgrid, Kind::Mailgun, Kind::Postmark, Kind::Resend, Kind::Ses, Kind::Brevo];

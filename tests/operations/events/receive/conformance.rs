@@ -1,10 +1,8 @@
 //! What holds for the events of every kind of provider. The checks of one kind share a service.
 
-use postrider::{app::App, proto::v1::Status};
-use serde_json::{Value, json};
-
-use super::{Account, Kind, UNKNOWN_USER};
-use crate::support::{
+use postrider_app::App;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     database_relay::DatabaseRelay,
     events::{
         Sent,
@@ -13,6 +11,9 @@ use crate::support::{
         signing::{Post, Signer},
     },
 };
+use serde_json::{Value, json};
+
+use super::{Account, Kind, UNKNOWN_USER};
 
 const DAY: i64 = 24 * 3600;
 

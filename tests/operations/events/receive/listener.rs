@@ -2,7 +2,15 @@
 
 use std::net::SocketAddr;
 
-use postrider::app::App;
+use postrider_app::App;
+use postrider_test_support::{
+    caller::{PATIENCE, until},
+    events::{
+        bodies::{Fact, merge},
+        now,
+        signing::{PASSWORD, standard_webhook},
+    },
+};
 use serde_json::json;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
@@ -11,14 +19,6 @@ use tokio::{
 };
 
 use super::{Account, Kind, UNKNOWN_USER};
-use crate::support::{
-    caller::{PATIENCE, until},
-    events::{
-        bodies::{Fact, merge},
-        now,
-        signing::{PASSWORD, standard_webhook},
-    },
-};
 
 /// The first line of the response; empty if the connection is closed without one.
 async fn status_line(stream: TcpStream) -> String {

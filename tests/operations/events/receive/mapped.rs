@@ -1,11 +1,8 @@
 //! An SMTP relay's own webhook, which a mapping reads.
 
-use postrider::{config, proto::v1::Status};
-use reqwest::Method;
-use serde_json::{Value, json};
-
-use super::{Account, Kind, UNKNOWN_USER, in_short};
-use crate::support::{
+use postrider_config as config;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     caller::{email_to, history, until},
     events::{
         bodies::{merge, rfc3339},
@@ -19,6 +16,10 @@ use crate::support::{
     smtp_client::SmtpClient,
     smtp_peer::{Action, Script, SmtpPeer, say},
 };
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::{Account, Kind, UNKNOWN_USER, in_short};
 
 /// The ID in each reply of the test's relay.
 const QUEUE_ID: &str = "PEER1234";

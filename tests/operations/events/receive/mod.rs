@@ -10,14 +10,10 @@ mod settings;
 
 use std::net::SocketAddr;
 
-use postrider::{
-    config::Retention,
-    proto::v1::{DeliveryEvent, Mailbox, SendEmailRequest, Status},
-    store::RetentionJob,
-};
-use serde_json::{Value, json};
-
-use crate::support::{
+use postrider_config::Retention;
+use postrider_proto::v1::{DeliveryEvent, Mailbox, SendEmailRequest, Status};
+use postrider_store::RetentionJob;
+use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
     events::{
@@ -31,6 +27,7 @@ use crate::support::{
     setup::Setup,
     smtp_peer::SmtpPeer,
 };
+use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {

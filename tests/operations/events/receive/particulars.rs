@@ -1,11 +1,8 @@
 //! What only one provider does.
 
-use postrider::{email::delivery::ProviderName, provider::health::ProviderMode};
-use serde_json::{Value, json};
-use time::OffsetDateTime;
-
-use super::{Account, Kind, UNKNOWN_USER, mailbox};
-use crate::support::{
+use postrider_email::delivery::ProviderName;
+use postrider_health::ProviderMode;
+use postrider_test_support::{
     caller::{email_to, until},
     events::{
         CLOSE, Sent,
@@ -15,6 +12,10 @@ use crate::support::{
     http_peer::{Behaviour, HttpPeer, response},
     process::Process,
 };
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+
+use super::{Account, Kind, UNKNOWN_USER, mailbox};
 
 /// Changes the bounce of an unknown user by each patch, and compares what is shown and whether it suppresses.
 async fn check_variants(kind: Kind, variants: &[(Value, &str)]) {

@@ -1,12 +1,12 @@
 //! The table `[providers.NAME.events]`.
 
-use postrider::config;
-
-use super::{Account, Kind, UNKNOWN_USER};
-use crate::support::{
+use postrider_config as config;
+use postrider_test_support::{
     app::TestApp,
     events::signing::{PASSWORD, SECRET},
 };
+
+use super::{Account, Kind, UNKNOWN_USER};
 
 #[test]
 fn settings_that_cannot_authenticate_events_are_refused() {

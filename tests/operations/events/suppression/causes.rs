@@ -1,21 +1,19 @@
 //! Which events and refusals suppress an address, and for whom.
 
-use postrider::{
-    config::{ComplaintScope, Settings, Suppression},
-    email::{
-        delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, NoticeEmail, ProviderName},
-        message::EmailAddress,
-    },
-    operations::checks::notice_message,
-    store::EventRecorder,
+use postrider_config::{ComplaintScope, Settings, Suppression};
+use postrider_email::{
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, NoticeEmail, ProviderName},
+    message::EmailAddress,
+};
+use postrider_operations::checks::notice_message;
+use postrider_store::EventRecorder;
+use postrider_test_support::{
+    caller::until,
+    smtp_peer::{Script, SmtpPeer, say},
 };
 use time::OffsetDateTime;
 
 use super::*;
-use crate::support::{
-    caller::until,
-    smtp_peer::{Script, SmtpPeer, say},
-};
 
 /// A permanent bounce for that reason, or else a complaint.
 fn event(id: &str, recipient: Option<&str>, bounce: Option<BounceReason>) -> IncomingEvent {

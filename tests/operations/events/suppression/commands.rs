@@ -1,9 +1,10 @@
 //! `postrider suppressions`, and the scope that `postrider send --ignore-suppression` needs.
 
-use postrider::{config::KeyHash, proto::v1::send_email_batch_result::Result as Item};
+use postrider_config::KeyHash;
+use postrider_proto::v1::send_email_batch_result::Result as Item;
+use postrider_test_support::program::{CommandOutput, postrider, run_with_input};
 
 use super::*;
-use crate::support::program::{CommandOutput, postrider, run_with_input};
 
 /// Runs a command with the key of the client `legal`.
 async fn command(app: &TestApp, line: &str, input: &str) -> CommandOutput {

@@ -8,18 +8,18 @@ mod providers;
 mod removal;
 mod sending;
 
-use postrider::{
-    devtools::sandbox::http::{HttpOptions, HttpServer},
-    proto::v1::{self as pb, Status, operator_service_client::OperatorServiceClient},
+use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
+use postrider_proto::{
+    v1 as pb,
+    v1::{Status, operator_service_client::OperatorServiceClient},
 };
-use tonic::transport::{Channel, Endpoint};
-
-use crate::support::{
+use postrider_test_support::{
     app::TestApp,
     caller::email_to,
     http_peer::{Behaviour, response},
     setup::Setup,
 };
+use tonic::transport::{Channel, Endpoint};
 
 const GONE: &str = "gone@example.net";
 const ADA: &str = "ada@example.net";

@@ -1,22 +1,18 @@
 //! A receiver that claims for a while that good addresses do not exist.
 
-use postrider::{
-    devtools::sandbox::smtp::{SmtpOptions, SmtpServer},
-    email::delivery::{Bounce, BounceReason, DeliveryEventKind},
-    proto::v1::{SendEmailRequest, Status},
+use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_email::delivery::{Bounce, BounceReason, DeliveryEventKind};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::email_to,
+    events::reports::{event, record},
+    problems::{listed, not_listed},
+    program::run,
+    setup::Setup,
 };
 
-use crate::{
-    operations::events::reports::command,
-    support::{
-        app::TestApp,
-        caller::email_to,
-        events::reports::{event, record},
-        problems::{listed, not_listed},
-        program::run,
-        setup::Setup,
-    },
-};
+use crate::events::reports::command;
 
 const CODE: &str = "GOOD_ADDRESSES_SUPPRESSED";
 

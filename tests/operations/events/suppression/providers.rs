@@ -1,13 +1,11 @@
 //! Removal from the lists that providers keep themselves.
 
 use pb::RemovalResult::{Failed, NotListed, Removed};
+use postrider_test_support::{http_peer::HttpPeer, program::run};
 use serde_json::json;
 
 use super::*;
-use crate::{
-    operations::events::reports::command,
-    support::{http_peer::HttpPeer, program::run},
-};
+use crate::events::reports::command;
 
 const KINDS: [&str; 6] = ["brevo", "mailgun", "postmark", "resend", "sendgrid", "ses"];
 

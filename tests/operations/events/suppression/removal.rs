@@ -1,14 +1,12 @@
 //! Removing many entries: to undo an import or a wrong hour, or by a file.
 
-use postrider::{
-    config::{ComplaintScope, Suppression},
-    email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
-    store::EventRecorder,
-};
+use postrider_config::{ComplaintScope, Suppression};
+use postrider_email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
+use postrider_store::EventRecorder;
+use postrider_test_support::program::{CommandOutput, postrider, run_with_input};
 use time::{Duration, OffsetDateTime};
 
 use super::*;
-use crate::support::program::{CommandOutput, postrider, run_with_input};
 
 /// Runs `postrider suppressions` with a file on its standard input.
 async fn command(app: &TestApp, line: &str, file: &str) -> CommandOutput {

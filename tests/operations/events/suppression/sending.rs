@@ -1,12 +1,12 @@
 //! What becomes of a message with a suppressed recipient.
 
-use serde_json::json;
-
-use super::*;
-use crate::support::{
+use postrider_test_support::{
     caller::{held, history},
     http_peer::HttpPeer,
 };
+use serde_json::json;
+
+use super::*;
 
 const REJECTION: &str = "1 ATTEMPT  RECIPIENT_REJECTED";
 

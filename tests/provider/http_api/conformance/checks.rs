@@ -2,21 +2,19 @@
 
 use std::time::Duration;
 
-use postrider::email::delivery::{Check, HealthCause, ProviderSignal};
+use postrider_email::delivery::{Check, HealthCause, ProviderSignal};
+use postrider_test_support::{
+    certificates::TestCa,
+    checks::{detail, steps},
+    providers::{
+        JSON, KEY, Way,
+        subject::{SUBJECTS, Subject},
+    },
+};
 use tempfile::NamedTempFile;
 use tokio::net::{TcpListener, TcpSocket};
 
-use crate::{
-    provider::http_api::{Behaviour, HttpPeer, build, health, response, send_request, to_one},
-    support::{
-        certificates::TestCa,
-        checks::{detail, steps},
-        providers::{
-            JSON, KEY, Way,
-            subject::{SUBJECTS, Subject},
-        },
-    },
-};
+use crate::http_api::{Behaviour, HttpPeer, build, health, response, send_request, to_one};
 
 async fn check(subject: &Subject, way: &Way) -> Check {
     let mut check = build(&(subject.settings)(way)).check().await;

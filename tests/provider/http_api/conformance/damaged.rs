@@ -7,34 +7,30 @@ use std::{collections::HashSet, env, slice};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::MessageParser;
-use postrider::{
-    config,
-    email::{
-        delivery::{Outcome, OutcomeClass},
-        eml,
-        message::{ClientId, EmailAddress, Message, MessageId},
-        policy::{MimeRequest, Policy},
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass},
+    eml,
+    message::{ClientId, EmailAddress, Message, MessageId},
+    policy::{MimeRequest, Policy},
+};
+use postrider_provider::{MissingCapability, Provider, missing_for_all_providers};
+use postrider_test_support::{
+    http_peer::{Behaviour, HttpPeer, Received},
+    providers::{
+        Way,
+        subject::{SUBJECTS, Subject},
     },
-    provider::{MissingCapability, Provider, missing_for_all_providers},
+    smtp_peer::{Script, SmtpPeer, say},
+    specimen::send_request,
 };
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use time::OffsetDateTime;
 
 use super::mime_email::{addressing, mime, texts};
 use crate::{
-    provider::{
-        http_api::{all_recipients, build},
-        smtp,
-    },
-    support::{
-        http_peer::{Behaviour, HttpPeer, Received},
-        providers::{
-            Way,
-            subject::{SUBJECTS, Subject},
-        },
-        smtp_peer::{Script, SmtpPeer, say},
-        specimen::send_request,
-    },
+    http_api::{all_recipients, build},
+    smtp,
 };
 
 const CASES: usize = 150;

@@ -2,25 +2,21 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use memchr::memmem;
-use postrider::{
-    email::{delivery::OutcomeClass, message::Requirement},
-    provider::{MissingCapability, missing_for_all_providers},
+use postrider_email::{delivery::OutcomeClass, message::Requirement};
+use postrider_provider::{MissingCapability, missing_for_all_providers};
+use postrider_test_support::{
+    http_peer::{Behaviour, HttpPeer, Received, response},
+    original::{self, ENVELOPE, MESSAGE_ID, PDF, REQUIREMENTS, STRANGER},
+    providers::{
+        self, Way, gateway, graph, postmark, resend, sendgrid, ses,
+        subject::{SUBJECTS, Subject},
+    },
+    specimen::send_request,
 };
 use serde_json::Value;
 
 use super::damaged::{Damage, Specimen};
-use crate::{
-    provider::http_api::{build, mailgun, sent},
-    support::{
-        http_peer::{Behaviour, HttpPeer, Received, response},
-        original::{self, ENVELOPE, MESSAGE_ID, PDF, REQUIREMENTS, STRANGER},
-        providers::{
-            self, Way, gateway, graph, postmark, resend, sendgrid, ses,
-            subject::{SUBJECTS, Subject},
-        },
-        specimen::send_request,
-    },
-};
+use crate::http_api::{build, mailgun, sent};
 
 fn gets_original(subject: &Subject, requirement: Requirement) -> bool {
     match subject.kind {
@@ -230,7 +226,7 @@ async fn the_size_that_intake_computes_for_graph_is_that_of_the_request() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((graph::SUBJECT.accept)())]).await;
     let account = build(&(graph::SUBJECT.settings)(&Way::to(&peer.base())));
     let with_pdf = |bytes: usize| {
-        let mut message = crate::provider::http_api::carried_by_all();
+        let mut message = crate::http_api::carried_by_all();
         message.email.attachments[0].content = vec![0; bytes].into();
         message
     };

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use End::{Certified, Does, Interrupts, Late, Nobody, Outlasts, Redirects};
-use postrider::email::message::UnknownOutcome::{self, Hold, Resend};
-
-use super::{HttpPeer, build, message, send, send_request, uniform};
-use crate::support::{
+use postrider_email::message::UnknownOutcome::{self, Hold, Resend};
+use postrider_test_support::{
     certificates::certificates,
     http_peer::{Behaviour, response},
     providers::{Way, subject::Subject},
 };
+
+use super::{HttpPeer, build, message, send, send_request, uniform};
 
 pub struct Row {
     /// The behaviour in words.

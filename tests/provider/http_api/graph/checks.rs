@@ -1,20 +1,18 @@
 //! Checks of an application that may only send.
 
-use postrider::email::delivery::Check;
+use postrider_email::delivery::Check;
+use postrider_test_support::{
+    checks::{detail, steps},
+    providers::{
+        JSON, Way,
+        graph::{SUBJECT, account, refusal},
+    },
+    token_server::MAILBOX,
+};
 use serde_json::json;
 
 use super::{DENIED, issued, jwt, permitted};
-use crate::{
-    provider::http_api::{Behaviour, HttpPeer, build, health, response, send_request, summary, to_one},
-    support::{
-        checks::{detail, steps},
-        providers::{
-            JSON, Way,
-            graph::{SUBJECT, account, refusal},
-        },
-        token_server::MAILBOX,
-    },
-};
+use crate::http_api::{Behaviour, HttpPeer, build, health, response, send_request, summary, to_one};
 
 fn in_short(check: &Check) -> String {
     format!("{} / {}", steps(check).trim_start_matches("token, connection, login "), health(check.signal))

@@ -1,22 +1,18 @@
 //! A service that sends through Graph, from its settings to `GetStatus`.
 
-use postrider::{
-    config,
-    proto::v1::{Attachment, DeliveryEventKind, Status},
+use postrider_config as config;
+use postrider_proto::v1::{Attachment, DeliveryEventKind, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::{email_to, emails, history},
+    program::{postrider, run_with_input},
+    providers::graph::{SUBJECT, refusal},
+    setup::Setup,
+    smtp_peer::SmtpPeer,
 };
 
 use super::{DENIED, issued, permitted};
-use crate::{
-    provider::http_api::{Behaviour, HttpPeer, response},
-    support::{
-        app::TestApp,
-        caller::{email_to, emails, history},
-        program::{postrider, run_with_input},
-        providers::graph::{SUBJECT, refusal},
-        setup::Setup,
-        smtp_peer::SmtpPeer,
-    },
-};
+use crate::http_api::{Behaviour, HttpPeer, response};
 
 fn setup(graph: &HttpPeer, entra: &HttpPeer) -> Setup {
     Setup::new()

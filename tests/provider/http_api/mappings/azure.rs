@@ -2,25 +2,23 @@
 
 use std::time::Duration;
 
-use postrider::proto::v1::{SendEmailRequest, Status};
+use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_test_support::{
+    app::TestApp,
+    caller::email_to,
+    http_peer::{Behaviour, HttpPeer},
+    providers::{
+        JSON,
+        mappings::{add, settings},
+        subject::Subject,
+    },
+    setup::Setup,
+    token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
+};
 use serde_json::json;
 
 use super::{assert_checks, with_every_field};
-use crate::{
-    provider::http_api::{response, sent, verdicts::assert_verdicts},
-    support::{
-        app::TestApp,
-        caller::email_to,
-        http_peer::{Behaviour, HttpPeer},
-        providers::{
-            JSON,
-            mappings::{add, settings},
-            subject::Subject,
-        },
-        setup::Setup,
-        token_server::{CLIENT_ID, CLIENT_SECRET, SCOPE, TokenServer},
-    },
-};
+use crate::http_api::{response, sent, verdicts::assert_verdicts};
 
 const SUBJECT: Subject = Subject {
     kind: "azure",

@@ -1,18 +1,16 @@
 //! The mapping for Cloudflare: its requests, and the outcomes of responses.
 
-use postrider::email::{delivery::OutcomeClass, message::EmailHeader};
+use postrider_email::{delivery::OutcomeClass, message::EmailHeader};
+use postrider_test_support::{
+    providers::{JSON, Way, mappings::settings, subject::Subject},
+    specimen::{attachment, mailbox},
+};
 use serde_json::json;
 
 use super::{assert_checks, with_every_field};
-use crate::{
-    provider::http_api::{
-        Behaviour, HttpPeer, all_recipients, build, response, send_request, sent, to_one,
-        verdicts::{assert_verdicts, assert_verdicts_for},
-    },
-    support::{
-        providers::{JSON, Way, mappings::settings, subject::Subject},
-        specimen::{attachment, mailbox},
-    },
+use crate::http_api::{
+    Behaviour, HttpPeer, all_recipients, build, response, send_request, sent, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for},
 };
 
 pub const SUBJECT: Subject = Subject {

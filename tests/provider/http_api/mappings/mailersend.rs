@@ -1,18 +1,16 @@
 //! The mapping for MailerSend: its requests, and the outcomes of responses.
 
-use postrider::email::message::EmailHeader;
+use postrider_email::message::EmailHeader;
+use postrider_test_support::providers::{
+    JSON,
+    mappings::mailersend::{SUBJECT, UNAUTHENTICATED, refusal},
+};
 use serde_json::json;
 
 use super::assert_checks;
-use crate::{
-    provider::http_api::{
-        carried_by_all, sent, to_one,
-        verdicts::{assert_verdicts, assert_verdicts_for},
-    },
-    support::providers::{
-        JSON,
-        mappings::mailersend::{SUBJECT, UNAUTHENTICATED, refusal},
-    },
+use crate::http_api::{
+    carried_by_all, sent, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for},
 };
 
 fn suppressed(warning: &str, address: &str) -> String {

@@ -1,22 +1,20 @@
 //! The mapping for Mailjet: its requests, and the outcomes of responses.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use postrider::email::message::EmailHeader;
+use postrider_email::message::EmailHeader;
+use postrider_test_support::{
+    providers::{
+        JSON,
+        mappings::mailjet::{FIRST_ID, SUBJECT, refusal},
+    },
+    specimen::mailbox,
+};
 use serde_json::json;
 
 use super::assert_checks;
-use crate::{
-    provider::http_api::{
-        carried_by_all, sent, to_one,
-        verdicts::{assert_verdicts, assert_verdicts_for},
-    },
-    support::{
-        providers::{
-            JSON,
-            mappings::mailjet::{FIRST_ID, SUBJECT, refusal},
-        },
-        specimen::mailbox,
-    },
+use crate::http_api::{
+    carried_by_all, sent, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for},
 };
 
 #[tokio::test]

@@ -1,17 +1,15 @@
 //! The mapping for Mandrill: its requests, and the outcomes of responses.
 
+use postrider_test_support::providers::{
+    JSON,
+    mappings::mandrill::{SUBJECT, failure, results},
+};
 use serde_json::json;
 
 use super::assert_checks;
-use crate::{
-    provider::http_api::{
-        carried_by_all, sent, to_one,
-        verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
-    },
-    support::providers::{
-        JSON,
-        mappings::mandrill::{SUBJECT, failure, results},
-    },
+use crate::http_api::{
+    carried_by_all, sent, to_one,
+    verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 
 #[tokio::test]

@@ -1,14 +1,12 @@
 //! The mapping for SMTP2GO: its requests, and the outcomes of responses.
 
+use postrider_test_support::providers::{JSON, mappings::settings, subject::Subject};
 use serde_json::json;
 
 use super::{assert_checks, with_every_field};
-use crate::{
-    provider::http_api::{
-        response, sent,
-        verdicts::{assert_verdicts, assert_verdicts_for},
-    },
-    support::providers::{JSON, mappings::settings, subject::Subject},
+use crate::http_api::{
+    response, sent,
+    verdicts::{assert_verdicts, assert_verdicts_for},
 };
 
 const SUBJECT: Subject = Subject {

@@ -2,7 +2,13 @@
 
 use std::{fs, time::Duration};
 
-use postrider::proto::v1::{BounceReason, ProblemSeverity, RecipientState, Status};
+use postrider_proto::v1::{BounceReason, ProblemSeverity, RecipientState, Status};
+use postrider_test_support::{
+    caller::{PATIENCE, email_to, until},
+    events::signing::SECRET,
+    problems::{not_listed, problems},
+    program::{postrider, run_with_input},
+};
 use time::OffsetDateTime;
 use tokio::{
     sync::Mutex,
@@ -10,12 +16,6 @@ use tokio::{
 };
 
 use super::site::{GONE, IN_TIME, Relay, Sent, Site};
-use crate::support::{
-    caller::{PATIENCE, email_to, until},
-    events::signing::SECRET,
-    problems::{not_listed, problems},
-    program::{postrider, run_with_input},
-};
 
 /// The promise for an email whose first provider fails.
 const FAILOVER: Duration = Duration::from_secs(30);

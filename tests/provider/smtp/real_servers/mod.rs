@@ -26,7 +26,7 @@ macro_rules! list {
         #[tokio::test]
         #[ignore = "needs mail servers and root"]
         async fn $name() {
-            let software = crate::support::mail_server::Software::$software;
+            let software = postrider_test_support::mail_server::Software::$software;
             super::behaviours::$behaviour(super::site::Relay { software, settings: $settings }).await;
         }
     };

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use postrider_test_support::{
+    caller::history,
+    mail_server::{Software, greets},
+};
 use tokio::time::sleep;
 
 use super::{
     behaviours::addresses,
     site::{IN_TIME, Relay, Site},
-};
-use crate::support::{
-    caller::history,
-    mail_server::{Software, greets},
 };
 
 const SENDMAIL: Relay = Relay { software: Software::Sendmail, settings: "" };

@@ -2,18 +2,12 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, thread, time::Duration};
 
-use postrider::{
-    devtools::sandbox::{
-        AddressPattern, Inbox,
-        smtp::{Fault, SmtpOptions, SmtpServer},
-    },
-    proto::v1::{Mailbox, Problem, SendEmailRequest, Status},
+use postrider_devtools::sandbox::{
+    AddressPattern, Inbox,
+    smtp::{Fault, SmtpOptions, SmtpServer},
 };
-use serde_json::json;
-use time::OffsetDateTime;
-use tokio::net::TcpStream;
-
-use crate::support::{
+use postrider_proto::v1::{Mailbox, Problem, SendEmailRequest, Status};
+use postrider_test_support::{
     caller::{email_to, until},
     events::signing::SECRET,
     mail_server::{MailServer, Software},
@@ -23,6 +17,9 @@ use crate::support::{
     process::Process,
     setup::Setup,
 };
+use serde_json::json;
+use time::OffsetDateTime;
+use tokio::net::TcpStream;
 
 /// The time from the call that sends an email to its delivery. A mistake costs a minute or more.
 pub const IN_TIME: Duration = Duration::from_secs(10);

@@ -1,17 +1,15 @@
 //! Bounces and delivery events find their message, although its Message-ID is the client's.
 
-use postrider::{
-    devtools::sandbox::events::EventEndpoint,
-    proto::v1::{DeliveryEventKind, GetStatusResponse, Status},
-};
-
-use super::{System, content, email};
-use crate::support::{
+use postrider_devtools::sandbox::events::EventEndpoint;
+use postrider_proto::v1::{DeliveryEventKind, GetStatusResponse, Status};
+use postrider_test_support::{
     events::signing::SECRET,
     original::{ENVELOPE, MAIL_FROM, MESSAGE_ID, STRANGER},
     program::{postrider, run_with_input},
     setup::Setup,
 };
+
+use super::{System, content, email};
 
 fn with_events(setup: Setup) -> Setup {
     let setup = setup.set("events.listen", "127.0.0.1:0");

@@ -5,23 +5,20 @@ mod operating;
 mod repairs;
 mod sending;
 
-use postrider::{
-    devtools::sandbox::{
-        http::{HttpOptions, HttpServer},
-        inbox::Mail,
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    email::message::Requirement,
-    proto::v1::{GetStatusResponse, Status, operator_service_client::OperatorServiceClient},
+use postrider_devtools::sandbox::{
+    http::{HttpOptions, HttpServer},
+    inbox::Mail,
+    smtp::{SmtpOptions, SmtpServer},
 };
-use tonic::transport::Channel;
-
-use crate::support::{
+use postrider_email::message::Requirement;
+use postrider_proto::v1::{GetStatusResponse, Status, operator_service_client::OperatorServiceClient};
+use postrider_test_support::{
     app::TestApp,
     original::{self, ENVELOPE, MAIL_FROM},
     setup::Setup,
     smtp_client::SmtpClient,
 };
+use tonic::transport::Channel;
 
 /// A service with a provider that takes MIME and one that takes fields.
 struct System {

@@ -2,21 +2,19 @@
 
 use std::time::Duration;
 
-use postrider::{
-    config::{KeyHash, Retention},
-    email::message::Requirement::{EightBitBody, SevenBit},
-    proto::v1::{EraseMessagesRequest, GetMessageRequest, ListMessagesRequest, ProviderMode, Status},
-    store::{ContentPurge, RetentionJob},
-};
-use serde_json::{Value, json};
-
-use super::{System, content, email, original_of};
-use crate::support::{
+use postrider_config::{KeyHash, Retention};
+use postrider_email::message::Requirement::{EightBitBody, SevenBit};
+use postrider_proto::v1::{EraseMessagesRequest, GetMessageRequest, ListMessagesRequest, ProviderMode, Status};
+use postrider_store::{ContentPurge, RetentionJob};
+use postrider_test_support::{
     caller::until,
     original::{self, ENVELOPE, MAIL_FROM, PDF, STRANGER},
     program::{postrider, run},
     visitor::Visitor,
 };
+use serde_json::{Value, json};
+
+use super::{System, content, email, original_of};
 
 async fn show(system: &System, arguments: &[&str]) -> String {
     let mut command = postrider([&["show"], arguments].concat());

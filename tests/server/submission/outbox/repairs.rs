@@ -2,10 +2,10 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{Address, Message, MessageParser, MimeHeaders as _};
-use postrider::proto::v1::Status;
+use postrider_proto::v1::Status;
+use postrider_test_support::smtp_client::queued_id;
 
 use super::System;
-use crate::support::smtp_client::queued_id;
 
 const FROM: &str = "shop@example.com";
 const ADA: &str = "ada@example.org";

@@ -1,17 +1,15 @@
 //! Failover between providers that take different forms, and suppression.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{
-    email::message::Requirement::{Conversion, EightBitBody, SevenBit},
-    proto::v1::{AddSuppressionRequest, ProviderMode, Status},
+use postrider_email::message::Requirement::{Conversion, EightBitBody, SevenBit};
+use postrider_proto::v1::{AddSuppressionRequest, ProviderMode, Status};
+use postrider_test_support::{
+    caller::{history, until},
+    original::{self, ENVELOPE, MAIL_FROM, MESSAGE_ID, PDF, STRANGER},
 };
 use serde_json::{Value, json};
 
 use super::{System, content, email, original_of};
-use crate::support::{
-    caller::{history, until},
-    original::{self, ENVELOPE, MAIL_FROM, MESSAGE_ID, PDF, STRANGER},
-};
 
 const RELAY_OUTAGE: &str = "status:mail:451 4.3.0 mail system full";
 

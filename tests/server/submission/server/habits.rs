@@ -2,19 +2,17 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    devtools::sandbox::{
-        inbox::Mail,
-        smtp::{SmtpOptions, SmtpServer},
-    },
-    proto::v1::Status,
+use postrider_devtools::sandbox::{
+    inbox::Mail,
+    smtp::{SmtpOptions, SmtpServer},
 };
-
-use super::*;
-use crate::support::{
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     app::TestApp,
     smtp_client::{SmtpClient, queued_id},
 };
+
+use super::*;
 
 /// A service that sends to a relay, and a session with it.
 struct Relayed {

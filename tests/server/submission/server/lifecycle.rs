@@ -2,16 +2,17 @@
 
 use std::net::TcpListener;
 
-use postrider::{app::App, proto::v1::Status};
-use serde_json::json;
-
-use super::*;
-use crate::support::{
+use postrider_app::App;
+use postrider_proto::v1::Status;
+use postrider_test_support::{
     dev::Dev,
     process::Process,
     program::terminate,
     smtp_client::{SmtpClient, queued_id},
 };
+use serde_json::json;
+
+use super::*;
 
 const STOPPING: &str = "421 4.3.2 STOPPING: ";
 

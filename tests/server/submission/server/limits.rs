@@ -3,6 +3,12 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use postrider_test_support::{
+    app::TestApp,
+    caller::{PATIENCE, email_to, until},
+    process::Process,
+    smtp_client::SmtpClient,
+};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -11,12 +17,6 @@ use tokio::{
 use tonic_types::StatusExt as _;
 
 use super::*;
-use crate::support::{
-    app::TestApp,
-    caller::{PATIENCE, email_to, until},
-    process::Process,
-    smtp_client::SmtpClient,
-};
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;

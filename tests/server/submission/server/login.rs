@@ -1,10 +1,10 @@
 //! Logins with API keys.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+use postrider_test_support::{app::TestApp, process::Process, smtp_client::SmtpClient};
 use serde_json::json;
 
 use super::*;
-use crate::support::{app::TestApp, process::Process, smtp_client::SmtpClient};
 
 fn base64(text: &str) -> String {
     BASE64_STANDARD.encode(text)

@@ -8,10 +8,9 @@ mod replies;
 mod telemetry;
 mod tls;
 
-use postrider::config::KeyHash;
+use postrider_config::KeyHash;
+use postrider_test_support::{postgres::Database, setup::Setup};
 use serde_json::json;
-
-use crate::support::{postgres::Database, setup::Setup};
 
 const FROM: &str = "shop@example.com";
 const TO: &[&str] = &["ada@example.org"];

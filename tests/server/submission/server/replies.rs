@@ -1,15 +1,15 @@
 //! The replies to emails. The session goes on after each refusal, and a refused email is not stored.
 
-use postrider::devtools::sandbox::postgres::Mode;
-use serde_json::json;
-
-use super::*;
-use crate::support::{
+use postrider_devtools::sandbox::postgres::Mode;
+use postrider_test_support::{
     app::TestApp,
     own_server::own_server,
     process::Process,
     smtp_client::{SmtpClient, queued_id},
 };
+use serde_json::json;
+
+use super::*;
 
 #[tokio::test]
 async fn an_email_is_committed_before_its_250_and_a_duplicate_gets_the_first_id() {
@@ -143,7 +143,8 @@ async fn a_database_that_is_away_gives_451_and_the_session_goes_on() {
             }
         }
     };
-    let reply = tokio::time::timeout(crate::support::caller::PATIENCE, retries).await.expect("the database is back");
+    let reply =
+        tokio::time::timeout(postrider_test_support::caller::PATIENCE, retries).await.expect("the database is back");
     assert!(reply.starts_with(QUEUED), "{reply}");
     service.kill().await;
 }

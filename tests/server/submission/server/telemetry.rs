@@ -1,7 +1,8 @@
 //! What sessions leave in logs and metrics.
 
+use postrider_test_support::{caller::until, process::Process, smtp_client::SmtpClient, web::WebPort};
+
 use super::*;
-use crate::support::{caller::until, process::Process, smtp_client::SmtpClient, web::WebPort};
 
 #[tokio::test]
 async fn replies_are_counted_and_only_refused_logins_are_logged_above_debug() {

@@ -2,6 +2,11 @@
 
 use std::{fs, io, net::SocketAddr};
 
+use postrider_test_support::{
+    app::TestApp,
+    certificates::{Pair, TestCa},
+    smtp_client::SmtpClient,
+};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio_rustls::rustls::{
@@ -11,11 +16,6 @@ use tokio_rustls::rustls::{
 };
 
 use super::*;
-use crate::support::{
-    app::TestApp,
-    certificates::{Pair, TestCa},
-    smtp_client::SmtpClient,
-};
 
 /// A CA, and the files of a server that it has signed.
 struct Certificates {

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::settings;
-use crate::support::{
+use crate::{
     http_peer::response,
     providers::{JSON, subject::Subject},
 };

@@ -4,7 +4,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
 use super::settings;
-use crate::support::{
+use crate::{
     events::{
         EventFormat, accepted,
         bodies::{Fact, Report, merge},

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::settings;
-use crate::support::{
+use crate::{
     events::{
         EventFormat, accepted,
         bodies::{Fact, Report},

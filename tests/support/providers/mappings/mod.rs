@@ -4,11 +4,11 @@ pub mod mailersend;
 pub mod mailjet;
 pub mod mandrill;
 
-use postrider::config::{self, ProviderKind};
+use postrider_config::{self as config, ProviderKind};
 use serde_json::Value;
 
 use super::{KEY, Way};
-use crate::support::{documents::read, http_peer::Received, installed::repository, setup::Setup};
+use crate::{documents::read, http_peer::Received, installed::repository, setup::Setup};
 
 pub const NAMES: [&str; 3] = ["mailjet", "mandrill", "mailersend"];
 

@@ -7,21 +7,21 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::{FutureExt, future::join_all, poll};
+use postrider_config::WhenBusy;
+use postrider_email::{
+    delivery::{OutcomeClass, ProviderName, ProviderSignal, Round},
+    message::Priority,
+};
+use postrider_health::{CircuitState, ProviderHealth, ProviderMode, ProviderStatus};
 use tokio::time::advance;
 
 use super::*;
-use crate::email::message::Priority;
-use crate::{
-    config::WhenBusy,
-    dispatch::chain::{
-        ChainCapacity, Offer,
-        test_support::{
-            MockAnswer, MockProvider, TestChain, accept, answer, down, first_ready, message, offer, offer_of, settings,
-            shared, summary, takes,
-        },
+use crate::chain::{
+    ChainCapacity, Offer,
+    test_support::{
+        MockAnswer, MockProvider, TestChain, accept, answer, down, first_ready, message, offer, offer_of, settings,
+        shared, summary, takes,
     },
-    email::delivery::{OutcomeClass, ProviderName, ProviderSignal, Round},
-    provider::health::{CircuitState, ProviderHealth, ProviderMode, ProviderStatus},
 };
 
 /// Two providers, the first with changed settings.

@@ -2,7 +2,7 @@
 //! open for 10 s at first and for 60 s at most, and closes after 2 successful probes.
 
 use super::*;
-use crate::dispatch::chain::test_support::breaker_settings;
+use crate::chain::test_support::breaker_settings;
 
 const FAILURE: CallResult = CallResult::Failure { retry_after: None };
 
@@ -190,15 +190,11 @@ fn a_half_open_circuit_admits_as_many_calls_as_needed_to_close_it() {
     test.advance(10);
     let first = test.breaker.start_call(test.now).unwrap();
     let second = test.breaker.start_call(test.now).unwrap();
-    assert_eq!(test.breaker.start_call(test.now), Err(Unavailable::being_probed(test.now)));
+    assert_eq!(test.breaker.start_call(test.now), Err(being_probed(test.now)));
     assert_eq!(test.breaker.probes_left(), Some(0));
 
     test.breaker.finish_call(first, CallResult::Success, test.now);
-    assert_eq!(
-        test.breaker.start_call(test.now),
-        Err(Unavailable::being_probed(test.now)),
-        "one has done well, one is in progress"
-    );
+    assert_eq!(test.breaker.start_call(test.now), Err(being_probed(test.now)), "one has done well, one is in progress");
     assert_eq!(test.circuit(), CircuitState::HalfOpen);
     test.breaker.finish_call(second, CallResult::Success, test.now);
     assert_eq!(test.circuit(), CircuitState::Closed);

@@ -1,28 +1,26 @@
 //! Refuses calls that the provider's daily limit has no room for, by the count that this process has last seen. That
 //! saves a statement for each refusal. The database decides about the calls that are admitted here.
 
+use postrider_email::message::Priority;
+use postrider_health::{DailyUsage, UnavailableReason, bulk_limit};
 use tokio::time::Instant;
 
 use super::{CallContext, HealthTracker, TrackerInner};
-use crate::{
-    dispatch::chain::managed_provider::cooldown::Unavailable,
-    email::message::Priority,
-    provider::health::{DailyUsage, UnavailableReason, bulk_limit},
-};
+use crate::chain::managed_provider::cooldown::Unavailable;
 
 impl HealthTracker {
     /// The count up to which the provider gets emails of this priority; `None` if it has no daily limit.
-    pub(in crate::dispatch::chain) fn daily_max(&self, priority: Priority) -> Option<u64> {
+    pub(in crate::chain) fn daily_max(&self, priority: Priority) -> Option<u64> {
         let limit = self.shared.settings.messages_per_day?;
         Some(if priority == Priority::Bulk { bulk_limit(limit) } else { limit })
     }
 
     /// The count up to which the provider gets this call.
-    pub(in crate::dispatch::chain) fn daily_max_for(&self, call: CallContext<'_>) -> Option<u64> {
+    pub(in crate::chain) fn daily_max_for(&self, call: CallContext<'_>) -> Option<u64> {
         self.daily_max(if call.leaves_reserve { Priority::Bulk } else { call.priority })
     }
 
-    pub(in crate::dispatch::chain) fn fits_daily_limit(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
+    pub(in crate::chain) fn fits_daily_limit(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
         let TrackerInner { provider, context, .. } = &*self.shared;
         let Some(max) = self.daily_max_for(call) else { return Ok(()) };
         match context.registry.daily_usage(provider, context.clock.now()) {
@@ -32,7 +30,7 @@ impl HealthTracker {
     }
 
     /// The refusal for a call that does not fit into the daily limit. It lasts until the count starts again.
-    pub(in crate::dispatch::chain) fn until_reset(&self, usage: DailyUsage, call: CallContext<'_>) -> Unavailable {
+    pub(in crate::chain) fn until_reset(&self, usage: DailyUsage, call: CallContext<'_>) -> Unavailable {
         let fits_other_priorities =
             self.daily_max(Priority::Normal).is_some_and(|max| usage.recipients + call.recipients <= max);
         let reason = match call.priority {
@@ -46,7 +44,7 @@ impl HealthTracker {
         Unavailable::ends_at(now + time_left.try_into().unwrap_or_default(), reason)
     }
 
-    pub(in crate::dispatch::chain) fn record_daily_usage(&self, usage: DailyUsage) {
+    pub(in crate::chain) fn record_daily_usage(&self, usage: DailyUsage) {
         self.shared.context.registry.set_daily_usage(&self.shared.provider, usage);
     }
 }

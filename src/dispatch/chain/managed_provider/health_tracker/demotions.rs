@@ -5,13 +5,11 @@
 
 use std::time::Duration;
 
+use postrider_email::message::{Email, RecipientIndex};
+use postrider_health::{Demotion, DemotionScope, DemotionStrength};
 use tokio::time::Instant;
 
 use super::HealthTracker;
-use crate::{
-    email::message::{Email, RecipientIndex},
-    provider::health::{Demotion, DemotionScope, DemotionStrength},
-};
 
 /// The shortest time between two claims of a trial. A process may not know yet that another has claimed it.
 const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,26 +25,26 @@ pub(super) struct TrialPacing {
 impl HealthTracker {
     /// The strongest demotion that applies to any of the open recipients. Of equally strong ones, the one that covers
     /// all emails wins.
-    pub(in crate::dispatch::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
+    pub(in crate::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
         let sender_domain = self.sender_of(email).domain;
         let state = self.shared.state.lock();
         let applicable = state.demotions.iter().filter(|demotion| covers_any(demotion, sender_domain, email, open));
         applicable.max_by_key(|demotion| (demotion.strength(), demotion.covers_all())).cloned()
     }
 
-    pub(in crate::dispatch::chain) fn demotion_with_scope(&self, scope: &DemotionScope) -> Option<Demotion> {
+    pub(in crate::chain) fn demotion_with_scope(&self, scope: &DemotionScope) -> Option<Demotion> {
         let state = self.shared.state.lock();
         let matching = state.demotions.iter().filter(|demotion| demotion.scope == *scope);
         matching.max_by_key(|demotion| demotion.strength()).cloned()
     }
 
     /// The strength of its strongest demotion that covers all emails.
-    pub(in crate::dispatch::chain) fn demotion_for_all(&self) -> Option<DemotionStrength> {
+    pub(in crate::chain) fn demotion_for_all(&self) -> Option<DemotionStrength> {
         Demotion::strongest_for_all(&self.shared.state.lock().demotions)
     }
 
     /// Counts an email in the scope of a demotion. Returns how many there were since the last trial.
-    pub(in crate::dispatch::chain) fn count_demoted_email(&self, scope: &DemotionScope) -> u32 {
+    pub(in crate::chain) fn count_demoted_email(&self, scope: &DemotionScope) -> u32 {
         let mut state = self.shared.state.lock();
         let pacing = state.trial_pacing.entry(scope.clone()).or_default();
         pacing.emails_since_trial = pacing.emails_since_trial.saturating_add(1);
@@ -54,7 +52,7 @@ impl HealthTracker {
     }
 
     /// Returns whether the caller may claim the trial. If so, no other caller may for [`CLAIM_INTERVAL`].
-    pub(in crate::dispatch::chain) fn reserve_trial_claim(&self, scope: &DemotionScope) -> bool {
+    pub(in crate::chain) fn reserve_trial_claim(&self, scope: &DemotionScope) -> bool {
         let now = Instant::now();
         let mut state = self.shared.state.lock();
         let pacing = state.trial_pacing.entry(scope.clone()).or_default();
@@ -66,7 +64,7 @@ impl HealthTracker {
     }
 
     /// Records that an email of this process has become the trial.
-    pub(in crate::dispatch::chain) fn record_trial(&self, scope: &DemotionScope) {
+    pub(in crate::chain) fn record_trial(&self, scope: &DemotionScope) {
         if let Some(pacing) = self.shared.state.lock().trial_pacing.get_mut(scope) {
             pacing.emails_since_trial = 0;
         }

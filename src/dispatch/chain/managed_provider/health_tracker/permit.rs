@@ -2,35 +2,33 @@
 
 use std::time::Duration;
 
+use postrider_email::{
+    delivery::{Attempt, HealthCause, Outcome, OutcomeClass, ProviderSignal, Verdict},
+    message::Message,
+};
+use postrider_health::{Failure, FailureKind, UnavailableReason};
+use postrider_monitoring::telemetry::log;
 use tokio::time::Instant;
 
 use super::{HealthTracker, TrackerInner, state::TrackerState};
-use crate::{
-    dispatch::chain::{
-        managed_provider::{
-            blame::Judgment,
-            circuit_breaker::{BreakerCall, CallResult},
-            cooldown::{CallReport, CooldownCall, Sender},
-        },
-        reservations::CapacityReservation,
+use crate::chain::{
+    managed_provider::{
+        blame::Judgment,
+        circuit_breaker::{BreakerCall, CallResult},
+        cooldown::{CallReport, CooldownCall, Sender},
     },
-    email::{
-        delivery::{Attempt, HealthCause, Outcome, OutcomeClass, ProviderSignal, Verdict},
-        message::Message,
-    },
-    monitoring::telemetry::log,
-    provider::health::{Failure, FailureKind, UnavailableReason},
+    reservations::CapacityReservation,
 };
 
 /// The right to make one call. Its result is reported once. Dropping it without an outcome, because the call was
 /// canceled, does not affect the provider's health.
-pub(in crate::dispatch::chain::managed_provider) struct HealthPermit {
+pub(in crate::chain::managed_provider) struct HealthPermit {
     pub(super) health: HealthTracker,
     pub(super) domain: String,
     pub(super) sender_hash: Option<u32>,
     pub(super) started_at: Instant,
     /// The part of the call that was spent on its upload.
-    pub(in crate::dispatch::chain::managed_provider) upload_time: Duration,
+    pub(in crate::chain::managed_provider) upload_time: Duration,
     pub(super) has_backup: bool,
     pub(super) breaker: Option<BreakerCall>,
     pub(super) cooldowns: Option<CooldownCall>,
@@ -38,7 +36,7 @@ pub(in crate::dispatch::chain::managed_provider) struct HealthPermit {
 
 impl HealthPermit {
     /// The duration after which a call counts as slow.
-    pub(in crate::dispatch::chain::managed_provider) fn slow_after(&self) -> Duration {
+    pub(in crate::chain::managed_provider) fn slow_after(&self) -> Duration {
         self.health.shared.state.lock().slow_after(&self.health.shared.settings)
     }
 
@@ -46,7 +44,7 @@ impl HealthPermit {
     /// that other messages need not wait until the call to a silent provider times out.
     ///
     /// The call counts among the provider's slow calls until the result is dropped.
-    pub(in crate::dispatch::chain::managed_provider) fn report_slow(&mut self) -> CapacityReservation {
+    pub(in crate::chain::managed_provider) fn report_slow(&mut self) -> CapacityReservation {
         let counted = self.health.shared.slow_calls.add_one();
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
         let now = self.health.shared.context.clock.now();
@@ -56,11 +54,7 @@ impl HealthPermit {
     }
 
     /// Decides whether a failure is the provider's fault or the message's. Returns the outcome, adjusted to that.
-    pub(in crate::dispatch::chain::managed_provider) fn assign_blame(
-        &self,
-        message: &Message,
-        outcome: Outcome,
-    ) -> Outcome {
+    pub(in crate::chain::managed_provider) fn assign_blame(&self, message: &Message, outcome: Outcome) -> Outcome {
         let mut state = self.health.shared.state.lock();
         let outcome = state.blame.mark_copies(&message.email, outcome);
         // The first emails that a broken provider calls invalid look like any invalid email, so none is given up while
@@ -111,7 +105,7 @@ impl HealthPermit {
     }
 
     /// Reports what the outcome says about the provider.
-    pub(in crate::dispatch::chain::managed_provider) fn finish(mut self, outcome: &Outcome) {
+    pub(in crate::chain::managed_provider) fn finish(mut self, outcome: &Outcome) {
         let TrackerInner { settings, context, throttle, .. } = &*self.health.shared;
         let is_brief_throttle = throttle.record(outcome, self.started_at);
         // An unconfirmed refusal is reported at the end of the round, by `judge_refusal`.
@@ -162,7 +156,7 @@ impl HealthPermit {
 impl HealthTracker {
     /// Decides whether an unconfirmed refusal is about us, and starts its cooldown if it is. `has_failed_over` says
     /// that no other provider gave such a refusal, and that one took the message.
-    pub(in crate::dispatch::chain) fn judge_refusal(
+    pub(in crate::chain) fn judge_refusal(
         &self,
         message: &Message,
         outcome: Outcome,
@@ -182,7 +176,7 @@ impl HealthTracker {
     ///
     /// A cooldown starts only if another provider took the email (`has_failed_over`). Otherwise a batch of emails that
     /// really are invalid would hold up all others, with one cooldown for each.
-    pub(in crate::dispatch::chain) fn judge_invalid(
+    pub(in crate::chain) fn judge_invalid(
         &self,
         message: &Message,
         attempt: &Attempt,
@@ -207,7 +201,7 @@ impl HealthTracker {
 
     /// Decides whether an attempt whose refused recipient another provider has taken shows that this one refuses
     /// everyone. If so, returns the attempt with that signal.
-    pub(in crate::dispatch::chain) fn judge_run(&self, attempt: &Attempt) -> Option<Attempt> {
+    pub(in crate::chain) fn judge_run(&self, attempt: &Attempt) -> Option<Attempt> {
         let now = Instant::now();
         self.shared.change(now, |state| {
             if !state.blame.refuses_everyone() {

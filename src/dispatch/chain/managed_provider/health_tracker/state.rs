@@ -5,23 +5,21 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_config as config;
+use postrider_email::delivery::HealthCause;
+use postrider_health::{
+    CircuitState, Demotion, DemotionScope, Evidence, HealthChange, MODE_RECHECK_DELAY, ProviderHealth, ProviderMode,
+    UnavailableReason,
+};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{CallContext, demotions::TrialPacing};
-use crate::{
-    config,
-    dispatch::chain::managed_provider::{
-        blame::Blame,
-        circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
-        cooldown::{Cooldowns, Sender, Unavailable, jitter},
-        health_log::LoggedHealth,
-    },
-    email::delivery::HealthCause,
-    provider::health::{
-        CircuitState, Demotion, DemotionScope, Evidence, HealthChange, MODE_RECHECK_DELAY, ProviderHealth,
-        ProviderMode, UnavailableReason,
-    },
+use crate::chain::managed_provider::{
+    blame::Blame,
+    circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
+    cooldown::{Cooldowns, Sender, Unavailable, jitter},
+    health_log::LoggedHealth,
 };
 
 /// The default of `breaker.slow_call`.

@@ -6,16 +6,14 @@ use opentelemetry_sdk::{
     trace::{SdkTracerProvider, SpanData, SpanExporter},
 };
 use parking_lot::Mutex;
+use postrider_health::ProviderMode;
+use postrider_monitoring::telemetry;
 use tokio::time::advance;
 use tracing::{Dispatch, Instrument as _};
 use tracing_subscriber::layer::SubscriberExt;
 
 use super::*;
-use crate::{
-    dispatch::chain::test_support::{MockProvider, TestChain, accept, down, offer},
-    monitoring::telemetry,
-    provider::health::ProviderMode,
-};
+use crate::chain::test_support::{MockProvider, TestChain, accept, down, offer};
 
 /// The names of nested types, outermost first, without paths and parameters.
 fn nesting<T>(_: &T) -> Vec<&'static str> {
@@ -26,7 +24,7 @@ fn nesting<T>(_: &T) -> Vec<&'static str> {
 #[test]
 fn the_layers_are_in_order() {
     let provider: Arc<dyn Provider> = Arc::new(MockProvider::new("a"));
-    assert_eq!(nesting(&stack(provider))[..3], ["TraceService", "BlameAndReportService", "ServiceFn"]);
+    assert_eq!(nesting(&stack(provider))[..3], ["TraceService", "CircuitBreakerReportService", "ServiceFn"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -193,7 +191,7 @@ async fn a_provider_turned_off_by_an_operator_does_not_count_as_failed() {
 async fn the_log_contains_no_address() {
     let (log, _guard) = log_of_this_thread();
     let test = TestChain::with_names(["a", "b"]);
-    test.mock("a").will([down(), down(), down(), crate::dispatch::chain::test_support::MockAnswer::Panic]);
+    test.mock("a").will([down(), down(), down(), crate::chain::test_support::MockAnswer::Panic]);
     for _ in 0..5 {
         test.send(offer(2)).await;
     }

@@ -5,11 +5,10 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use crate::{
-    email::message::EmailAddress,
-    primitives::phrase::Fit,
-    provider::events::{bounce_reason::names, reply_text::quoted_reply},
-};
+use postrider_email::message::EmailAddress;
+use postrider_primitives::phrase::Fit;
+
+use crate::events::{bounce_reason::names, reply_text::quoted_reply};
 
 /// The word that stands for the end of a sentence.
 const FULL_STOP: &str = ".";

@@ -1,11 +1,12 @@
 //! Tests of the conversion of JSON requests to protobuf, and of its errors.
 
+use postrider_test_base::generated;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use tonic_types::StatusExt as _;
 
 use super::*;
-use crate::{generated, server::api::connect::descriptors};
+use crate::api::connect::descriptors;
 
 const LIST: &str = "postrider.v1.ListMessagesRequest";
 const RETRY: &str = "postrider.v1.RetryMessagesRequest";

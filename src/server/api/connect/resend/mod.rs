@@ -9,22 +9,20 @@ use std::sync::Arc;
 
 use http::{HeaderMap, Request, Uri};
 use parking_lot::Mutex;
+use postrider_email::policy::{Violations, request::truncate_with_ellipsis};
+use postrider_proto::v1 as pb;
 use prost::Message as _;
 use serde_json::value::RawValue;
 use tonic::{Status, body::Body};
 
 use super::{Call, Codec, Translator, descriptors, is_grpc, is_gzip};
 use crate::{
-    email::policy::{Violations, request::truncate_with_ellipsis},
-    proto::v1 as pb,
-    server::{
-        api::{
-            context::check_count,
-            errors,
-            request_body::{PREFIX_BYTES, one_frame, with_length},
-        },
-        contract::{json_request::JsonError, resend_request},
+    api::{
+        context::check_count,
+        errors::{self, OrStatus as _},
+        request_body::{PREFIX_BYTES, one_frame, with_length},
     },
+    contract::{json_request::JsonError, resend_request},
 };
 
 const BATCH_VALIDATION_HEADER: &str = "x-batch-validation";
@@ -37,7 +35,7 @@ const RESOURCES: &str = "api-keys audiences automations broadcasts contact-prope
                          inboxes logs oauth segments suppressions templates topics usage webhooks";
 
 /// A route of Resend's API.
-pub(in crate::server::api) enum Route {
+pub(in crate::api) enum Route {
     Send,
     SendBatch,
     Get(String),
@@ -49,20 +47,20 @@ pub(in crate::server::api) enum Route {
 /// What a call of Resend's API tells the service besides its protobuf request. It is an extension of the request, and
 /// clones share their state.
 #[derive(Clone)]
-pub(in crate::server::api) struct ResendCall {
+pub(in crate::api) struct ResendCall {
     /// Whether one invalid email refuses the whole batch.
-    pub(in crate::server::api) is_strict: bool,
+    pub(in crate::api) is_strict: bool,
     /// For each email, the faults and the options that were found when its JSON was read.
     readers: Arc<Mutex<Vec<resend_request::Reader>>>,
 }
 
 /// An extension of the response of `GetStatus`: the message waits for its `send_at`.
 #[derive(Clone, Copy)]
-pub(in crate::server::api) struct Scheduled;
+pub(in crate::api) struct Scheduled;
 
 impl Route {
     /// Returns `None` for a request that does not belong to Resend's API.
-    pub(in crate::server::api) fn of<B>(request: &Request<B>) -> Option<Self> {
+    pub(in crate::api) fn of<B>(request: &Request<B>) -> Option<Self> {
         if is_grpc(request) {
             return None;
         }
@@ -80,7 +78,7 @@ impl Route {
         })
     }
 
-    pub(in crate::server::api) fn sends_email(&self) -> bool {
+    pub(in crate::api) fn sends_email(&self) -> bool {
         matches!(self, Self::Send | Self::SendBatch)
     }
 
@@ -118,18 +116,18 @@ impl Route {
 
 impl ResendCall {
     pub(super) fn read_email(&self, json: &str) -> Result<pb::SendEmailRequest, Status> {
-        Ok(self.read(parse(json)?))
+        Ok(self.read(parse(json).or_status()?))
     }
 
     pub(super) fn read_batch(&self, json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
-        let emails = resend_request::entries(parse(json)?);
+        let emails = resend_request::entries(parse(json).or_status()?);
         let emails = emails.ok_or_else(|| errors::invalid_field("request", "is not a list"))?;
         check_count("request", emails.len())?;
         Ok(pb::SendEmailBatchRequest { requests: emails.into_iter().map(|email| self.read(email)).collect() })
     }
 
     /// Takes the reader of each email, in the order of the requests.
-    pub(in crate::server::api) fn take_readers(&self) -> Vec<resend_request::Reader> {
+    pub(in crate::api) fn take_readers(&self) -> Vec<resend_request::Reader> {
         std::mem::take(&mut *self.readers.lock())
     }
 

@@ -5,19 +5,17 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
+use postrider_proto::{v1 as pb, v1::send_email_batch_result::Result as ItemResult};
 use serde_json::{Value, json};
 use tonic::{Code, Status, body::Body};
 
 use super::{Route, Scheduled};
 use crate::{
-    proto::v1::{self as pb, send_email_batch_result::Result as ItemResult},
-    server::{
-        api::{
-            connect::{Codec, response as connect},
-            errors,
-        },
-        refusal::reason,
+    api::{
+        connect::{Codec, response as connect},
+        errors,
     },
+    refusal::reason,
 };
 
 /// The names of fields in Postrider's errors, and what a caller of Resend's API knows them as. They apply in this
@@ -40,7 +38,7 @@ const DELIVERY_EVENTS: [(pb::DeliveryEventKind, &str); 5] = [
     (pb::DeliveryEventKind::Unsubscribed, "delivered"),
 ];
 
-pub(in crate::server::api::connect) async fn from_grpc(response: Response<Body>, route: Route) -> Response<Body> {
+pub(in crate::api::connect) async fn from_grpc(response: Response<Body>, route: Route) -> Response<Body> {
     let scheduled = response.extensions().get().copied();
     match connect::read_message(response).await.and_then(|message| to_json(message, &route, scheduled)) {
         Ok(json) => connect::with_content(json.to_string().into(), Codec::Json.media_type()),
@@ -49,7 +47,7 @@ pub(in crate::server::api::connect) async fn from_grpc(response: Response<Body>,
 }
 
 /// Keeps the headers and extensions of a Connect error, and replaces its HTTP status and its body.
-pub(in crate::server::api::connect) fn error_response(status: &Status) -> Response<Body> {
+pub(in crate::api::connect) fn error_response(status: &Status) -> Response<Body> {
     let (http_status, name) = match (errors::reason_of(status), status.code()) {
         (reason::CREDENTIALS_MISSING, _) => (StatusCode::UNAUTHORIZED, "missing_api_key"),
         (reason::CREDENTIALS_UNKNOWN, _) => (StatusCode::FORBIDDEN, "invalid_api_key"),

@@ -1,16 +1,15 @@
 //! Cursors for paging through a list of messages.
 
+use postrider_email::message::MessageId;
 use time::OffsetDateTime;
 use uuid::Uuid;
-
-use crate::email::message::MessageId;
 
 /// The prefix of a token that points into the exact matches.
 const EXACT_PREFIX: &str = "exact-";
 
 /// The phases in which a list returns its messages. Each phase has the newest messages first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub enum Phase {
     /// The exact matches of a search: messages that an index finds, by a whole address or an ID, for example.
     Exact,
     /// The other matches of a search, or all messages of a list without a search.
@@ -21,26 +20,26 @@ pub(crate) enum Phase {
 /// with the next phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageCursor {
-    pub(in crate::store) phase: Phase,
-    pub(in crate::store) below: Uuid,
+    pub(crate) phase: Phase,
+    pub(crate) below: Uuid,
     /// Set if a search has looked ahead: its matches of whole words are listed already, down to this id.
     pub(super) whole_below: Option<Uuid>,
 }
 
 impl PageCursor {
-    pub(in crate::store) fn new(phase: Phase, below: Uuid) -> Self {
+    pub(crate) fn new(phase: Phase, below: Uuid) -> Self {
         Self { phase, below, whole_below: None }
     }
 
     /// Rebuilds a cursor from the result of [`Self::into_parts`]. Returns `None` unless the bytes are one or two ids.
-    pub(crate) fn from_parts(phase: Phase, ids: &[u8]) -> Option<Self> {
+    pub fn from_parts(phase: Phase, ids: &[u8]) -> Option<Self> {
         let (&below, rest) = ids.split_first_chunk::<16>()?;
         let whole_below = if rest.is_empty() { None } else { Some(Uuid::from_slice(rest).ok()?) };
         Some(Self { phase, below: Uuid::from_bytes(below), whole_below })
     }
 
     /// Splits the cursor into its phase and the bytes of its ids.
-    pub(crate) fn into_parts(self) -> (Phase, Vec<u8>) {
+    pub fn into_parts(self) -> (Phase, Vec<u8>) {
         (self.phase, std::iter::once(self.below).chain(self.whole_below).flat_map(Uuid::into_bytes).collect())
     }
 

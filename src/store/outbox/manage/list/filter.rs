@@ -1,15 +1,13 @@
 //! Defines the filter that selects messages, and counts the unfinished messages that match a filter.
 
+use postrider_email::{
+    delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status, named_enum},
+    message::ClientId,
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{
-    email::{
-        delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status, named_enum},
-        message::ClientId,
-    },
-    store::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER},
-};
+use crate::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER};
 
 /// Conditions for messages: all that are set have to match. No `Debug`, since it may contain an address.
 ///
@@ -101,7 +99,7 @@ pub enum LastProvider {
 
 /// How many of the messages that match a filter would be retried or canceled.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct MatchCounts {
+pub struct MatchCounts {
     pub retryable: u64,
     /// Like `retryable`, but including messages with an unknown outcome.
     pub retryable_with_unknown: u64,
@@ -114,7 +112,7 @@ pub(crate) struct MatchCounts {
 
 impl LastProvider {
     /// The name shown in the console and the audit log. No provider can be named `(none)`.
-    pub(crate) fn label(&self) -> &str {
+    pub fn label(&self) -> &str {
         match self {
             Self::NotCalled => "(none)",
             Self::Named(name) => name.as_str(),
@@ -136,18 +134,18 @@ impl Filter {
     }
 
     /// Whether [`Outbox::count_matching`] knows all its conditions.
-    pub(crate) fn is_countable(&self) -> bool {
+    pub fn is_countable(&self) -> bool {
         !self.needs_events() && self.subject.is_none()
     }
 
     /// The statuses that it matches, and for which `is_eligible` holds.
-    pub(crate) fn statuses_among(&self, is_eligible: impl Fn(Status) -> bool) -> Vec<Status> {
+    pub fn statuses_among(&self, is_eligible: impl Fn(Status) -> bool) -> Vec<Status> {
         let matches = |status: &Status| self.statuses.is_empty() || self.statuses.contains(status);
         Status::ALL.into_iter().filter(|status| matches(status) && is_eligible(*status)).collect()
     }
 
     /// Whether it has only conditions that a refused email can meet: client, recipient, correlation ID and time.
-    pub(crate) fn applies_to_refusals(&self) -> bool {
+    pub fn applies_to_refusals(&self) -> bool {
         self.statuses.is_empty()
             && self.provider.is_none()
             && self.subject.is_none()
@@ -160,7 +158,7 @@ impl Filter {
     }
 
     /// Returns the field `provider` if it is a condition on a recipient, and not on the last attempt.
-    pub(crate) fn recipient_provider(&self) -> Option<&LastProvider> {
+    pub fn recipient_provider(&self) -> Option<&LastProvider> {
         let is_about_recipient = self.cause.is_some() || self.delivery.is_some_and(|value| value.kind().is_none());
         self.provider.as_ref().filter(|_| is_about_recipient)
     }
@@ -199,12 +197,12 @@ impl Filter {
 impl Outbox {
     /// Counts the unfinished messages that match a filter, which must name their statuses and must be
     /// [countable](Filter::is_countable). Runs one SQL statement.
-    pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
+    pub async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
         let statuses = filter.status_names().unwrap_or_default();
         let (min_id, below) = filter.ids();
         let statement = || {
             sqlx::query_file!(
-                "src/store/outbox/manage/list/count_matching.sql",
+                "outbox/manage/list/count_matching.sql",
                 min_id,
                 below,
                 &statuses,

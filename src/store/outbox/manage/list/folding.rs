@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use unicode_normalization::UnicodeNormalization as _;
 
-pub(super) use crate::primitives::letter_case::fold;
+pub(super) use postrider_primitives::letter_case::fold;
 
 /// A shorter word matches in its loose spelling only as a whole word. Otherwise "Noel" would find "technology".
 const MIN_LOOSE_PART_CHARS: usize = 4;

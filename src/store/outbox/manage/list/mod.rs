@@ -16,7 +16,7 @@ mod folding;
 mod matching;
 mod search;
 mod summaries;
-pub(in crate::store) mod texts;
+pub(crate) mod texts;
 mod window;
 
 use std::{
@@ -25,22 +25,22 @@ use std::{
     time::{Duration, Instant},
 };
 
+use postrider_email::message::MessageId;
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 
-pub(crate) use self::cursor::{PageCursor, Phase};
-pub use self::filter::{DeliveryFilter, Filter, LastProvider};
-use self::matching::SearchMatch;
-pub(crate) use self::search::SearchText;
-pub(crate) use self::summaries::Summary;
+pub use self::{
+    cursor::{PageCursor, Phase},
+    filter::{DeliveryFilter, Filter, LastProvider},
+    search::SearchText,
+    summaries::Summary,
+};
 use self::{
+    matching::SearchMatch,
     summaries::{Criteria, Subjects},
     window::{Bounds, Lookup, MAX_WINDOW_WORK},
 };
-use crate::{
-    email::message::MessageId,
-    store::{Outbox, StoreError, day::Day},
-};
+use crate::{Outbox, StoreError, day::Day};
 
 /// The maximum number of messages that are examined for one page. If few of them match, the page is short.
 const MAX_PAGE_WORK: usize = 20_000;
@@ -91,7 +91,7 @@ impl Outbox {
     }
 
     /// Like [`list`](Self::list), without reading any content. Returns the ids, and where to continue.
-    pub(crate) async fn list_ids(
+    pub async fn list_ids(
         &self,
         filter: &Filter,
         from: Option<PageCursor>,

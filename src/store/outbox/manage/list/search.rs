@@ -3,14 +3,13 @@
 //! An exact match is a message that an index finds: `find_by_index.sql` finds it, and `summaries.sql` verifies it. The
 //! other matches are decided in Rust, by `matching.rs`, so that they do not depend on the locale of the database.
 
+use postrider_email::message::{EmailAddress, MessageId};
+
 use super::{
     folding::{Folded, fold},
     window::Lookup,
 };
-use crate::{
-    email::message::{EmailAddress, MessageId},
-    store::address_pattern::AddressPattern,
-};
+use crate::address_pattern::AddressPattern;
 
 const MAX_BYTES: usize = 1_000;
 
@@ -97,7 +96,7 @@ impl SearchText {
     }
 
     /// Joins texts in both spellings, so that a statement can search them for [`folded_words`](Self::folded_words).
-    pub(in crate::store) fn fold_for_storage(addresses: &[String], texts: &[&String]) -> String {
+    pub(crate) fn fold_for_storage(addresses: &[String], texts: &[&String]) -> String {
         let addresses = addresses.iter().map(|address| Folded::address(address));
         let mut spellings: Vec<String> = addresses
             .chain(texts.iter().map(|text| Folded::new(text)))
@@ -109,7 +108,7 @@ impl SearchText {
 
     /// The words that a matching text contains, in the exact or in the loose spelling. Of `Name <address>`, only the
     /// address counts.
-    pub(in crate::store) fn folded_words(&self) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn folded_words(&self) -> (Vec<String>, Vec<String>) {
         let words = self.address().map_or_else(|| self.words.clone(), |address| vec![Folded::new(address.as_str())]);
         words.iter().map(|word| (word.exact.clone(), word.loose_part().unwrap_or(&word.exact).to_owned())).unzip()
     }

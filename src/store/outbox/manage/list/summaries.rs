@@ -3,6 +3,10 @@
 
 use std::collections::{HashMap, HashSet};
 
+use postrider_email::{
+    delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
+    message::{ClientId, MessageId},
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -13,19 +17,13 @@ use super::{
     window::{IdWindow, Lookup, sql_limit},
 };
 use crate::{
-    email::{
-        delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
-        message::{ClientId, MessageId},
-    },
-    store::{
-        Outbox, StoreError,
-        address_pattern::AddressPattern,
-        database::{BY_INDEX, Tx},
-        day::id_range,
-        error::unreadable,
-        events::EventRow,
-        outbox::dispatch::history::read_provider,
-    },
+    Outbox, StoreError,
+    address_pattern::AddressPattern,
+    database::{BY_INDEX, Tx},
+    day::id_range,
+    error::unreadable,
+    events::EventRow,
+    outbox::dispatch::history::read_provider,
 };
 
 /// A message in a list. No `Debug`, since it has addresses and a subject.
@@ -205,7 +203,7 @@ async fn read_matching(
     let statuses = filter.status_names();
     sqlx::query_file_as!(
         SummaryRow,
-        "src/store/outbox/manage/list/summaries.sql",
+        "outbox/manage/list/summaries.sql",
         ids,
         min_id,
         max_id,

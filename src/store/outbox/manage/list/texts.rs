@@ -1,6 +1,8 @@
 //! Reads the texts that a search compares. The sender, the subject, the recipients' names and the file names are in the
 //! head of the content.
 
+use postrider_email::message::{BlanketMark, mask_codes};
+use postrider_proto::stored;
 use prost::{
     Message as _,
     encoding::{WireType, decode_key, decode_varint},
@@ -8,11 +10,7 @@ use prost::{
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{
-    email::message::{BlanketMark, mask_codes},
-    proto::stored,
-    store::{ERASED_ADDRESS, Metadata, database::Tx, day::id_range},
-};
+use crate::{ERASED_ADDRESS, Metadata, database::Tx, day::id_range};
 
 /// How many bytes of each message's content the first statement reads. This includes the head if there are few
 /// recipients and attachments.
@@ -30,7 +28,7 @@ const REMOVED_ORIGINAL: (u32, u64) = (18, 2);
 const GENERATED_KEY_PREFIXES: [&str; 2] = ["smtp:", "copy:"];
 
 /// The searchable texts of a message. No `Debug`, since it has addresses and a subject.
-pub(in crate::store) struct MessageTexts {
+pub(crate) struct MessageTexts {
     pub id: Uuid,
     pub recipients: Vec<String>,
     /// The display name of each recipient. The list is empty if the content is gone.
@@ -62,7 +60,7 @@ struct TextsRow {
 }
 
 /// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a head is long.
-pub(in crate::store) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
+pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), INITIAL_PREFIX_BYTES);
     while !ids.is_empty() {
         let (min_id, max_id) = id_range(&ids);

@@ -6,9 +6,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::Filter;
-use crate::store::{
-    Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code,
-};
+use crate::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code};
 
 /// The maximum work in one window. The unit of work is examining one message with small content.
 pub(super) const MAX_WINDOW_WORK: usize = 2_000;
@@ -158,7 +156,7 @@ impl Outbox {
         let statement = || async {
             let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
-                "src/store/outbox/manage/list/scan.sql",
+                "outbox/manage/list/scan.sql",
                 bounds.min_id,
                 bounds.below,
                 sql_limit(bounds.size),
@@ -178,7 +176,7 @@ impl Outbox {
         let statement = || async {
             let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
-                "src/store/outbox/manage/list/scan_sent_later.sql",
+                "outbox/manage/list/scan_sent_later.sql",
                 bounds.min_id,
                 bounds.below,
                 sql_limit(bounds.size),

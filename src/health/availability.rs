@@ -1,0 +1,153 @@
+//! Whether a provider takes an email; if not, why and until when; and how early in its chain it is asked.
+//!
+//! A chain acts on this answer, and statuses, `postrider providers`, problems, notices and metrics show it.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{
+    Condition, DailyUsage, Demotion, DemotionStrength, Evidence, FailureKind, ProblemOrigin, ProviderHealth,
+    ProviderMode, UnavailableReason,
+};
+
+/// How soon to look again at the mode of a provider that an operator turned off.
+pub const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
+
+/// Whether a provider takes one email, or emails in general, and its rank. `T` is the type of the times.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Availability<T = OffsetDateTime> {
+    /// Why it gets no call; `None` if it does.
+    pub unavailable: Option<Unavailable<T>>,
+    pub rank: Rank,
+}
+
+/// Why a provider gets no call, and until when.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unavailable<T = OffsetDateTime> {
+    pub reason: UnavailableReason,
+    /// When to look again.
+    pub until: T,
+    /// Whether the provider is expected to be available then. If not, the time is not shown.
+    pub has_known_end: bool,
+}
+
+/// How far a provider is trusted, best first. It orders the providers of a chain before the configured order does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
+    /// It has no failure or demotion that counts.
+    #[default]
+    Working,
+    /// An email, a check or a test email has failed, and nothing has shown since that it works.
+    Failing,
+    /// It accepts emails and does not deliver them. A suspended provider gets only trials.
+    Demoted(DemotionStrength),
+}
+
+/// What a [`Rank`] is needed for. The purpose decides what counts as failing.
+#[derive(Clone, Copy)]
+pub enum RankPurpose<'a> {
+    /// To show the provider to operators, and to choose one for a notice. It is failing if it has any problem.
+    Show(&'a ProviderHealth),
+    /// To order a chain for an email. It is failing only if the email should avoid it (see `avoidance.rs`), so some
+    /// emails still reach a provider that is shown as failing, and find out when it has recovered.
+    Send {
+        is_urgent: bool,
+        /// Whether the email would wait behind calls that may hang: a probe, or calls that hold all slots.
+        is_occupied: bool,
+        /// The setting `breaker.open_longest`.
+        max_avoidance: Option<Duration>,
+    },
+}
+
+impl Availability {
+    /// The availability for emails in general, from the state that processes share.
+    pub fn from_shared(
+        mode: ProviderMode,
+        health: &ProviderHealth,
+        daily_usage: Option<DailyUsage>,
+        rank: Rank,
+        now: OffsetDateTime,
+    ) -> Self {
+        let by_mode = mode.unavailable_reason().map(|reason| Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
+        let used_up = daily_usage.filter(|usage| usage.is_reached() && now < usage.resets_at());
+        let by_limit = used_up.map(|usage| Unavailable::ends_at(usage.resets_at(), UnavailableReason::DailyLimit));
+        let by_health = health.unavailable(now).map(|(reason, until)| Unavailable::ends_at(until, reason));
+        Self { unavailable: by_mode.or(by_limit).or(by_health), rank }
+    }
+
+    /// Keeps a provider unavailable after its cooldown or open time has passed, for as long as it still fails.
+    /// Otherwise it would be shown as available whenever a probe is due. `failing_after` is from
+    /// [`Evidence::failing_after`].
+    pub fn until_recovery(self, health: &ProviderHealth, failing_after: Option<OffsetDateTime>) -> Self {
+        // Throttling ends without a probe.
+        let cooldown = health.cooldown.clone().filter(|cooldown| cooldown.reason == UnavailableReason::QuotaUsedUp);
+        let lasting = failing_after.and_then(|after| ProviderHealth { cooldown, ..health.clone() }.unavailable(after));
+        let lasting = lasting.map(|(reason, until)| Unavailable::recheck_at(until, reason));
+        Self { unavailable: self.unavailable.or(lasting), ..self }
+    }
+
+    pub fn reason(&self) -> Option<&UnavailableReason> {
+        self.unavailable.as_ref().map(|unavailable| &unavailable.reason)
+    }
+
+    /// When the provider is expected to be available again, if that is known.
+    pub fn known_end(&self) -> Option<OffsetDateTime> {
+        self.unavailable.as_ref().filter(|unavailable| unavailable.has_known_end).map(|unavailable| unavailable.until)
+    }
+
+    pub fn is_at_daily_limit(&self) -> bool {
+        self.reason() == Some(&UnavailableReason::DailyLimit)
+    }
+
+    /// The condition with which the provider counts in its chains: at its daily limit, it cannot take over.
+    pub fn condition_in_chain(&self, condition: Condition) -> Condition {
+        if self.is_at_daily_limit() { Condition::Failing } else { condition }
+    }
+}
+
+impl Demotion {
+    /// The strength of the strongest of these demotions that covers all emails.
+    pub fn strongest_for_all(demotions: &[Self]) -> Option<DemotionStrength> {
+        demotions.iter().filter(|demotion| demotion.covers_all()).map(Self::strength).max()
+    }
+}
+
+impl Evidence {
+    /// The provider's rank. `demotion` is the strongest one that covers the emails in question.
+    pub fn rank(&self, purpose: RankPurpose<'_>, demotion: Option<DemotionStrength>, now: OffsetDateTime) -> Rank {
+        if let Some(strength) = demotion {
+            return Rank::Demoted(strength);
+        }
+        let is_failing = match purpose {
+            RankPurpose::Show(health) => self.assess(health, &[], now).condition == Condition::Failing,
+            RankPurpose::Send { is_urgent, is_occupied, max_avoidance } => {
+                is_occupied || self.is_avoided(is_urgent, max_avoidance, now)
+            }
+        };
+        if is_failing { Rank::Failing } else { Rank::Working }
+    }
+
+    /// If the provider fails for emails in general, when it last accepted one, or the epoch if it never has. `None` if
+    /// it works, is only demoted, or only refuses a sender.
+    pub fn failing_after(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<OffsetDateTime> {
+        let problem = self.assess(health, &[], now).problem?;
+        let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
+        let other_end = health.unavailable(OffsetDateTime::UNIX_EPOCH).map(|(_, until)| until);
+        let is_sender_latest = health.domains.values().any(|until| other_end.is_none_or(|end| *until > end));
+        let is_about_sender = problem.origin == ProblemOrigin::Emails && is_refusal && is_sender_latest;
+        (!is_about_sender).then(|| self.accepted_at.unwrap_or(OffsetDateTime::UNIX_EPOCH))
+    }
+}
+
+impl<T> Unavailable<T> {
+    /// For a reason that ends at a known time.
+    pub fn ends_at(until: T, reason: UnavailableReason) -> Self {
+        Self { reason, until, has_known_end: true }
+    }
+
+    /// For a reason that lasts until something else happens, such as a probe or a command of an operator.
+    pub fn recheck_at(until: T, reason: UnavailableReason) -> Self {
+        Self { reason, until, has_known_end: false }
+    }
+}

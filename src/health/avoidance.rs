@@ -1,0 +1,208 @@
+//! Decides from the [`Evidence`] whether an email asks the other providers before a failing one.
+//!
+//! A failure is *costly* if it takes time, leaves the outcome unknown or loses the email. Asking a provider that
+//! refuses immediately costs an email nothing, so only urgent emails avoid it, and its circuit breaker limits the
+//! others.
+//!
+//! | the provider is failing because of | who avoids it | until |
+//! | --- | --- | --- |
+//! | an immediate failure | urgent emails | it is shown as working |
+//! | a costly check | all emails | a check passes |
+//! | a costly email | all emails | it is shown as working; after a check has answered, one email probes it earlier |
+//! | an email that it dropped for its quota | all emails | midnight (UTC), since a probe could be lost too |
+//! | a test email that was lost | all emails | a test email is delivered |
+
+use std::time::Duration;
+
+use postrider_email::delivery::{
+    Attempt, Check, DomainCoverage, HealthCause, OutcomeClass, ProviderSignal, StepResult,
+};
+use time::OffsetDateTime;
+
+use super::{AccountFinding, Evidence, Failure, FailureKind};
+
+/// A failure that takes this long is costly.
+const COSTLY_AFTER: Duration = Duration::from_secs(1);
+
+/// A provider that nothing has tested for this long gets any email as a probe. That happens if checks are off.
+const MAX_AVOIDANCE: Duration = Duration::from_secs(270);
+
+/// Once a failure is old enough, a passed check ends it. So while hanging calls hold all of a provider's slots, its
+/// failure is recorded afresh this long before it reaches that age. Other processes need the time to read it.
+const RENEWAL_LEAD: Duration = Duration::from_secs(20);
+
+/// A check that has ended.
+#[derive(Clone, Copy)]
+pub struct FinishedCheck<'a> {
+    pub check: &'a Check,
+    pub began_at: OffsetDateTime,
+    pub duration: Duration,
+    /// Whether the process had not checked these settings before.
+    pub is_first: bool,
+}
+
+impl FinishedCheck<'_> {
+    pub fn failure(&self) -> Option<Failure> {
+        let step = self.check.failure()?;
+        Some(Failure {
+            at: self.began_at,
+            step: step.name.clone(),
+            cause: self.check.cause.clone(),
+            // PostgreSQL cannot store a NUL.
+            reply: step.detail.replace('\0', " "),
+            is_costly: self.duration >= COSTLY_AFTER,
+        })
+    }
+
+    pub fn finding(&self) -> Option<AccountFinding> {
+        let failure = self.failure().filter(|_| self.check.accepts_anyway)?;
+        Some(AccountFinding { at: failure.at, cause: failure.known_cause() })
+    }
+
+    /// Whether an earlier finding stops counting. It also does if the key may not ask, since no check could end it.
+    pub fn replaces_finding(&self) -> bool {
+        let may_not_ask = self.check.backoff.is_some() || self.check.domains.coverage == DomainCoverage::Forbidden;
+        self.check.result() == StepResult::Passed || may_not_ask || self.finding().is_some()
+    }
+
+    /// The sender domains that the account lacks; `None` if the check has failed, or has had no answer about them.
+    pub fn lacking_domains(&self) -> Option<&[String]> {
+        let is_throttled = matches!(self.check.signal, ProviderSignal::Cooldown { .. });
+        let is_answered = !is_throttled && self.check.domains.coverage != DomainCoverage::Unanswered;
+        (is_answered && self.check.failure().is_none()).then_some(self.check.domains.lacking.as_slice())
+    }
+}
+
+impl Evidence {
+    /// Whether an email asks the other providers first. `max_time` shortens the time for which one failure is avoided.
+    pub(super) fn is_avoided(&self, is_urgent: bool, max_time: Option<Duration>, now: OffsetDateTime) -> bool {
+        let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
+        let dropped = self.current_email_failure().filter(|failure| is_refusal && failure.is_costly);
+        if self.current_delivery_failure().is_some() || dropped.is_some_and(|email| email.at.date() == now.date()) {
+            return true;
+        }
+        let max_time = max_time.map_or(MAX_AVOIDANCE, |time| time.min(MAX_AVOIDANCE));
+        let is_recent = |failure: &&Failure| now < failure.at + max_time;
+        if self.current_check_failure().filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
+            return true;
+        }
+        let Some(failure) = self.current_outage(now).filter(is_recent) else { return false };
+        let is_check_awaited = self.has_checks && !self.answered_after(failure.at);
+        let is_probe_due = failure.at + self.min_outage(failure) * 3 / 4 <= now && !is_check_awaited;
+        is_urgent || (failure.is_costly && !is_probe_due)
+    }
+
+    pub fn has_costly_outage(&self, now: OffsetDateTime) -> bool {
+        self.current_outage(now).is_some_and(|failure| failure.is_costly)
+    }
+
+    /// If the current failure is a call that is slow or hangs, when that was found. Such a failure has no attempt yet,
+    /// so the caller has to store it.
+    pub fn slow_call_at(&self) -> Option<OffsetDateTime> {
+        let failure = self.current_email_failure()?;
+        [Some(HealthCause::SLOW), Some(HealthCause::STUCK)].contains(&failure.cause).then_some(failure.at)
+    }
+
+    /// Keeps a provider failing while calls that hang hold all its slots. A check needs no slot, so it would pass and
+    /// end the failure. An accepted email does end it, since it shows that another process still has a slot.
+    pub fn record_stuck(&mut self, now: OffsetDateTime) {
+        let Some((FailureKind::Outage, last)) = &self.failed_email else { return };
+        let is_ending = self.outage_ends_from(now).is_none_or(|from| from < now + RENEWAL_LEAD);
+        if is_ending && !self.accepted_since(last.at) {
+            let failure = Failure { cause: Some(HealthCause::STUCK), ..Failure::new(now, true) };
+            self.record_failed_email(FailureKind::Outage, failure);
+        }
+    }
+
+    /// Whether the provider has accepted an email or answered a check since then. Checks that have passed all through
+    /// a long outage show nothing, and would keep calling an email back from a backup that is only slow.
+    pub fn has_recovered_since(&self, since: OffsetDateTime) -> bool {
+        let passing_since = self.failing_since.max(self.failed_check.as_ref().map(|check| check.at));
+        let checks_miss_outage = passing_since.is_some_and(|at| at + MAX_AVOIDANCE < since);
+        self.accepted_since(since) || (self.answered_after(since) && !checks_miss_outage)
+    }
+
+    /// How long the current run of failures has lasted, from its first failed email to its latest.
+    pub fn failing_for(&self) -> Duration {
+        let series = self.failing_since.zip(self.current_email_failure());
+        series.and_then(|(since, last)| (last.at - since).try_into().ok()).unwrap_or_default()
+    }
+
+    /// Adds an attempt, as the statistics do for the stored evidence.
+    pub fn record_attempt(&mut self, attempt: &Attempt) {
+        if attempt.outcome.is_acceptance() {
+            self.accepted_at = self.accepted_at.max(Some(attempt.started_at));
+        } else if let Some((kind, failure)) = Failure::from_attempt(attempt) {
+            self.record_failed_email(kind, failure);
+        }
+    }
+
+    pub fn record_failed_email(&mut self, kind: FailureKind, failure: Failure) {
+        let is_continued = self.failing_since.is_some_and(|since| !self.accepted_since(since));
+        if !is_continued {
+            self.failing_since = Some(failure.at);
+        }
+        self.failed_email = Some((kind, failure));
+    }
+
+    /// Adds a check, unless a later one is known. `save_check.sql` does the same for the stored evidence, and
+    /// `tests/store/evidence.rs` compares the two.
+    pub fn record_check(&mut self, finished: FinishedCheck<'_>) {
+        let (at, result) = (finished.began_at, finished.check.result());
+        if self.checked_at().is_some_and(|known| known > at) {
+            return;
+        }
+        self.check = Some((at, result));
+        let earlier_failure = self.failed_check.as_ref().map(|failure| Failure::new(failure.at, false));
+        self.failed_check = finished.failure().or(earlier_failure);
+        if finished.check.backoff.is_some() {
+            // The credentials may not run checks, so what earlier checks found cannot be confirmed again.
+            self.passed_at = None;
+        } else if result == StepResult::Passed {
+            self.passed_at = Some(at);
+            self.first_passed_at = finished.is_first.then_some(at).or(self.first_passed_at);
+        }
+        if finished.replaces_finding() {
+            self.finding = finished.finding();
+        }
+        if let Some(domains) = finished.lacking_domains() {
+            self.lacking_domains = domains.to_vec();
+        }
+    }
+
+    /// Replaces the evidence with the stored one, but keeps the results of this process that are not stored yet.
+    pub fn merge(&mut self, stored: Self) {
+        let local = std::mem::replace(self, stored);
+        self.accepted_at = self.accepted_at.max(local.accepted_at);
+        if local.email_failed_later_than(self) {
+            (self.failed_email, self.failing_since) = (local.failed_email.clone(), local.failing_since);
+        }
+        if local.checked_at().is_some_and(|at| self.checked_at().is_none_or(|stored| stored < at)) {
+            (self.check, self.failed_check, self.passed_at) = (local.check, local.failed_check, local.passed_at);
+            self.finding = local.finding;
+            self.lacking_domains = local.lacking_domains;
+            self.first_passed_at = self.first_passed_at.max(local.first_passed_at);
+        }
+    }
+
+    fn email_failed_later_than(&self, other: &Self) -> bool {
+        let Some((_, failure)) = &self.failed_email else { return false };
+        other.failed_email.as_ref().is_none_or(|(_, other)| other.at < failure.at)
+    }
+}
+
+impl Failure {
+    /// A failure without a cause or a reply.
+    pub fn new(at: OffsetDateTime, is_costly: bool) -> Self {
+        Self { at, step: String::new(), cause: None, reply: String::new(), is_costly }
+    }
+
+    /// The failure of an attempt that had no accepted recipient; `None` if the provider is not known to be at fault.
+    pub fn from_attempt(attempt: &Attempt) -> Option<(FailureKind, Self)> {
+        let kind = FailureKind::from_outcome(&attempt.outcome).filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
+        let is_costly = kind == FailureKind::Outage
+            && (attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown));
+        let cause = attempt.outcome.health_cause();
+        Some((kind, Self { cause, ..Self::new(attempt.started_at + attempt.duration, is_costly) }))
+    }
+}

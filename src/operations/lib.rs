@@ -1,0 +1,9 @@
+//! What happens around sending: the actions of operators, status, checks, alerts and webhooks.
+
+pub mod alerts;
+pub mod checks;
+pub mod notice;
+pub mod operator;
+pub mod status;
+pub mod suppression_csv;
+pub mod webhooks;

@@ -1,9 +1,0 @@
-//! What happens around sending: the actions of operators, status, checks, alerts and webhooks.
-
-pub mod alerts;
-pub mod checks;
-pub mod notice;
-pub mod operator;
-pub mod status;
-pub(crate) mod suppression_csv;
-pub(crate) mod webhooks;

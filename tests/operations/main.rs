@@ -1,0 +1,20 @@
+//! What clients and operators learn about emails and providers, and what they can do about it.
+
+#![allow(clippy::unwrap_used, clippy::print_stderr)]
+
+mod advice;
+mod alert_channels;
+mod alert_job;
+mod alerts;
+mod availability;
+mod checks;
+mod cluster_problems;
+mod events;
+mod further_recipients;
+mod problem_texts;
+mod refused_emails;
+mod resend;
+mod search;
+mod sensitive;
+mod sensitive_settings;
+mod versions;

@@ -1,0 +1,33 @@
+//! Checks the manifests of the workspace.
+
+use std::{collections::BTreeSet, fs, process::Command};
+
+/// Runs `cargo tree`, and returns each package with its features.
+fn tree(arguments: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--frozen", "--color=never", "--prefix=none", "--format={p} {f}"]).args(arguments);
+    let output = cargo.output().expect("Cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let text = String::from_utf8(output.stdout).unwrap();
+    text.lines().filter(|line| !line.is_empty()).map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn the_tests_of_one_crate_reuse_the_dependencies_of_all_tests() {
+    let of_base = tree(&["--package=postrider-test-base"]);
+    let of_all = tree(&[]);
+    let missing: Vec<_> = of_all.difference(&of_base).filter(|package| !package.starts_with("postrider")).collect();
+    assert!(missing.is_empty(), "tests/base/Cargo.toml lacks a dependency or a feature: {missing:#?}");
+
+    let folders = fs::read_dir("src").unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
+    for folder in folders {
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        let has_tests = !manifest.contains("\ntest = false");
+        assert!(!has_tests || manifest.contains("postrider-test-base"), "{} needs tests/base", folder.display());
+    }
+}
+
+#[test]
+fn a_plain_build_has_only_the_features_of_the_program() {
+    assert_eq!(tree(&["--edges=no-dev"]), tree(&["--edges=no-dev", "--package=postrider"]));
+}
