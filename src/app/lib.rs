@@ -168,17 +168,23 @@ pub fn stop_limit(settings: &Settings) -> Duration {
 
 impl App {
     /// Starts all parts that the roles of the process need. After an error, no part is left running.
-    pub async fn start(settings: &Settings) -> Result<Self, StartError> {
-        let early = Box::pin(EarlyParts::start(settings)).await?;
-        // The future is boxed, since it holds every part and is too large for the stacks of its callers.
-        Box::pin(Self::start_parts(settings, early)).await
+    ///
+    /// An `async fn` is compiled in each crate that awaits it, with that crate's optimization. This future holds every
+    /// part, so it is boxed to be compiled once, here.
+    pub fn start(settings: &Settings) -> BoxFuture<'_, Result<Self, StartError>> {
+        Box::pin(async move {
+            let early = Box::pin(EarlyParts::start(settings)).await?;
+            Box::pin(Self::start_parts(settings, early)).await
+        })
     }
 
     /// Like [`start`](Self::start), after [`migrate`].
-    pub async fn migrate_and_start(settings: &Settings) -> Result<Self, StartError> {
-        let early = Box::pin(EarlyParts::start(settings)).await?;
-        migrate(settings).await?;
-        Box::pin(Self::start_parts(settings, early)).await
+    pub fn migrate_and_start(settings: &Settings) -> BoxFuture<'_, Result<Self, StartError>> {
+        Box::pin(async move {
+            let early = Box::pin(EarlyParts::start(settings)).await?;
+            migrate(settings).await?;
+            Box::pin(Self::start_parts(settings, early)).await
+        })
     }
 
     async fn start_parts(settings: &Settings, early: EarlyParts) -> Result<Self, StartError> {

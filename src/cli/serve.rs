@@ -80,7 +80,7 @@ impl Serve {
     }
 
     async fn start(&self, settings: &Settings) -> Result<App, StartError> {
-        if self.migrate { Box::pin(App::migrate_and_start(settings)).await } else { App::start(settings).await }
+        if self.migrate { App::migrate_and_start(settings).await } else { App::start(settings).await }
     }
 }
 

@@ -15,7 +15,7 @@ mod size;
 pub struct Capabilities {
     /// The largest message, in bytes as the adapter encodes it.
     pub max_bytes: Option<u64>,
-    pub encoding: Encoding,
+    pub(crate) encoding: Encoding,
     /// The most recipients of one message.
     pub max_recipients: Option<usize>,
     /// Whether the envelope is separate from the headers, so that these always name all recipients. Otherwise they
@@ -24,23 +24,23 @@ pub struct Capabilities {
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
     /// Whether it accepts empty attachments, which only MIME emails have.
-    pub allows_empty_files: bool,
-    pub attachments: AttachmentNames,
+    pub(crate) allows_empty_files: bool,
+    pub(crate) attachments: AttachmentNames,
     /// The longest display name, in characters.
-    pub max_name_chars: Option<usize>,
+    pub(crate) max_name_chars: Option<usize>,
     /// The most `reply_to` addresses.
-    pub max_reply_to: Option<usize>,
+    pub(crate) max_reply_to: Option<usize>,
     /// The longest header, in characters: a custom header, or one that lists recipients.
-    pub max_header_chars: Option<usize>,
+    pub(crate) max_header_chars: Option<usize>,
     /// Whether custom headers may have non-ASCII values. Most adapters encode them (RFC 2047).
-    pub allows_non_ascii_headers: bool,
-    pub repeated_headers: RepeatedHeaders,
+    pub(crate) allows_non_ascii_headers: bool,
+    pub(crate) repeated_headers: RepeatedHeaders,
     /// Whether a message may have no recipient in To.
-    pub allows_empty_to: bool,
+    pub(crate) allows_empty_to: bool,
     /// Whether To, Cc and Bcc may have the same address, as only the email of a full test does.
     pub allows_duplicate_recipients: bool,
     /// Whether a message may have no subject.
-    pub allows_empty_subject: bool,
+    pub(crate) allows_empty_subject: bool,
     /// Whether it evaluates template tags such as `{{ name }}`. Its adapter escapes them in the bodies, but a subject
     /// has no escapes.
     pub evaluates_templates: bool,

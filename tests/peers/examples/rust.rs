@@ -74,7 +74,8 @@ fn share_dependencies(example: &Example) {
     let manifest = example.folder.join("Cargo.toml");
     let ours = read("Cargo.toml");
     let package = &ours[..ours.find("[workspace]").expect("it follows the fields of all packages")];
-    let shared = &ours[ours.find("[workspace.dependencies]").expect("the shared tables are last")..];
+    let start = ours.find("[workspace.dependencies]").expect("it is the first of the shared tables");
+    let shared = &ours[start..ours.find("[profile.release]").expect("it follows them")];
     let members = "members = [\"tests/base\"]\ndefault-members = [\".\", \"tests/base\"]\n";
     // Its last line is `[workspace]`.
     fs::write(&manifest, format!("{}{members}{package}{shared}", read(&manifest))).expect("it is written");

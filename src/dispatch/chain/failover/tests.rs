@@ -100,10 +100,9 @@ async fn a_mime_email_is_converted_only_when_a_provider_needs_it_and_must_then_f
     let test = TestChain::new([relay, small, MockProvider::new("large")]);
     let offer = || offer_of(mime_message(b"Subject: Your order\r\n\r\nIt is on its way.\r\n"));
     let was_converted = |provider: &str| {
-        let (call, tiny) = (
-            test.mock(provider).last_call().unwrap(),
-            Capabilities { max_bytes: Some(15), ..Capabilities::unlimited() },
-        );
+        let call = test.mock(provider).last_call().unwrap();
+        let mut tiny = Capabilities::unlimited();
+        tiny.max_bytes = Some(15);
         call.conversion.missing(&call.message, &tiny, &call.recipients).is_some()
     };
     assert_eq!(summary(&test.send(offer()).await), "relay:ACCEPTED");
