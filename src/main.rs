@@ -5,8 +5,8 @@
 //!
 //! # Crates
 //!
-//! This package is only the program. Each folder of `src` is a crate, such as `postrider-store` in `src/store`. An email
-//! passes through these, in this order:
+//! This package is only the program. Each folder of `src` is a crate, such as `postrider-store` in `src/store`. An
+//! email passes through these, in this order:
 //!
 //! | crate | job |
 //! | --- | --- |

@@ -64,8 +64,8 @@ pub type Chains = BTreeMap<String, Chain>;
 /// instead, as an urgent one soon does at a rate limit. If none of the others takes the message, it waits for
 /// the first busy provider that becomes free.
 ///
-/// As a [`tower::Service`] it takes an [`Offer`] and returns a [`postrider_email::delivery::Round`]. It has no error and
-/// is always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
+/// As a [`tower::Service`] it takes an [`Offer`] and returns a [`postrider_email::delivery::Round`]. It has no error
+/// and is always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
 #[derive(Clone)]
 pub struct Chain {
     name: Arc<str>,

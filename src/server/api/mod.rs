@@ -1,7 +1,7 @@
 //! The API, by gRPC and as JSON over HTTP: connections, authentication, the services, and their status codes.
 //!
-//! [`postrider_intake`] accepts emails, and [`postrider_operations::operator`] carries out the calls of operators. No call
-//! waits for a provider.
+//! [`postrider_intake`] accepts emails, and [`postrider_operations::operator`] carries out the calls of operators. No
+//! call waits for a provider.
 
 mod body_drainer;
 mod connect;

@@ -41,7 +41,8 @@ pub(super) struct ServerEndpoint {
 }
 
 impl ServerEndpoint {
-    /// Creates the endpoint for one of [`DatabaseUrl::servers`](postrider_config::DatabaseUrl::servers). Does not connect.
+    /// Creates the endpoint for one of [`DatabaseUrl::servers`](postrider_config::DatabaseUrl::servers). Does not
+    /// connect.
     pub(super) fn new(url: &SecretString, tls: &DatabaseTls) -> Result<Self, String> {
         let (options, address) = parse(url).ok_or("a parameter is invalid")?;
         let mode = if is_socket(&options) { &SslMode::Disable } else { &tls.mode };

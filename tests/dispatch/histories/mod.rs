@@ -1,6 +1,7 @@
 //! Holds the promises of failover against generated histories. `make histories` runs 10,000 of them.
 //!
-//! To look at one history, with all its calls: `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test it generated_histories`.
+//! To look at one history, with all its calls:
+//! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories`.
 
 mod history;
 mod promises;

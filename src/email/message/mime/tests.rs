@@ -1,8 +1,8 @@
 //! Compares rendered messages with the files in `tests/golden`, and parses them with an independent parser.
 //!
 //! After an intended change of the bytes, rewrite the golden files and review the difference:
-//! `POSTRIDER_REWRITE_GOLDEN=1 cargo test --lib message::mime && git diff tests/golden`. During a rolling upgrade, a
-//! message that is sent again can then have different bytes.
+//! `POSTRIDER_REWRITE_GOLDEN=1 cargo test -p postrider-email message::mime && git diff tests/golden`. During a rolling
+//! upgrade, a message that is sent again can then have different bytes.
 
 use std::{collections::BTreeMap, path::Path};
 

@@ -1,5 +1,5 @@
-//! The [phrases](postrider_primitives::phrase) that show the reason of a bounce. They also count inside a word. In those
-//! that cause an address to be suppressed, the optional word must be one of [`FILLERS`] or a mailbox name.
+//! The [phrases](postrider_primitives::phrase) that show the reason of a bounce. They also count inside a word. In
+//! those that cause an address to be suppressed, the optional word must be one of [`FILLERS`] or a mailbox name.
 //!
 //! A phrase in [`UNKNOWN_MAILBOX`] or [`UNKNOWN_DOMAIN`] suppresses addresses, so it must have no other meaning. A
 //! phrase in the lists from [`MAILBOX_FULL`] to [`UNCERTAIN`] can only prevent a suppression.

@@ -1,7 +1,7 @@
 //! The phrases that give a reply a cause, or rule one out.
 //!
-//! They are [phrases](postrider_primitives::phrase) of whole words. The word "ip" also matches an IP address. Punctuation
-//! separates words, so "didn't" is "didn t".
+//! They are [phrases](postrider_primitives::phrase) of whole words. The word "ip" also matches an IP address.
+//! Punctuation separates words, so "didn't" is "didn t".
 
 /// If a reply has one of these phrases, another provider would fail too, whatever else it says.
 pub(super) const NOT_THE_PROVIDER: &[&str] = &[
