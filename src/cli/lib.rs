@@ -81,7 +81,7 @@ pub async fn run(arguments: Vec<OsString>) -> ExitCode {
 
 /// Sends transactional email for other services: a Postgres outbox, a chain of providers, failover.
 #[derive(Debug, Parser)]
-#[command(version = version::text(), propagate_version = true, max_term_width = 100)]
+#[command(name = "postrider", version = version::text(), propagate_version = true, max_term_width = 100)]
 #[command(after_help = output::EXIT_CODES_HELP)]
 #[command(help_template = help_template())]
 pub struct Cli {

@@ -1,4 +1,7 @@
 //! What an email is, which emails may be sent, and the rules of their delivery.
+//!
+//! [`policy`] validates a request, and [`eml`] reads one that came as MIME. The result is a [`message`]. [`delivery`]
+//! has the outcomes of attempts, and decides what follows each round.
 
 pub mod delivery;
 pub mod eml;

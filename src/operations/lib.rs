@@ -1,4 +1,6 @@
 //! What happens around sending: the actions of operators, status, checks, alerts and webhooks.
+//!
+//! The servers call [`operator`] and [`status`]. [`checks`], [`alerts`] and [`webhooks`] run in the background.
 
 pub mod alerts;
 pub mod checks;

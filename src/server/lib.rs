@@ -1,4 +1,7 @@
 //! The ways in: gRPC and HTTP, SMTP, SQL, the events of providers, and the console.
+//!
+//! Begin with [`api`], which has the tonic services. [`submission`] and [`sql_intake`] pass their emails to the same
+//! intake. [`contract`] converts between the protobuf types and those of the other crates.
 
 pub mod api;
 pub mod clients;
