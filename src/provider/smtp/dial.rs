@@ -1,4 +1,7 @@
 //! Opens the connection to an SMTP server: directly, or by a tunnel through the provider's proxy.
+//!
+//! If one of a server's IP addresses is silent or fails, further connections begin with another. The adapters for HTTP
+//! APIs do not do this.
 
 use std::{
     io,

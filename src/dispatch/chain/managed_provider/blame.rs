@@ -11,6 +11,8 @@
 //!
 //! An email that is refused as invalid counts against neither provider if two refuse it and none takes it. A rejected
 //! recipient, and a class that a gateway names itself, are final and do not count either.
+//!
+//! Each process counts its own run. The emails that were deferred before it was long enough move with their next round.
 
 use std::{
     collections::{BTreeSet, VecDeque},

@@ -3,6 +3,9 @@
 //!
 //! A burst begins with a few permits, and each quick upload adds one, so a fast line is soon used fully. A call returns
 //! its permit when its upload ends or hangs. It needs none to wait for the reply.
+//!
+//! An email is large above 100 KB, or 400 KB if it is urgent. Smaller ones are not limited, however many share the
+//! line. For `when_busy`, a provider at this limit is busy.
 
 use std::{
     sync::{Arc, Weak},
