@@ -50,3 +50,20 @@ async fn older_processes_are_shown_until_they_stop_and_are_no_problem() {
     assert_eq!(printed["versions"], json!([{ "version": THIS_VERSION, "processes": 1 }]));
     app.finish().await;
 }
+
+#[tokio::test]
+async fn versions_are_sorted_by_their_numbers() {
+    let setup = Setup::new().http("nobody", "http://127.0.0.1:1/").set("process.roles", vec!["api"]);
+    let app = TestApp::start(&setup).await;
+    let other_processes = "
+        insert into dispatcher (id, started_at, seen_at, version, roles, chains, content_version)
+        select gen_random_uuid(), now(), now() + interval '1 hour', version, '{api}', '{default}', 4
+        from (values ('100.0.0'), ('99.10.0-rc.1'), ('99.9.0'), ('0.8.10'), ('0.8.9')) as other (version)";
+    app.database.execute(other_processes).await;
+
+    let printed: Value = serde_json::from_str(&overview(&app, "json").await).unwrap();
+    let sorted = ["0.8.9", "0.8.10", THIS_VERSION, "99.9.0", "99.10.0-rc.1", "100.0.0"];
+    let expected = sorted.map(|version| json!({ "version": version, "processes": 1 }));
+    assert_eq!(printed["versions"], json!(expected));
+    app.finish().await;
+}

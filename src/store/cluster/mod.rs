@@ -82,6 +82,13 @@ pub struct RunningVersion {
     pub processes: u64,
 }
 
+impl RunningVersion {
+    /// The numbers with which the version begins: 0, 10 and 0 for `0.10.0-rc.1`.
+    fn numbers(&self) -> Vec<u64> {
+        self.version.split(['.', '-', '+', ' ']).map_while(|part| part.parse().ok()).collect()
+    }
+}
+
 impl Member {
     /// This process, with its roles and the chains in its settings.
     pub fn new(roles: &Roles, chains: impl IntoIterator<Item = String>) -> Self {
@@ -233,7 +240,7 @@ impl Cluster {
         self.database.general_pool.with_retries("dispatchers", statement).await
     }
 
-    /// The versions of the running processes. Runs one SQL statement.
+    /// The versions of the running processes, oldest first. Runs one SQL statement.
     pub async fn running_versions(&self) -> Result<Vec<RunningVersion>, StoreError> {
         // Releases 0.1 to 0.3 all register with the version 0.1.0. Of these, only 0.3 fills the column
         // `content_version`, which tells it apart.
@@ -257,7 +264,11 @@ impl Cluster {
             .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("dispatchers", statement).await?.into_iter();
-        Ok(rows.map(|row| RunningVersion { version: row.version, processes: row.processes.unsigned_abs() }).collect())
+        let mut versions: Vec<RunningVersion> =
+            rows.map(|row| RunningVersion { version: row.version, processes: row.processes.unsigned_abs() }).collect();
+        // The statement sorts them as text, which puts 0.10.0 before 0.9.0.
+        versions.sort_by_key(RunningVersion::numbers);
+        Ok(versions)
     }
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
