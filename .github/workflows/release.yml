@@ -59,7 +59,7 @@ jobs:
           DEBIAN_FRONTEND=noninteractive apt-get install --yes ./target/dist/*.deb
           useradd --create-home demo
           runuser --login demo --command 'postrider demo'
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}
           path: target/dist/postrider*
@@ -78,7 +78,7 @@ jobs:
       - run: deploy/packages/notices LICENSE-THIRD-PARTY
       - name: Pack the program
         run: tar -czf "postrider-${GITHUB_REF_NAME#v}-macos-arm64.tar.gz" LICENSE-* -C target/release postrider
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: macos
           path: postrider-*.tar.gz
@@ -92,7 +92,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           merge-multiple: true
       - name: Require the files for amd64, and write the checksums
