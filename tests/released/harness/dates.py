@@ -34,6 +34,8 @@ class DateShift:
     DAY_FOLDER = re.compile(r"(?<=/)\d{8}(?=/)")
     # The time in `Location.object` of stored content, in the hexadecimal of a dump.
     LOCATION = re.compile(r"(?<=b201[0-9a-f]{2}0a10)[0-9a-f]{12}(?=7)")
+    # `Content.scheduled_for_us`, in the hexadecimal of a dump: the tag of field 30, and a varint of eight bytes.
+    SCHEDULE = re.compile(r"(?<=f001)(?:[89a-f][0-9a-f]){7}0[0-9a-f]")
     # A time in the JSON of a demotion or of a provider's delivery history, in microseconds.
     DEMOTION = re.compile(r"(?<=[ \[])\d{16}(?=[,\]}])")
     HEADER = re.compile(r"(?m)^Date: \w{3}, (\d\d \w{3} \d{4}) ")
@@ -54,6 +56,10 @@ class DateShift:
         age = (datetime.now(timezone.utc) - self.recorded_at) // timedelta(microseconds=1)
         return self.DEMOTION.sub(lambda match: str(int(match[0]) + age), dump)
 
+    def schedules_to_today(self, dump: str) -> str:
+        """Moves the times for which emails are scheduled in the stored content of a dump."""
+        return self.SCHEDULE.sub(self._shift_schedule, dump)
+
     def to_today(self, text):
         """Recorded text as it would be written today."""
         return self._shift(text, self.days)
@@ -72,6 +78,14 @@ class DateShift:
 
     def _is_near(self, time):
         return abs(time - self.recorded_at) < timedelta(days=abs(self.days) + 200)
+
+    def _shift_schedule(self, match: re.Match[str]) -> str:
+        time_us = sum((byte & 0x7F) << (7 * index) for index, byte in enumerate(bytes.fromhex(match[0])))
+        if not self._is_near(datetime.fromtimestamp(time_us / 1_000_000, timezone.utc)):
+            return match[0]
+        time_us += self.days * 86_400_000_000
+        *lower, highest = ((time_us >> (7 * index)) & 0x7F for index in range(8))
+        return bytes([*(group | 0x80 for group in lower), highest]).hex()
 
     def _shift(self, text, days):
         def date(match, form):

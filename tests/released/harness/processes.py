@@ -144,7 +144,11 @@ class Postgres:
     def restore(self, folder, dates):
         """Creates the database as the released version left it, in place of that of the folder before."""
         self.sql("postgres", "drop database if exists outbox with (force); create database outbox")
-        self.sql("outbox", dates.demotions_to_now(dates.to_today((folder / "data.sql").read_text())))
+        dump = dates.to_today((folder / "data.sql").read_text())
+        self.sql("outbox", dates.schedules_to_today(dates.demotions_to_now(dump)))
+        if "finding_at" in dump:
+            # The providers have other ports than they had, which would count as another account and end a finding.
+            self.sql("outbox", "update postrider.provider_check set account = null where finding_at is not null")
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")

@@ -25,6 +25,7 @@ class Providers:
         self.webhooks, self.webhook_status = [], 200
         self.chat, self.chat_status = [], 200
         self.notice_emails = []
+        self.credits = 100
         self.lock = threading.Lock()
         # Set, the emails that were told to wait are answered.
         self.released, self.late = threading.Event(), threading.Event()
@@ -56,7 +57,9 @@ class Providers:
 
     def recipient_reply(self, recipient):
         """What a recipient is to be answered, by the beginning of its address. Only while messages are recorded."""
-        replies = {"unknown": "relay=550", "later": "relay=450,250"} if self.reply_header == "X-Orders" else {}
+        if self.reply_header != "X-Orders":
+            return None
+        replies = {"unknown": "relay=550", "denied": "relay=554", "later": "relay=450,250"}
         return self.reply("relay", recipient, replies.get(recipient.split("-")[0]))
 
     def keep(self, **email):
@@ -69,6 +72,12 @@ class Providers:
 
             def log_message(self, *_):
                 pass
+
+            def do_GET(self) -> None:
+                if self.path.endswith("/credits"):
+                    self.answer(200, {"id": "account", "credits": providers.credits})
+                else:
+                    self.send_error(501)
 
             def do_POST(self):
                 text = self.rfile.read(int(self.headers["Content-Length"])).decode()
@@ -162,6 +171,8 @@ class Providers:
                         reply = providers.recipient_reply(recipient)
                         if reply == "550":
                             self.answer("550 5.1.1 no such user")
+                        elif reply == "554":
+                            self.answer(f"554 5.7.1 <{recipient}>: Recipient address rejected: Access denied")
                         elif reply == "450":
                             self.answer("450 4.2.0 greylisted")
                         else:
