@@ -205,6 +205,7 @@ impl App {
         let (express, sending) = services.sending(&stop);
         let membership = services.membership();
         let joined = membership.join().await;
+        let checks = services.checks(&stop).await;
 
         let maintenance = services.maintenance();
         maintenance.check_partitions().await;
@@ -251,7 +252,7 @@ impl App {
             events_address,
             submission_addresses,
             web,
-            sending: spawn(with_background(sending, services.checks(&stop)), &failed),
+            sending: spawn(with_background(sending, checks), &failed),
             webhooks: spawn(services.parts.webhooks.clone().run(stop.clone()), &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance), &failed),
             api: spawn(with_background(api, watching), &failed),

@@ -18,7 +18,12 @@ use postrider_monitoring::{
     telemetry::{self, OutboxGauges, log},
 };
 use postrider_net::MemoryBudget;
-use postrider_operations::{checks::Checker, notice::NoticeSender, operator::Operator, status::StatusLookup};
+use postrider_operations::{
+    checks::{Checker, Schedule},
+    notice::NoticeSender,
+    operator::Operator,
+    status::StatusLookup,
+};
 use postrider_primitives::backoff;
 use postrider_server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers};
 use postrider_store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore};
@@ -172,13 +177,10 @@ impl<'a> Services<'a> {
     }
 
     /// Checks the providers until `stop`, if this process sends.
-    pub(super) fn checks(&self, stop: &CancellationToken) -> BoxFuture<'static, ()> {
-        match self.checker() {
-            Some(checker) => {
-                stop.clone().run_until_cancelled_owned(checker.run(self.notifier.clone())).map(drop).boxed()
-            }
-            None => async {}.boxed(),
-        }
+    pub(super) async fn checks(&self, stop: &CancellationToken) -> BoxFuture<'static, ()> {
+        let Some(checker) = self.checker() else { return async {}.boxed() };
+        let schedule = Schedule::start(checker).await;
+        stop.clone().run_until_cancelled_owned(schedule.run(self.notifier.clone())).map(drop).boxed()
     }
 
     fn checker(&self) -> Option<Checker> {

@@ -39,6 +39,7 @@ pub use due::should_check;
 pub use notices::notice_message;
 pub(crate) use notices::{NOTICE_STEP, send_notice};
 pub(crate) use requests::{ANSWER_TIMEOUT, ask_another_process};
+pub use schedule::Schedule;
 use steps::TestEmailResult;
 pub use steps::{test_message, test_unrecorded};
 

@@ -71,7 +71,8 @@ impl AdapterProgress {
     }
 }
 
-struct Schedule {
+/// The checks and test emails of a process.
+pub struct Schedule {
     checker: Checker,
     progress: BTreeMap<ProviderName, AdapterProgress>,
     /// The account that this process last saved for each provider.
@@ -80,20 +81,32 @@ struct Schedule {
     reporter: CheckReporter,
 }
 
-impl Checker {
+impl Schedule {
+    /// Tells the chains what is stored about their providers. Await it before sending, or the first emails could go to an
+    /// account that is known to discard them.
+    pub async fn start(checker: Checker) -> Self {
+        let reporter = CheckReporter::register(checker.store.database.clock().clone());
+        let settings = checker.settings();
+        let providers = checker.providers.in_use();
+        let (progress, accounts, tasks) = Default::default();
+        let mut schedule = Self { checker, progress, accounts, tasks, reporter };
+        schedule.record_adapters(&providers);
+        if let Err(error) = schedule.read_records(&settings, &providers).await {
+            log::debug!(%error, "the checks of providers could not be read; it is tried again");
+        }
+        schedule
+    }
+
     /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
     /// the results. Never returns; dropping the future aborts the running checks and test emails.
-    pub async fn run(self, notifier: Notifier) {
-        let reporter = CheckReporter::register(self.store.database.clock().clone());
-        let (progress, accounts, tasks) = Default::default();
-        let mut schedule = Schedule { checker: self, progress, accounts, tasks, reporter };
+    pub async fn run(mut self, notifier: Notifier) {
         let mut next_read_at = Instant::now();
         loop {
-            let settings = schedule.checker.settings();
-            let providers = schedule.checker.providers.in_use();
+            let settings = self.checker.settings();
+            let providers = self.checker.providers.in_use();
             let has_refusals = providers.iter().any(has_unshared_refusals);
-            if schedule.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
-                if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
+            if self.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
+                if let Err(error) = self.start_what_is_due(&settings, &providers).await {
                     log::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
                 let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
@@ -104,16 +117,14 @@ impl Checker {
             drop(providers);
             tokio::select! {
                 () = sleep(TICK_INTERVAL) => continue,
-                Some(_) = schedule.tasks.join_next() => {}
+                Some(_) = self.tasks.join_next() => {}
                 () = notifier.next_test_request() => {}
-                _ = schedule.checker.settings.replaced(&settings) => {}
+                _ = self.checker.settings.replaced(&settings) => {}
             }
             next_read_at = Instant::now();
         }
     }
-}
 
-impl Schedule {
     /// Updates `progress` to match the current adapters. Returns whether any adapter was added.
     fn record_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
         self.progress.retain(|_, progress| {
@@ -127,7 +138,12 @@ impl Schedule {
         self.progress.len() > count_before
     }
 
-    async fn start_what_is_due(&mut self, settings: &Settings, providers: &[ProviderInUse]) -> Result<(), StoreError> {
+    /// Reads the record of each provider, and shares its evidence with the chains.
+    async fn read_records(
+        &mut self,
+        settings: &Settings,
+        providers: &[ProviderInUse],
+    ) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
         for provider in providers {
             self.save_account(provider).await?;
             self.checker.share_refused_logins(&*provider.adapter).await?;
@@ -136,9 +152,18 @@ impl Schedule {
         let mut records = self.checker.store.checks.records(&names).await?;
         self.reporter.update(settings, &records, &self.checker.registry);
         for provider in providers {
+            if let Some(record) = records.get_mut(provider.adapter.name().as_str()) {
+                self.share_evidence(settings, provider, record);
+            }
+        }
+        Ok(records)
+    }
+
+    async fn start_what_is_due(&mut self, settings: &Settings, providers: &[ProviderInUse]) -> Result<(), StoreError> {
+        let records = self.read_records(settings, providers).await?;
+        for provider in providers {
             let name = provider.adapter.name();
-            let Some(record) = records.get_mut(name.as_str()) else { continue };
-            self.share_evidence(settings, provider, record);
+            let Some(record) = records.get(name.as_str()) else { continue };
             let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
             let chains = chains_with(settings, name.as_str());
             self.stop_logins_if_needed(provider, record);

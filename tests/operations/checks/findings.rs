@@ -208,6 +208,23 @@ async fn a_busy_account_that_runs_out_of_credits_loses_the_traffic_of_every_proc
 }
 
 #[tokio::test]
+async fn a_process_that_starts_with_a_backlog_knows_the_finding() {
+    let (database, vendor, backup) = (Database::new().await, Vendor::start(NO_CREDITS).await, gateway().await);
+    let setup = vendor.setup("brevo").http("backup", &backup.url());
+    let api = Process::start(&database, &setup.clone().set("process.roles", ["api"])).await;
+    let first = Process::start(&database, &setup).await;
+    becomes(&api, "main", Failing).await;
+    first.finish().await;
+    let id = api.send(email_to(TO)).await;
+
+    let second = Process::start(&database, &setup).await;
+    api.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!((vendor.account.lock().accepted, backup.inbox().count()), (0, 1));
+    second.finish().await;
+    api.finish().await;
+}
+
+#[tokio::test]
 async fn a_key_that_may_not_ask_ends_a_finding_and_gets_the_traffic() {
     let (database, vendor, backup) = (Database::new().await, Vendor::start(GOOD).await, gateway().await);
     let setup = vendor.setup("brevo").http("backup", &backup.url()).set("policy.sender_domains", vec![SHOP]);

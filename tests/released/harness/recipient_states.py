@@ -56,6 +56,7 @@ class RecipientStates(SupportStates):
     def accept(self) -> None:
         """Emails that no dispatcher has seen."""
         self.send_marked("new")
+        self.send("new, past an account without credits", tags=["prepaid"])
         self.send("scheduled, with that time as its Date", tags=["mail"], sendAt=time_in(minutes=30))
         self.send("scheduled, invoice 471103, still hidden", SECRET, client="billing", sendAt=time_in(days=12))
 
