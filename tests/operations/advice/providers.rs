@@ -235,7 +235,11 @@ pub async fn a_slow_backup_is_not_blamed_on_the_first_provider(code: &str) {
 pub async fn emails_that_failed_over_are_listed(code: &str) {
     let system = System::start().await;
     set_fault(&system.primary, OUTAGE);
-    let mut ids = system.send("failed-over", 20, Status::SuccessSent).await;
+    // One at a time: in a burst, a failure can take so long that later emails avoid the provider.
+    let mut ids = Vec::new();
+    for index in 0..20 {
+        ids.extend(system.send(&format!("failed-over-{index}"), 1, Status::SuccessSent).await);
+    }
     set_fault(&system.backup, "reject:*");
     ids.extend(system.send("failed", 1, Status::FailedNotRetryable).await);
     set_fault(&system.primary, "none");
