@@ -48,7 +48,7 @@ struct Loaded {
 }
 
 /// The protocols that are offered by ALPN, the preferred one first.
-pub type Protocols = &'static [&'static str];
+pub(crate) type Protocols = &'static [&'static str];
 
 /// A hash of the certificate, key and CA files; `None` if any of them cannot be read.
 type FilesHash = Option<[u8; 32]>;

@@ -53,7 +53,7 @@ pub struct Checker {
 }
 
 impl Checker {
-    /// Creates a checker. It does nothing until a test is requested or it is [run](Self::run).
+    /// Creates a checker. It does nothing until a test is requested or it is [run](Schedule).
     pub fn new(
         settings: Reloadable<Settings>,
         providers: ManagedProviders,

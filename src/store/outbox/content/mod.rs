@@ -92,7 +92,7 @@ struct ContentRow {
 
 /// A message with its recipients that are on the suppression list. They are `None` if [`read_suppressed`] cannot tell,
 /// and the caller must look them up.
-pub type MessageToSend = (Message, Option<SuppressedRecipients>);
+pub(crate) type MessageToSend = (Message, Option<SuppressedRecipients>);
 
 /// A future that finishes a read: it fetches and unpacks the body of one message, without using the database.
 pub type MessageRead = BoxFuture<'static, Result<MessageToSend, StoreError>>;
