@@ -271,7 +271,8 @@ mod tests {
 
     #[test]
     fn placeholders_are_replaced_by_contents() {
-        let (mut contents, mut sent) = (JsonAttachments::default(), Vec::new());
+        let mut contents = JsonAttachments::default();
+        let mut sent = Vec::new();
         let texts: Vec<String> =
             (0..12).map(|n| contents.placeholder_for(&Bytes::from(vec![n; usize::from(n)]))).collect();
         let json = serde_json::json!({"a": texts[1], "b": [texts[11], texts[0]], "c": "content-0"});

@@ -60,7 +60,9 @@ pub struct MessageContent {
 impl Operator {
     /// Counts the subjects of the newest messages that match a filter.
     pub async fn count_subjects(&self, filter: Filter) -> Result<SubjectCounts, Error> {
-        let (query, mut counts, mut from) = (ListQuery { filter, search: None }, SubjectCounts::default(), None);
+        let query = ListQuery { filter, search: None };
+        let mut counts = SubjectCounts::default();
+        let mut from = None;
         loop {
             let page = self.list_messages(&query, from, Some(MAX_PAGE_SIZE)).await?;
             from = page.next;
