@@ -1,7 +1,7 @@
 //! Reads which addresses a provider has not delivered to, into the [`UndeliveredAddresses`] of this process.
 //!
 //! It writes nothing. One cursor follows the delivery events, and another the sent messages whose event is due. So the
-//! work of a run depends on the traffic since the last one, up to a limit.
+//! work of a run depends on the traffic since the last one, up to a limit. The runs stop while no process has traffic.
 //!
 //! Above 4,000 emails or events a second, or 400 silent emails a second, some addresses are missed.
 
