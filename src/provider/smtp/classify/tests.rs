@@ -560,6 +560,12 @@ fn an_outage_is_distinguished_from_greylisting_and_from_unknown_reasons() {
             (stage, "450 4.2.0 <ada@example.org>: Recipient address rejected: Greylisted", DEFERRED),
             (stage, "451 4.7.1 Greylisting in action, please come back in 00:05:00", DEFERRED),
             (stage, "450 4.2.1 The user you are trying to contact is receiving mail too quickly.", about_recipient),
+            (
+                stage,
+                "450 4.2.1 <a@example.org>: Sender address rejected: You are sending too many emails too fast.",
+                THROTTLED,
+            ),
+            (stage, "450 4.2.1 You are sending too many emails too fast.", THROTTLED),
             (stage, "432 4.3.2 STOREDRV.Deliver; recipient thread limit exceeded", about_recipient),
             (stage, "450 4.7.0 come back later", DEFERRED_UNEXPLAINED),
         ]);

@@ -32,6 +32,8 @@ pub(super) const RULES: &[Rule] = &[
         codes: &[(1, 90..=90), (7, 232..=233)],
         phrases: &["submissionquota~", "smtp relay limit", "smtp relay sending limit"],
     },
+    // Mailu limits our rate with the code of a mailbox, 4.2.1.
+    Rule { reason: RefusalReason::Rate, codes: &[], phrases: &["too many emails too fast"] },
     Rule { reason: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
     // These replies mention spam or accounts, but are about a recipient.
     Rule {
