@@ -1257,9 +1257,9 @@ COMMENT ON COLUMN postrider.pending.size_bytes IS 'message.size_bytes at accepta
 
 COMMENT ON COLUMN postrider.pending.skipped IS 'The providers that the last round skipped after its last attempt, as in event.skipped.';
 
-COMMENT ON COLUMN postrider.pending.deferred_by IS 'The provider that last deferred a recipient.';
+COMMENT ON COLUMN postrider.pending.deferred_by IS 'Only for versions up to 0.10: the provider that last deferred a recipient.';
 
-COMMENT ON COLUMN postrider.pending.deferrals IS 'In how many rounds deferred_by has deferred it. Past a limit, that provider is tried last. Shortly before expire_at, it is set past the limit.';
+COMMENT ON COLUMN postrider.pending.deferrals IS 'Only for versions up to 0.10: in how many rounds deferred_by has deferred it.';
 
 COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, or a ContentFault if its content was not read. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
 
@@ -1410,7 +1410,8 @@ CREATE TABLE postrider.provider_traffic (
     reactivated_at timestamp with time zone,
     failing_since timestamp with time zone,
     is_failure_costly boolean DEFAULT false NOT NULL,
-    unmatched_event_at timestamp with time zone
+    unmatched_event_at timestamp with time zone,
+    refused_all_at timestamp with time zone
 )
 WITH (vacuum_truncate='false');
 

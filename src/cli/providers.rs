@@ -98,7 +98,7 @@ enum ModeArg {
     On,
     /// Not called. Calls in progress are completed.
     Off,
-    /// No new messages: the provider gets only those that it deferred or may have accepted.
+    /// No new messages: the provider gets only those that it may already have accepted.
     Drain,
 }
 

@@ -31,7 +31,7 @@ named_enum! {
         Working = "working",
         /// It has a [`ProviderProblem`].
         Failing = "failing",
-        /// Nothing has shown yet that it works.
+        /// Nothing shows that it works: it is untested, or a backup has taken over all of its recent emails.
         Unknown = "unknown",
     }
 }
@@ -146,6 +146,8 @@ pub struct Evidence {
     pub failed_email: Option<(FailureKind, Failure)>,
     /// The start of the current run of failed emails. An accepted email ends the run.
     pub failing_since: Option<OffsetDateTime>,
+    /// When it last turned out to have refused or deferred all of its recent emails, which a backup then took.
+    pub refused_all_at: Option<OffsetDateTime>,
     /// The failure of the last test email, if the provider did not accept it.
     pub failed_test_email: Option<(FailureKind, Failure)>,
     /// The failed delivery of the last test email that has a final result. That email bounced, or its delivery was not
@@ -184,7 +186,7 @@ impl Evidence {
         let worked_at = self.worked_at();
         let condition = if problem.is_some() {
             Condition::Failing
-        } else if worked_at.is_some_and(|at| !self.check_failed_since(at)) {
+        } else if worked_at.is_some_and(|at| !self.check_failed_since(at)) && !self.refuses_all() {
             Condition::Working
         } else {
             Condition::Unknown
@@ -238,7 +240,7 @@ impl Evidence {
 
     /// Accepted emails do not end the failure of a delivery, since they do not show that the provider delivers them.
     pub fn current_delivery_failure(&self) -> Option<&Failure> {
-        self.failed_delivery.as_ref().filter(|failure| !self.is_cleared_or_outdated(failure))
+        self.failed_delivery.as_ref().filter(|failure| !self.is_cleared_or_outdated(failure.at))
     }
 
     fn check_problem(&self) -> Option<ProviderProblem> {
@@ -300,9 +302,7 @@ impl Evidence {
     /// The last failed email, unless its cause is known to be gone.
     pub(super) fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
-        // A relay that refuses every email passes its checks.
-        let is_resolved = failure.cause != Some(HealthCause::ALL_REFUSED)
-            && (self.is_ended_by_check(*kind, failure) || self.has_recovered(*kind, failure));
+        let is_resolved = self.is_ended_by_check(*kind, failure) || self.has_recovered(*kind, failure);
         (self.is_current(failure) && !is_resolved).then_some(failure)
     }
 
@@ -332,6 +332,12 @@ impl Evidence {
         (!self.predates_account_change(at)).then_some(at)
     }
 
+    /// A relay that refuses every email passes its checks, so no check ends this. Strangers can cause it with wrong
+    /// addresses, so it is no failure.
+    fn refuses_all(&self) -> bool {
+        self.refused_all_at.is_some_and(|at| !self.accepted_since(at) && !self.is_cleared_or_outdated(at))
+    }
+
     fn predates_account_change(&self, time: OffsetDateTime) -> bool {
         self.account_changed_at.is_some_and(|changed_at| changed_at > time)
     }
@@ -339,7 +345,7 @@ impl Evidence {
     /// Whether the failure still counts: no email was accepted since, and the account is the same. If an operator has
     /// cleared it, it counts until a check is answered, since the provider may still be down.
     fn is_current(&self, failure: &Failure) -> bool {
-        let is_cleared = self.is_cleared_or_outdated(failure) && self.answered_after(failure.at);
+        let is_cleared = self.is_cleared_or_outdated(failure.at) && self.answered_after(failure.at);
         !is_cleared && !self.predates_account_change(failure.at) && !self.accepted_since(failure.at)
     }
 
@@ -350,9 +356,9 @@ impl Evidence {
         self.passed_at.into_iter().chain(answered_at).any(|at| at > time)
     }
 
-    /// Whether an operator has cleared the failure, or it happened before the account changed.
-    fn is_cleared_or_outdated(&self, failure: &Failure) -> bool {
-        self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= failure.at)
+    /// Whether an operator has cleared what happened at this time, or the account has changed since.
+    fn is_cleared_or_outdated(&self, time: OffsetDateTime) -> bool {
+        self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= time)
     }
 
     pub(super) fn accepted_since(&self, time: OffsetDateTime) -> bool {
@@ -476,6 +482,7 @@ mod tests {
                 ("stray", _) => evidence.record_failed_email(FailureKind::Outage, failure),
                 ("test", kind) => evidence.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
                 ("bounced", _) => evidence.failed_delivery = Some(failure),
+                ("refused", _) => evidence.refused_all_at = Some(now),
                 ("changed", _) => evidence.account_changed_at = Some(now),
                 ("on", _) => evidence.cleared_at = Some(now),
                 _ => unreachable!("{what}"),
@@ -520,6 +527,9 @@ mod tests {
             (&[(0, "failed"), (1, "test SETUP"), (9, "passed")], Working),
             (&[(0, "bounced"), (1, "accepted"), (2, "passed")], Failing),
             (&[(0, "passed"), (1, "bounced"), (2, "on")], Working),
+            (&[(0, "accepted"), (1, "refused"), (900, "passed")], Unknown),
+            (&[(0, "refused"), (1, "accepted")], Working),
+            (&[(0, "passed"), (1, "refused"), (2, "on")], Working),
             (&[(0, "sandbox"), (1, "failed"), (2, "accepted"), (3, "on")], Failing),
             (&[(0, "sandbox"), (1, "changed"), (2, "accepted")], Working),
         ];

@@ -48,7 +48,7 @@ named_enum! {
         On = "on",
         /// It gets no messages.
         Off = "off",
-        /// It gets no new messages. It still gets retries of messages that it deferred or may already have received.
+        /// It gets no new messages. It still gets retries of messages that it may already have received.
         Drain = "drain",
     }
 }

@@ -461,7 +461,6 @@ fn the_retry_policy_follows_the_settings() {
             growth: Growth::Exponential,
             ceiling: Duration::from_secs(7200),
             jitter: 0.1,
-            max_deferral_retries: 3,
             has_quick_retries: true,
             longest_wait: Duration::from_hours(72),
         }

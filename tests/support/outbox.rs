@@ -193,7 +193,6 @@ pub fn policy() -> RetryPolicy {
         growth: Growth::Linear,
         ceiling: HOUR,
         jitter: 0.0,
-        max_deferral_retries: 2,
         has_quick_retries: false,
         longest_wait: 72 * HOUR,
     }

@@ -1,6 +1,6 @@
-//! Services that postfix calls: authentication and greylisting.
+//! Services that postfix calls: authentication, and policies such as greylisting.
 
-use std::{collections::HashSet, io, sync::Arc};
+use std::{io, sync::Arc};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use tokio::{
@@ -54,43 +54,53 @@ async fn authenticate(socket: TcpStream, right: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// A policy server that greylists one recipient: refused for now the first time. It stops when it is dropped.
-pub struct GreylistingPolicy {
+/// A server for `check_policy_service`. It stops when it is dropped.
+pub struct PolicyServer {
     pub port: u16,
     task: JoinHandle<()>,
 }
 
-impl Drop for GreylistingPolicy {
+impl Drop for PolicyServer {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl GreylistingPolicy {
-    pub async fn start(greylisted: &str) -> Self {
+impl PolicyServer {
+    /// `refusal` gets each recipient, and returns the reply if it is refused.
+    pub async fn start(refusal: impl FnMut(&str) -> Option<&'static str> + Send + 'static) -> Self {
         let (listener, port) = listen().await;
-        let unknown = Arc::new(Mutex::new(HashSet::from([format!("recipient={greylisted}")])));
+        let refusal = Arc::new(Mutex::new(refusal));
         let task = tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
-                let unknown = unknown.clone();
+                let refusal = refusal.clone();
                 // Postfix handles lost connections itself.
-                tokio::spawn(async move { drop(decide(socket, &unknown).await) });
+                tokio::spawn(async move { drop(decide(socket, &refusal).await) });
             }
         });
         Self { port, task }
     }
+
+    /// Defers this recipient the first time.
+    pub async fn greylisting(greylisted: &str) -> Self {
+        let mut unknown = Some(greylisted.to_owned());
+        Self::start(move |recipient| {
+            unknown.take_if(|unknown| unknown == recipient).map(|_| "450 4.2.0 Greylisted, come again")
+        })
+        .await
+    }
 }
 
 /// A request is lines of names with values, ended by an empty one, and so is the answer.
-async fn decide(socket: TcpStream, unknown: &Mutex<HashSet<String>>) -> io::Result<()> {
+async fn decide(socket: TcpStream, refusal: &Mutex<impl FnMut(&str) -> Option<&'static str>>) -> io::Result<()> {
     let mut stream = BufReader::new(socket);
-    let (mut line, mut is_unknown) = (String::new(), false);
+    let mut line = String::new();
+    let mut action = None;
     while stream.read_line(&mut line).await? > 0 {
-        is_unknown |= unknown.lock().await.remove(line.trim_end());
-        if line == "\n" {
-            let action = if is_unknown { "450 4.2.0 Greylisted, come again" } else { "DUNNO" };
-            stream.write_all(format!("action={action}\n\n").as_bytes()).await?;
-            is_unknown = false;
+        if let Some(recipient) = line.trim_end().strip_prefix("recipient=") {
+            action = refusal.lock().await(recipient);
+        } else if line == "\n" {
+            stream.write_all(format!("action={}\n\n", action.take().unwrap_or("DUNNO")).as_bytes()).await?;
         }
         line.clear();
     }

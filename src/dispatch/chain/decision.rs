@@ -65,7 +65,7 @@ pub(super) struct Candidate {
 /// Whether a provider is asked before or after the others, whatever its rank. The variants are in that order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Preference {
-    /// It deferred the email, or may have it.
+    /// It may have the email.
     First,
     Usual,
     Last,
@@ -173,8 +173,8 @@ impl Candidate {
         self.demotion() == Some(DemotionStrength::Suspended)
     }
 
-    /// Whether the email waits for this provider even while it is busy: the provider deferred it or may have it, or the
-    /// email is its trial.
+    /// Whether the email waits for this provider even while it is busy: the provider may have it, or the email is its
+    /// trial.
     fn is_preferred(&self) -> bool {
         self.preference == Preference::First || self.trial == Trial::Claimed
     }
@@ -257,8 +257,9 @@ fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &
         unavailable_for: end.map(|end| end.saturating_duration_since(situation.now)).unwrap_or_default(),
         down_for: candidate.down_for,
     };
+    let has_deferred = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Deferred));
     candidate.incapable.is_none()
-        && !situation.was_refused_by(candidate)
+        && (has_deferred || !situation.was_refused_by(candidate))
         && state.is_worth_waiting_for(time_left, situation.slow_after)
 }
 
@@ -465,7 +466,7 @@ impl Situation<'_> {
         self.attempts_at(candidate).any(|attempt| attempt.duration >= PATIENCE_BEFORE_CONTENT)
     }
 
-    /// Whether the provider has refused the email in this round, in a way that waiting does not change.
+    /// Whether the provider has refused the email in this round, in a way that a short wait does not change.
     fn was_refused_by(&self, candidate: &Candidate) -> bool {
         let temporary = [OutcomeClass::Unavailable, OutcomeClass::Throttled, OutcomeClass::QuotaUsedUp];
         let last = self.attempts_at(candidate).next_back();

@@ -130,8 +130,8 @@ impl FailoverRound {
             }
         }
         self.judge_refusals();
-        self.judge_runs();
         self.judge_invalid();
+        self.count_takeovers();
         telemetry::end_round(&self.round);
         self.round
     }
@@ -198,6 +198,7 @@ impl FailoverRound {
             is_urgent: self.offer.is_urgent(provider.now()),
             recipients: if is_counted { 0 } else { self.offered.len().max(1) as u64 },
             leaves_reserve: self.leaves_reserve(provider),
+            earlier_attempts: self.attempts_at(provider).count(),
             ..CallContext::for_message(&self.offer.message)
         }
     }
@@ -209,13 +210,23 @@ impl FailoverRound {
             && self.providers.iter().any(|other| other.provider.name() != provider.name() && self.is_merely_busy(other))
     }
 
-    /// Whether the message has gone past this provider only because of a limit, ours or its own.
+    /// Whether the message has gone past this provider only because of a limit, ours or its own. A provider that
+    /// defers it and accepts other emails counts as busy too.
     fn is_merely_busy(&self, Progress { provider, turn, has_failed, .. }: &Progress) -> bool {
-        let mut attempts = self.round.attempts.iter().filter(|attempt| attempt.used_provider(provider.name()));
-        let was_throttled = *has_failed
+        let asks_to_wait = |attempt: &Attempt| {
+            attempt.has_class(OutcomeClass::Throttled)
+                || attempt.has_class(OutcomeClass::Deferred)
+                || attempt.outcome.signal == ProviderSignal::Deferring
+        };
+        let was_put_off = (*has_failed || self.attempts_at(provider).any(asks_to_wait))
             && !provider.health.refuses_sender(CallContext::for_message(&self.offer.message))
-            && attempts.all(|attempt| attempt.has_class(OutcomeClass::Throttled));
-        *turn == Turn::Busy || (*turn == Turn::Over && was_throttled && provider.health.is_sending())
+            && self.attempts_at(provider).all(asks_to_wait);
+        *turn == Turn::Busy || (*turn == Turn::Over && was_put_off && provider.health.is_sending())
+    }
+
+    /// The attempts of this round at one provider.
+    fn attempts_at<'a>(&'a self, provider: &'a ManagedProvider) -> impl Iterator<Item = &'a Attempt> {
+        self.round.attempts.iter().filter(|attempt| attempt.used_provider(provider.name()))
     }
 
     /// Why a provider can never send the message to these recipients.
@@ -332,7 +343,7 @@ impl FailoverRound {
     }
 
     /// Records an attempt, which recipients are left, and whether its provider is asked again.
-    fn add_attempt(&mut self, position: usize, attempt: Attempt) {
+    fn add_attempt(&mut self, position: usize, mut attempt: Attempt) {
         let provider = self.providers[position].provider.clone();
         let verdicts = &attempt.outcome.verdicts;
         // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
@@ -342,12 +353,12 @@ impl FailoverRound {
             || attempt.has_class(OutcomeClass::OutcomeUnknown)
             || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
         let open = attempt.outcome.recipients_with(|verdict| !verdict.class.is_final()).collect();
-        self.offered = if attempt.outcome.fails_over() && !ends_round { open } else { Vec::new() };
+        self.offered = if ends_round { Vec::new() } else { open };
 
         // This cannot loop forever: each such retry follows the final rejection of at least one recipient.
         let refuses_with_another = attempt.has_class(OutcomeClass::RecipientRejected)
             && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
-        let earlier = self.round.attempts.iter().filter(|earlier| earlier.used_provider(provider.name())).count();
+        let earlier = self.attempts_at(&provider).count();
         let is_throttled =
             provider.health.throttle().is_brief(&attempt.outcome) && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
         let progress = &mut self.providers[position];
@@ -358,9 +369,11 @@ impl FailoverRound {
             ProviderSignal::ConnectionLimit { .. } if earlier < MAX_ATTEMPTS_AT_CONNECTION_LIMIT => Turn::Busy,
             _ => Turn::Over,
         };
-        // A provider that declines has not failed.
-        progress.has_failed |=
-            verdicts.iter().any(|(_, verdict)| verdict.class.fails_over() && verdict.class != OutcomeClass::Declined);
+        progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.blames_provider());
+        // The pace deals with a brief throttle, so it does not matter whose words it has.
+        if is_throttled {
+            attempt.outcome.verdicts.iter_mut().for_each(|(_, verdict)| verdict.is_unconfirmed = false);
+        }
 
         if attempt.has_class(OutcomeClass::Accepted) {
             self.log_failover(provider.name());

@@ -177,14 +177,15 @@ pub struct Offer {
     pub message: Arc<Message>,
     /// The recipients without a final outcome, at least one.
     pub open: Vec<RecipientIndex>,
+    /// Whether no earlier round has made an attempt.
+    pub is_untried: bool,
     /// Whether an attempt of an earlier round had an unknown outcome.
     pub unknown_before: bool,
-    /// The provider to try before the others, because it deferred the message or may have it. This provider is skipped
-    /// if it is unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
+    /// The provider to try before the others, because it may have the message. This provider is skipped if it is
+    /// unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
     pub try_first: Option<ProviderName>,
-    /// The provider to try after the others. The order then starts with the provider that follows it in the chain. A
-    /// provider is tried last if it deferred the message repeatedly, or if its reply was lost and it is not
-    /// `try_first`.
+    /// The provider to try after the others, because its reply was lost, unless it is `try_first`. The order then starts
+    /// with the provider that follows it in the chain.
     pub try_last: Option<ProviderName>,
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
@@ -249,6 +250,9 @@ pub trait AttemptLog: Send + Sync {
 
     /// Called at the end of the round for each refusal that has turned out to be the provider's fault.
     fn after_judgment(&self, _attempt: &Attempt) {}
+
+    /// Called at the end of the round if a backup has taken over all recent emails of this attempt's provider.
+    fn after_refusal_of_all(&self, _attempt: &Attempt) {}
 
     /// Records the message as the trial of a demoted provider. `scope` identifies the demotion by the emails that it
     /// applies to. Returns false if it may not be that trial.

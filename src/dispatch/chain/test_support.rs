@@ -393,6 +393,7 @@ pub(super) fn offer_of(message: Message) -> Offer {
         times: MessageTimes { due_since: message.accepted_at, expire_at: None, wait_ends_at: None },
         message: Arc::new(message),
         unknown_before: false,
+        is_untried: true,
         try_first: None,
         try_last: None,
         only_first: false,

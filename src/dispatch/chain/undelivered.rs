@@ -1,7 +1,7 @@
 //! Sends a person's second email through the backup if the first did not arrive, as when they ask for another code.
 //!
 //! Delivery events show which provider has not delivered to an address, so one without events is never passed over. An
-//! email to that address asks that provider last, unless it has deferred this very email or may already have it. If
+//! email to that address asks that provider last, unless it may already have this very email. If
 //! only the provider's events are lost, such emails go to the backup needlessly, until the provider is demoted.
 //!
 //! An email holds a send slot while it queues for the backup. So only a limited number are moved at a time (see

@@ -165,6 +165,10 @@ impl AttemptLog for LeasedAttemptLog {
         self.sender.statistics.record_judged_refusal(self.lease.lease.id, attempt);
     }
 
+    fn after_refusal_of_all(&self, attempt: &Attempt) {
+        self.sender.statistics.record_refusal_of_all(attempt);
+    }
+
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
         Box::pin(self.sender.trials.claim(provider, scope, self.lease.lease.id))
     }

@@ -57,6 +57,11 @@ impl BlockReasonTracker {
         self.0.lock().is_empty()
     }
 
+    /// The reasons that leave out a provider for good. Only another round shows whether that still holds.
+    pub(super) fn with_incapable_providers(&self) -> Vec<BlockReason> {
+        self.0.lock().keys().filter(|reason| !reason.incapable.is_empty()).cloned().collect()
+    }
+
     /// Whether any messages wait because of a demotion.
     pub(super) fn has_demotion_waits(&self) -> bool {
         self.0.lock().keys().any(|reason| reason.demotion_wait.is_some())

@@ -103,7 +103,7 @@ impl<'a> ClaimLoop<'a> {
     }
 
     async fn step(&mut self) -> Result<LoopStep, StoreError> {
-        self.refresh_chains();
+        self.refresh_chains().await;
         self.recover_after_outage().await?;
         // A claim is unconfirmed if the database's reply to it was lost. It may have leased messages that nobody is
         // sending. Release them, and scan the lanes to find them again.
@@ -113,7 +113,7 @@ impl<'a> ClaimLoop<'a> {
 
         self.read_notifications();
         // Check the chains again, because one of the notifications just read may have announced a reload.
-        self.refresh_chains();
+        self.refresh_chains().await;
         if self.poll_schedule.scan_at <= Instant::now() {
             self.scan_lanes().await?;
         }
@@ -141,7 +141,7 @@ impl<'a> ClaimLoop<'a> {
     }
 
     /// Takes the current chains, and divides send slots and memory among them if they were replaced.
-    fn refresh_chains(&mut self) {
+    async fn refresh_chains(&mut self) {
         let chains = self.dispatcher.chains.get();
         if Arc::ptr_eq(&chains, &self.chains) {
             return;
@@ -159,7 +159,19 @@ impl<'a> ClaimLoop<'a> {
 
         self.sender.content_memory.set_chains(chains.keys().cloned().collect());
         self.poll_schedule.scan_within(Duration::ZERO);
+        let is_reload = !self.chains.is_empty();
         self.chains = chains;
+        if is_reload {
+            self.end_waits_for_settings().await;
+        }
+    }
+
+    /// Lets the messages that other settings may send try again. If this fails, each still ends its own wait.
+    async fn end_waits_for_settings(&self) {
+        let reasons = self.block_reasons.with_incapable_providers();
+        if let Err(error) = self.dispatcher.outbox.end_waits_for_settings(&reasons).await {
+            log::warn!(%error, "waiting messages could not be made due after a reload; they keep their times");
+        }
     }
 
     /// After an outage, first renews the leases that expired meanwhile and waits until all outcomes are written.

@@ -44,8 +44,8 @@ impl Sender {
     pub(super) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
-            // message's id decides which is first. With `try_first`, the claim instead names the provider that deferred
-            // the message or may have it, and that choice stands.
+            // message's id decides which is first. With `try_first`, the claim instead names the provider that may have
+            // the message, and that choice stands.
             let first_provider = if claimed.try_first { None } else { chain.first_for(claimed.lease.id) };
             chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
         });
@@ -238,9 +238,10 @@ impl Sender {
         Offer {
             message,
             open,
+            is_untried: claimed.state.untried,
             unknown_before: claimed.state.unknown_since.is_some(),
             try_first: claimed.try_first.then(|| claimed.provider.clone()),
-            try_last: claimed.state.try_last(&self.retry).cloned(),
+            try_last: claimed.state.unknown_provider.clone(),
             only_first: claimed.state.is_bound(),
             counted_at: attempt_log.chain.has_counted(&claimed.state),
             times: MessageTimes { due_since, expire_at: claimed.state.expire_at, wait_ends_at: claimed.wait_ends_at },

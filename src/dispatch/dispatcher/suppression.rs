@@ -33,7 +33,7 @@ impl CheckedRecipients {
         let Some(rejection) = self.rejection else { return };
         match &mut settlement.next {
             // No provider was called, so do not record the rejection. It would be the last attempt, and so overwrite
-            // the record of which provider deferred the message or may have accepted it. The next round checks the
+            // the record of which provider may have accepted the message. The next round checks the
             // recipients again.
             Next::Retry { open, .. } if settlement.attempts.is_empty() => {
                 *open = self.open;

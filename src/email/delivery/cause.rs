@@ -44,8 +44,6 @@ impl HealthCause {
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
     /// The provider has refused several different emails in a row as invalid.
     pub const ALL_INVALID: Self = Self::new("every email is refused as invalid");
-    /// The provider has refused or deferred several different recipients in a row, and another has taken the last.
-    pub const ALL_REFUSED: Self = Self::new("every email is refused");
     /// A relay limits how many connections we may open in some time.
     pub const CONNECTING_TOO_OFTEN: Self = Self::new("connecting too often");
     /// A gateway's 2xx answer counts as an acceptance, but its JSON is not that of `deploy/gateway/openapi.yaml`.

@@ -64,7 +64,7 @@ pub use outcome::{
 };
 pub use postrider_config::Growth;
 pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
-pub use retry::{Deferral, RetryPolicy};
+pub use retry::RetryPolicy;
 pub use round::{
     Attempt, BlockReason, DailyDemand, DemotionKey, DemotionWait, Round, Skip, SkipEnd, unknown_since, wait_end,
 };

@@ -45,7 +45,7 @@ named_enum! {
         MessageRejected = "MESSAGE_REJECTED",
         /// This provider cannot send this message: the next one that can is tried immediately.
         Declined = "UNFIT_HERE",
-        /// Deferred (greylisting): the same provider is retried after the backoff, for a limited number of rounds.
+        /// The provider does not take this recipient at present, as in greylisting: the next one is tried immediately.
         Deferred = "DEFERRED",
         /// The provider is down and the message was certainly not sent: the next provider is tried immediately.
         Unavailable = "UNAVAILABLE",
@@ -67,16 +67,10 @@ impl OutcomeClass {
         matches!(self, OutcomeClass::Accepted | OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected)
     }
 
-    /// Whether the next provider of the chain is tried immediately, in the same round.
-    pub fn fails_over(self) -> bool {
-        matches!(
-            self,
-            OutcomeClass::Declined
-                | OutcomeClass::Unavailable
-                | OutcomeClass::Throttled
-                | OutcomeClass::QuotaUsedUp
-                | OutcomeClass::Misconfigured
-        )
+    /// Whether the provider or our account kept the message from being sent, whatever its recipients and content.
+    pub fn blames_provider(self) -> bool {
+        use OutcomeClass::{Misconfigured, QuotaUsedUp, Throttled, Unavailable};
+        matches!(self, Unavailable | Throttled | QuotaUsedUp | Misconfigured)
     }
 
     /// Whether an attempt with this outcome makes its round count towards the maximum number of rounds. Problems with
@@ -315,13 +309,6 @@ impl Outcome {
         self.verdicts.iter().filter(move |(_, verdict)| condition(verdict)).map(|(recipient, _)| *recipient)
     }
 
-    /// Whether the open recipients go on to the next provider in this round. Deferred ones do if the provider may be
-    /// refusing everyone. They also go along with others: a provider that loses its reply recognizes the retry only if
-    /// it has the same recipients.
-    pub fn fails_over(&self) -> bool {
-        self.signal == ProviderSignal::Refusing || self.verdicts.iter().any(|(_, verdict)| verdict.class.fails_over())
-    }
-
     /// Whether it shows that the provider takes emails: a recipient was accepted, and not just a copy.
     pub fn is_acceptance(&self) -> bool {
         self.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted && !verdict.is_mere_copy)
@@ -357,7 +344,7 @@ impl Outcome {
         }
     }
 
-    /// Turns deferrals into unavailability, for a provider that is at fault: another one should get the message.
+    /// Turns deferrals into unavailability, for a provider that is at fault.
     pub fn with_deferrals_as_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
             if verdict.class == OutcomeClass::Deferred {

@@ -41,7 +41,7 @@ pub(super) fn retry_at(
     if round.has_class(OutcomeClass::Deferred) {
         return None;
     }
-    let failures = round.attempts.iter().filter(|attempt| blames_provider(attempt));
+    let failures = round.last_attempts().filter(|attempt| blames_provider(attempt));
     failures.map(|attempt| now + delay_after(attempt)).min()
 }
 

@@ -1,12 +1,10 @@
-//! The retry policy: how many rounds a message gets, the backoff between them, and how long a provider may defer it.
+//! The retry policy: how many rounds a message gets, and the backoff between them.
 //!
 //! The defaults are in `config/dispatch.rs` (`Retry`).
 
 use std::time::Duration;
 
 use postrider_config::{self as config, Growth};
-
-use super::ProviderName;
 
 /// How often a message is tried, and the backoff between the rounds.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,8 +17,6 @@ pub struct RetryPolicy {
     pub ceiling: Duration,
     /// The random variation of a delay, as a fraction of it: 0.1 turns 10 minutes into 9 to 11.
     pub jitter: f64,
-    /// How often a provider that defers a message is retried before the other providers are tried first.
-    pub max_deferral_retries: u32,
     /// Whether a message whose provider is at fault is retried within seconds, in extra rounds.
     pub has_quick_retries: bool,
     /// How long a message may wait in total.
@@ -35,7 +31,6 @@ impl From<&config::Retry> for RetryPolicy {
             growth: retry.growth,
             ceiling: retry.ceiling,
             jitter: retry.jitter,
-            max_deferral_retries: MAX_DEFERRAL_RETRIES,
             // Fewer rounds than usual ask for an early failure.
             has_quick_retries: retry.pause.is_none() && retry.max_rounds >= config::Retry::default().max_rounds,
             longest_wait: retry.longest_wait,
@@ -59,38 +54,5 @@ impl RetryPolicy {
         let jitter = 1.0 + self.jitter * (2.0 * random - 1.0);
         let seconds = (self.base_delay.as_secs_f64() * factor).min(self.ceiling.as_secs_f64()) * jitter;
         Duration::try_from_secs_f64(seconds).unwrap_or(self.ceiling)
-    }
-}
-
-/// How often a provider that defers a message is retried before the message moves to the next provider of its chain.
-///
-/// Greylisting accepts a message when the same sender retries, usually after 5 minutes. With the default backoff, the
-/// third retry comes after 6 minutes. If the provider still defers the message then, the next provider gets it a few
-/// minutes later.
-pub(super) const MAX_DEFERRAL_RETRIES: u32 = 3;
-
-/// Which provider defers a message, and for how many rounds in a row.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Deferral {
-    /// The provider that deferred it last.
-    pub by: ProviderName,
-    /// The number of rounds in which that provider has deferred the message. The count restarts when another provider
-    /// defers it.
-    pub rounds: u32,
-}
-
-impl Deferral {
-    /// The deferral after one more round in which `by` deferred the message.
-    pub(super) fn after(before: Option<&Self>, by: &ProviderName) -> Self {
-        let earlier_rounds = match before {
-            Some(before) if before.by == *by => before.rounds,
-            _ => 0,
-        };
-        Self { by: by.clone(), rounds: earlier_rounds.saturating_add(1) }
-    }
-
-    /// Whether the provider has had all its retries. From then on the other providers are tried first.
-    pub(super) fn is_exhausted(&self, max_deferral_retries: u32) -> bool {
-        self.rounds > max_deferral_retries
     }
 }

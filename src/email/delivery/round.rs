@@ -126,6 +126,14 @@ impl Round {
         self.attempts.iter().any(|attempt| attempt.has_class(class))
     }
 
+    /// The last attempt at each provider.
+    pub(super) fn last_attempts(&self) -> impl Iterator<Item = &Attempt> {
+        let is_last = |&(index, attempt): &(usize, &Attempt)| {
+            self.attempts[index + 1..].iter().all(|later| later.provider != attempt.provider)
+        };
+        self.attempts.iter().enumerate().filter(is_last).map(|(_, attempt)| attempt)
+    }
+
     /// The recipients in `open` that got no final outcome in this round.
     pub fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         open.iter()

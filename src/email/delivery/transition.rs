@@ -19,8 +19,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Attempt, BlockReason, Deferral, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
-    quick_retry,
+    Attempt, BlockReason, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status, quick_retry,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
@@ -41,10 +40,9 @@ pub struct DeliveryState {
     pub accepted_before: bool,
     /// When the first attempt with an unknown outcome began, if there was one.
     pub unknown_since: Option<OffsetDateTime>,
-    /// The provider of the last attempt before this round, if its outcome was unknown.
+    /// The provider of the last attempt before this round, if its outcome was unknown. It is asked after all others,
+    /// unless it is to be tried first (see `provider_to_try_first`).
     pub unknown_provider: Option<ProviderName>,
-    /// Which provider deferred it last, and for how many rounds.
-    pub deferral: Option<Deferral>,
     /// Whether it was never tried (its status was NOT_YET_SENT before the claim).
     pub untried: bool,
     pub cancel_requested: bool,
@@ -77,11 +75,8 @@ pub enum Next {
         due_at: OffsetDateTime,
         /// The recipients left to try.
         open: Vec<RecipientIndex>,
-        /// The provider to try first: the one that deferred the message, or one whose outcome is unknown and that has
-        /// not been retried yet.
+        /// The provider to try first, because it may have the message.
         try_first: Option<ProviderName>,
-        /// Which provider deferred it last, and for how many rounds; `None` if that has not changed.
-        deferral: Option<Deferral>,
         /// The block reason, if it affects only some messages of the chain. The message is tried as soon as it is
         /// unblocked, and at `due_at` at the latest.
         block_reason: Option<BlockReason>,
@@ -96,7 +91,6 @@ impl Next {
             due_at: now,
             open: open.to_vec(),
             try_first: Some(provider.clone()),
-            deferral: None,
             block_reason: None,
         }
     }
@@ -214,24 +208,18 @@ pub fn next(
         return end(state.end_status(EndReason::GaveUp, sent), open);
     }
 
-    let mut deferral = if sent == Sent::Unknown { None } else { deferral_after(state, round, &open) };
-    if let Some(deferral) = deferral.as_mut().filter(|_| before_expiry.is_some()) {
-        deferral.rounds = deferral.rounds.max(policy.max_deferral_retries + 1);
-    }
-    let is_exhausted = deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
     let try_first = if must_not_duplicate {
-        provider_bound_to(round, &open)
-    } else if is_exhausted || before_expiry.is_some() {
+        provider_bound_to(round)
+    } else if before_expiry.is_some() {
         None
     } else {
-        provider_to_try_first(state, round, &open, policy, due_at)
+        provider_to_try_first(state, round, policy, due_at)
     };
     Next::Retry {
         status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
         due_at: due_at.min(state.give_up_at).min(state.expire_at.unwrap_or(due_at)),
         try_first,
         open,
-        deferral,
         block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.blocks_whole_chain()),
     }
 }
@@ -240,13 +228,6 @@ pub fn next(
 /// retry, only a message's first does.
 pub fn uses_up_round(state: &DeliveryState, round: &Round, policy: &RetryPolicy, now: OffsetDateTime) -> bool {
     round.counts() && (state.rounds == 0 || quick_retry::retry_at(state, round, policy, now).is_none())
-}
-
-/// The updated deferral, if a provider deferred an open recipient in this round.
-fn deferral_after(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<Deferral> {
-    let attempt = last_attempt(round, open, |_, class| class == OutcomeClass::Deferred)?;
-    let provider = attempt.provider.as_ref()?;
-    Some(Deferral::after(state.deferral.as_ref(), provider))
 }
 
 /// Decides what happens to a message whose round was interrupted or did not begin.
@@ -297,10 +278,11 @@ fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
     if is_refused && !state.untried { 5 } else { 1 }
 }
 
-/// When the next try is due. After a round that counts, the message normally waits for the backoff.
+/// When the next try is due. After a round that counts, the message waits for the backoff, unless every provider that
+/// was tried sent a Retry-After at least as long.
 ///
-/// In two cases it is instead due as soon as a provider is available: the round does not count, or every provider that
-/// was tried sent a Retry-After at least as long as the backoff.
+/// After any other round, it is due as soon as a provider is available. A provider that has just refused it may be
+/// available all the time, so only a blocked message waits longer than the backoff.
 fn next_try_at(
     round: &Round,
     backoff_steps: u32,
@@ -308,20 +290,18 @@ fn next_try_at(
     now: OffsetDateTime,
     random: f64,
 ) -> OffsetDateTime {
+    let delay = policy.delay_after(backoff_steps, random);
     if round.counts() {
-        let delay = policy.delay_after(backoff_steps, random);
         let all_cool_down_longer = round.attempts.iter().all(|attempt| has_retry_after_of_at_least(attempt, delay));
         return if all_cool_down_longer { now + delay.min(MAX_CHAIN_DELAY) } else { now + delay };
     }
 
-    match &round.block_reason {
-        Some(block_reason) if block_reason.blocks_whole_chain() => {
-            let latest = now + MAX_CHAIN_DELAY;
-            round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
-        }
-        Some(_) => now + BLOCKED_RECHECK_DELAY,
-        None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(backoff_steps, random)).max(now),
-    }
+    let latest = match &round.block_reason {
+        Some(block_reason) if block_reason.blocks_whole_chain() => now + MAX_CHAIN_DELAY,
+        Some(_) => return now + BLOCKED_RECHECK_DELAY,
+        None => now + delay,
+    };
+    round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
 }
 
 fn has_retry_after_of_at_least(attempt: &Attempt, delay: Duration) -> bool {
@@ -336,7 +316,6 @@ impl DeliveryState {
             accepted_before: false,
             unknown_since: None,
             unknown_provider: None,
-            deferral: None,
             untried: true,
             cancel_requested: false,
             expire_at,
@@ -349,21 +328,6 @@ impl DeliveryState {
     /// When its waiting time began: at its acceptance, its `send_at`, or an operator's retry.
     pub fn wanted_at(&self, policy: &RetryPolicy) -> OffsetDateTime {
         self.give_up_at - self.longest_wait.unwrap_or(policy.longest_wait)
-    }
-
-    /// The provider to try after all others. This is the provider of the last attempt if its outcome was unknown, or
-    /// else a provider that has deferred the message as often as allowed. `try_first` takes precedence: after its first
-    /// unknown outcome, a provider may be asked again before the others (see `provider_to_try_first`).
-    pub fn try_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
-        if let Some(provider) = &self.unknown_provider {
-            return Some(provider);
-        }
-        // A deferral does not move a message to another provider if one may already have sent it.
-        if self.unknown_since.is_some() {
-            return None;
-        }
-        let deferral = self.deferral.as_ref()?;
-        deferral.is_exhausted(policy.max_deferral_retries).then_some(&deferral.by)
     }
 
     /// Whether only the provider that may have the message may be asked, because the caller accepts no duplicate.
@@ -416,7 +380,11 @@ fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
     }
 
     let all_skips_are_permanent = round.skipped.iter().all(|skip| skip.until == SkipEnd::Never);
-    let all_declined = last_attempt(round, open, |_, class| class != OutcomeClass::Declined).is_none();
+    let all_declined = round
+        .attempts
+        .iter()
+        .flat_map(|attempt| &attempt.outcome.verdicts)
+        .all(|(recipient, verdict)| verdict.class == OutcomeClass::Declined || !open.contains(recipient));
     let considered_any = !round.skipped.is_empty() || !round.attempts.is_empty();
     considered_any && all_skips_are_permanent && all_declined
 }
@@ -435,52 +403,31 @@ fn key_is_valid_at(state: &DeliveryState, round: &Round, due_at: OffsetDateTime)
     attempt.recognizes_key_for.is_some_and(|window| due_at < since + window)
 }
 
-/// The last attempt that left an open recipient with a matching outcome.
-fn last_attempt<'a>(
-    round: &'a Round,
-    open: &[RecipientIndex],
-    matches: impl Fn(&Attempt, OutcomeClass) -> bool,
-) -> Option<&'a Attempt> {
-    round.attempts.iter().rev().find(|attempt| {
-        let mut verdicts = attempt.outcome.verdicts.iter();
-        verdicts.any(|(recipient, verdict)| open.contains(recipient) && matches(attempt, verdict.class))
-    })
-}
-
 /// With [`UnknownOutcome::Hold`] (the caller accepts no duplicate): the provider that may have the message, which is
-/// the only one that may be tried.
-fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
-    let attempt =
-        last_attempt(round, open, |_, class| matches!(class, OutcomeClass::Deferred | OutcomeClass::OutcomeUnknown));
-    attempt.or(round.attempts.last())?.provider.clone()
+/// the only one that may be tried. An unknown outcome ends a round, so that provider has made the last attempt.
+fn provider_bound_to(round: &Round) -> Option<ProviderName> {
+    round.attempts.last()?.provider.clone()
 }
 
-/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that deferred the message or may have
-/// it.
+/// With [`UnknownOutcome::Resend`] (the caller accepts a duplicate): the provider that may have the message.
 ///
-/// A provider that may have the message is retried first only once. It may never work for this message, although its
-/// circuit stays closed because other messages succeed or there is little traffic. With quick retries, only a provider
-/// that recognizes the retry is asked first, and that for as long as a confirmation is awaited.
+/// It is retried first only once. It may never work for this message, although its circuit stays closed because other
+/// messages succeed or there is little traffic. With quick retries, only a provider that recognizes the retry is asked
+/// first, and that for as long as a confirmation is awaited.
 fn provider_to_try_first(
     state: &DeliveryState,
     round: &Round,
-    open: &[RecipientIndex],
     policy: &RetryPolicy,
     due_at: OffsetDateTime,
 ) -> Option<ProviderName> {
-    let attempt = last_attempt(round, open, |attempt, class| match class {
-        OutcomeClass::Deferred => true,
-        OutcomeClass::OutcomeUnknown => {
-            let is_first_loss = state.unknown_provider != attempt.provider;
-            if !policy.has_quick_retries {
-                return is_first_loss;
-            }
-            attempt.recognizes_key_for.is_some()
-                && (is_first_loss || quick_retry::awaits_confirmation(state, attempt, due_at))
-        }
-        _ => false,
-    })?;
-    attempt.provider.clone()
+    let lost = round.attempts.iter().rfind(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?;
+    let is_first_loss = state.unknown_provider != lost.provider;
+    let is_asked_again = if policy.has_quick_retries {
+        lost.recognizes_key_for.is_some() && (is_first_loss || quick_retry::awaits_confirmation(state, lost, due_at))
+    } else {
+        is_first_loss
+    };
+    lost.provider.clone().filter(|_| is_asked_again)
 }
 
 #[cfg(test)]

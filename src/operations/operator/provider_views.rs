@@ -23,7 +23,7 @@ pub struct ProviderView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ProviderLabel {
     Available,
-    /// The provider gets messages, but no check or email has shown yet that it works.
+    /// The provider gets messages, but is not known to work.
     Untested,
     /// It is demoted only for some sender or recipient domains.
     PartlyDemoted,
@@ -40,7 +40,7 @@ pub enum ProviderLabel {
     /// It gets only probes.
     Unavailable,
     AtDailyLimit,
-    /// It gets no new messages, only retries of messages that it has deferred or may already have received.
+    /// It gets no new messages, only retries of messages that it may already have received.
     Draining,
     Off,
 }

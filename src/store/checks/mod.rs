@@ -256,6 +256,11 @@ impl CheckStore {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
+        self.failed_attempts_of(provider, &ids).await
+    }
+
+    /// Like [`Self::failed_attempts`], for these messages. Runs one SQL statement.
+    pub async fn failed_attempts_of(&self, provider: &str, ids: &[Uuid]) -> Result<Vec<FailedAttempt>, StoreError> {
         let statement = || {
             sqlx::query_as!(
                 FailedAttempt,
@@ -270,13 +275,13 @@ impl CheckStore {
                 order by at desc
                 limit $3
                 "#,
-                &ids,
+                ids,
                 provider,
                 MAX_FAILED_ATTEMPTS as i64
             )
-            .fetch_all(general)
+            .fetch_all(&self.database.general_pool)
         };
-        general.with_retries("provider_checks", statement).await
+        self.database.general_pool.with_retries("provider_checks", statement).await
     }
 }
 
@@ -307,6 +312,7 @@ struct RecordRow {
     accepted_at: Option<OffsetDateTime>,
     last_event_at: Option<OffsetDateTime>,
     post_refused_at: Option<OffsetDateTime>,
+    refused_all_at: Option<OffsetDateTime>,
     email_failed_at: Option<OffsetDateTime>,
     failing_since: Option<OffsetDateTime>,
     is_email_costly: bool,
@@ -359,6 +365,7 @@ impl RecordRow {
             accepted_at: self.accepted_at,
             failed_email: failed_email.map(|failure| (failure_kind(self.email_kind.as_deref()), failure)),
             failing_since: self.failing_since,
+            refused_all_at: self.refused_all_at,
             failed_test_email: failed_test_email.map(|failure| (failure_kind(self.test_kind.as_deref()), failure)),
             failed_delivery: bounce.or(missed),
             cleared_at: self.cleared_at,

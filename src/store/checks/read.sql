@@ -30,6 +30,7 @@ select
     traffic.accepted_at as "accepted_at?",
     traffic.last_event_at as "last_event_at?",
     traffic.post_refused_at as "post_refused_at?",
+    traffic.refused_all_at as "refused_all_at?",
     traffic.failed_at as "email_failed_at?",
     traffic.failing_since as "failing_since?",
     coalesce(traffic.is_failure_costly, false) as "is_email_costly!",

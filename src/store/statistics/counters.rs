@@ -80,6 +80,14 @@ impl StatisticsStore {
         });
     }
 
+    /// Records that with this attempt, a backup has taken over all recent emails of its provider.
+    pub fn record_refusal_of_all(&self, attempt: &Attempt) {
+        let Some(provider) = &attempt.provider else { return };
+        self.counters.update(minute_of(self.database.clock.now()), |minute| {
+            minute.providers.entry(provider.clone()).or_default().traffic.record_refusal_of_all(attempt.started_at);
+        });
+    }
+
     /// Records the last accepted and the last failed email that this process knows of. An attempt is counted only when
     /// it has ended, so this is how others learn of a call that hangs.
     pub fn record_evidence(&self, provider: &ProviderName, evidence: &Evidence) {

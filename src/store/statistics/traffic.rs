@@ -18,6 +18,7 @@ pub(super) struct LatestActivity {
     accepted_at: Option<OffsetDateTime>,
     last_event_at: Option<OffsetDateTime>,
     post_refused_at: Option<OffsetDateTime>,
+    refused_all_at: Option<OffsetDateTime>,
     failure: Option<(FailureKind, Failure)>,
     /// The messages of the last failed attempts, newest first.
     failed_messages: Vec<MessageId>,
@@ -53,11 +54,16 @@ impl LatestActivity {
         self.post_refused_at = Some(at);
     }
 
+    pub(super) fn record_refusal_of_all(&mut self, at: OffsetDateTime) {
+        self.refused_all_at = self.refused_all_at.max(Some(at));
+    }
+
     /// Merges in the activity of a later minute.
     pub(super) fn add(&mut self, later: &Self) {
         self.accepted_at = self.accepted_at.max(later.accepted_at);
         self.last_event_at = self.last_event_at.max(later.last_event_at);
         self.post_refused_at = self.post_refused_at.max(later.post_refused_at);
+        self.refused_all_at = self.refused_all_at.max(later.refused_all_at);
         self.failure = later.failure.clone().or(self.failure.take());
         self.failed_messages.splice(..0, later.failed_messages.iter().copied());
         self.failed_messages.truncate(MAX_FAILED_ATTEMPTS);
@@ -71,6 +77,7 @@ impl LatestActivity {
             "accepted_at": self.accepted_at.and_then(format_time),
             "last_event_at": self.last_event_at.and_then(format_time),
             "post_refused_at": self.post_refused_at.and_then(format_time),
+            "refused_all_at": self.refused_all_at.and_then(format_time),
             "failed_at": failure.and_then(|(_, failure)| format_time(failure.at)),
             "failure_kind": failure.map(|(kind, _)| kind.as_str()),
             "failure_cause": failure.map(|(_, failure)| failure.known_cause().to_string()),

@@ -53,11 +53,11 @@ attempts as (
 traffic as (
     insert into provider_traffic as known (
         provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages,
-        is_failure_costly, failing_since
+        is_failure_costly, failing_since, refused_all_at
     )
     select
         provider, accepted_at, last_event_at, post_refused_at, failed_at, failure_kind, failure_cause, failed_messages,
-        is_failure_costly, failed_at
+        is_failure_costly, failed_at, refused_all_at
     from jsonb_populate_recordset(null::provider_traffic, $13)
     where exists (select from new_batch)
     order by provider
@@ -65,6 +65,7 @@ traffic as (
     set accepted_at = greatest(known.accepted_at, excluded.accepted_at),
         last_event_at = greatest(known.last_event_at, excluded.last_event_at),
         post_refused_at = greatest(known.post_refused_at, excluded.post_refused_at),
+        refused_all_at = greatest(known.refused_all_at, excluded.refused_all_at),
         failed_at = greatest(known.failed_at, excluded.failed_at),
         failure_kind = case
             when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.failure_kind

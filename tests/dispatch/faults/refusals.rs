@@ -4,12 +4,14 @@ use std::{net::SocketAddr, time::Duration};
 
 use futures_util::{StreamExt, future::join_all, stream};
 use postrider_devtools::sandbox::smtp::SmtpServer;
-use postrider_proto::v1::{GetStatusResponse, OutcomeClass, Problem, ProblemSeverity, ProviderCondition, Status};
+use postrider_proto::v1::{
+    GetStatusResponse, Priority, Problem, ProblemSeverity, ProviderCondition, SendEmailRequest, Status,
+};
 use postrider_test_support::{
     app::TestApp,
     caller::{at, email_to, history, until},
     postfix::Postfix,
-    problems::{listed, not_listed, problems},
+    problems::{listed, problems},
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
@@ -55,8 +57,8 @@ const OTHER_PREFIXES: [&str; 6] = [
     "host mx.example.net said: ",
 ];
 
-/// How many emails may have to wait before a relay is known to defer everyone.
-const EARLY_EMAILS: usize = 4;
+/// After this many emails, a relay whose emails the backup has taken over is reported.
+const EMAILS_FOR_WARNING: usize = 8;
 
 /// By this many emails a relay must be reported. Their number decides that, and a busy machine sends them slowly.
 const MAX_EMAILS: usize = 50;
@@ -75,17 +77,21 @@ fn with_relay(setup: Setup, name: &str, address: SocketAddr) -> Setup {
         .set(&at("tls"), "none")
 }
 
-/// A service with the relay `first`, and `backup` if there is a second address.
-async fn service(addresses: &[SocketAddr]) -> TestApp {
+/// The relay `first`, and `backup` if there is a second address.
+pub(super) fn relays(addresses: &[SocketAddr]) -> Setup {
     let names = &["first", "backup"][..addresses.len()];
     let mut setup = defaults().set("chains.default", names).set("dispatch.poll_longest", "200ms");
     for (name, address) in names.iter().zip(addresses) {
         setup = with_relay(setup, name, *address);
     }
-    TestApp::start(&setup).await
+    setup
 }
 
-async fn first_round(app: &TestApp, address: &str) -> GetStatusResponse {
+pub(super) async fn service(addresses: &[SocketAddr]) -> TestApp {
+    TestApp::start(&relays(addresses)).await
+}
+
+pub(super) async fn first_round(app: &TestApp, address: &str) -> GetStatusResponse {
     let id = app.send(email_to(address)).await;
     app.wait(&id, |status| !matches!(status.status(), Status::NotYetSent | Status::InProcess)).await
 }
@@ -93,6 +99,10 @@ async fn first_round(app: &TestApp, address: &str) -> GetStatusResponse {
 fn assert_sent_by_backup_in_time(status: &GetStatusResponse, case: &str) {
     assert_eq!(history(status).last().unwrap(), "1 ATTEMPT backup ACCEPTED", "{case}: {status:#?}");
     assert!(at(status.events.last().unwrap().started_at) - at(status.accepted_at) < Duration::from_secs(30), "{case}");
+}
+
+async fn has_condition(app: &TestApp, condition: ProviderCondition) -> bool {
+    app.list_providers().await.iter().any(|one| one.name == "first" && one.condition() == condition)
 }
 
 fn assert_none_is_critical(problems: &[Problem]) {
@@ -123,17 +133,18 @@ impl Case {
         let status = first_round(app, &format!("user{number}@{}.example", self.name)).await;
         if self.is_final {
             assert_eq!(history(&status), [format!("1 ATTEMPT {} RECIPIENT_REJECTED", self.name)], "{}", self.fault);
-        } else if number >= EARLY_EMAILS || status.events[0].outcome() != OutcomeClass::Deferred {
+        } else {
             assert_sent_by_backup_in_time(&status, &self.fault);
         }
     }
 
     fn is_reported_truthfully(&self, problems: &[Problem]) -> bool {
         let subject = format!("Provider {} ", self.name);
-        let own = problems.iter().find(|one| one.code == "PROVIDER_FAILING" && one.summary.starts_with(&subject));
+        let codes = ["PROVIDER_FAILING", "MANY_ATTEMPTS_FAILED"];
+        let own = problems.iter().find(|one| codes.contains(&&*one.code) && one.summary.starts_with(&subject));
         match own {
             Some(problem) => {
-                !self.is_final && problem.reply.contains(UNKNOWN_WORDS) && problem.detail.contains("go through backup")
+                !self.is_final && problem.reply.contains(UNKNOWN_WORDS) && problem.detail.contains("backup")
             }
             None => self.is_final,
         }
@@ -158,14 +169,14 @@ async fn refuse_everyone(prefix: &str, turn: &Mutex<()>) {
         }
     }
     let app = TestApp::start(&setup).await;
-    for number in 0..=EARLY_EMAILS {
+    for number in 0..EMAILS_FOR_WARNING {
         stream::iter(&cases).for_each_concurrent(8, |case| case.send(&app, number)).await;
     }
     drop(turn);
 
-    // A relay that seems to throttle is asked only once after each cooldown, so its run takes further emails.
+    // A relay that seems to throttle is asked only once after each cooldown, so it takes further emails.
     let mut unreported = Vec::from_iter(&cases);
-    for number in EARLY_EMAILS + 1.. {
+    for number in EMAILS_FOR_WARNING.. {
         sleep(Duration::from_secs(11)).await;
         let problems = problems(&app).await;
         assert_none_is_critical(&problems);
@@ -188,7 +199,7 @@ async fn the_backup_takes_over_and_the_operator_is_told_whatever_the_stage_the_c
 
 #[tokio::test]
 #[ignore = "needs postfix and root"]
-async fn a_postfix_that_refuses_everyone_loses_its_traffic() {
+async fn a_postfix_that_refuses_everyone_delays_no_email() {
     // With the last reply, Postfix answers every recipient while it has no DNS. A table gives it without a lookup.
     for (restrictions, reply) in [
         ("permit_sasl_authenticated, reject", "Access denied"),
@@ -198,41 +209,38 @@ async fn a_postfix_that_refuses_everyone_loses_its_traffic() {
             Postfix::start(&format!("smtpd_tls_security_level = may\nsmtpd_recipient_restrictions = {restrictions}\n"));
         let backup = relay("backup").await;
         let app = service(&[([127, 0, 0, 1], postfix.port).into(), backup.address()]).await;
-        let mut ids = Vec::new();
         for number in 0..30 {
-            let status = first_round(&app, &format!("user{number}@example.com")).await;
-            if number >= EARLY_EMAILS {
-                assert_sent_by_backup_in_time(&status, reply);
-            }
-            ids.push(status.message_id);
+            assert_sent_by_backup_in_time(&first_round(&app, &format!("user{number}@example.com")).await, reply);
         }
         let reply = format!("Recipient address rejected: {reply}");
-        listed(&app, "PROVIDER_FAILING", |problem| problem.reply.ends_with(&reply)).await;
-        app.database.end_retry_delays().await;
-        app.wait_for_all(&ids, Status::SuccessSent).await;
+        listed(&app, "MANY_ATTEMPTS_FAILED", |problem| problem.reply.ends_with(&reply)).await;
+        until("it is not known to work", || has_condition(&app, ProviderCondition::Unknown)).await;
         assert_eq!(backup.inbox().all().len(), 30);
         app.finish().await;
     }
 }
 
 #[tokio::test]
-#[ignore = "slow"]
-async fn a_check_does_not_end_the_problem_and_an_accepted_email_does() {
+async fn a_relay_that_refuses_everyone_is_not_shown_as_working_until_it_accepts_an_email() {
     let (first, backup) = (relay("first").await, relay("backup").await);
-    first.switch().switch_to(&format!("status:rcpt:451 4.3.0 {UNKNOWN_WORDS}")).unwrap();
-    let app = service(&[first.address(), backup.address()]).await;
-    for number in 0..5 {
+    first.switch().switch_to(&format!("status:rcpt:450 4.1.2 {UNKNOWN_WORDS}")).unwrap();
+    let app = TestApp::start(&relays(&[first.address(), backup.address()]).set("checks.interval", "1s")).await;
+    until("its check has passed", || has_condition(&app, ProviderCondition::Working)).await;
+    for number in 0..EMAILS_FOR_WARNING {
         first_round(&app, &format!("user{number}@example.net")).await;
     }
-    let late_check = "provider_check as c join provider_traffic as t using (provider) \
-        where provider = 'first' and c.checked_at > t.failed_at + interval '30 s'";
-    until("a later check has run", || async { app.database.count(late_check).await == 1 }).await;
-    let problem = listed(&app, "PROVIDER_FAILING", |problem| problem.reply.ends_with(UNKNOWN_WORDS)).await;
-    assert_eq!(problem.summary, "Provider first has refused several different recipients in a row");
+    let later_check = "provider_check as c join provider_traffic as t using (provider) \
+        where provider = 'first' and c.passed_at > t.refused_all_at";
+    until("a later check has passed", || async { app.database.count(later_check).await == 1 }).await;
+    assert!(has_condition(&app, ProviderCondition::Unknown).await);
+    let problem = listed(&app, "MANY_ATTEMPTS_FAILED", |problem| problem.reply.ends_with(UNKNOWN_WORDS)).await;
+    assert_eq!(problem.summary, "Provider first refuses or defers many emails");
 
+    // The figure only informs, so even an urgent email still asks the relay first.
     first.switch().switch_to("none").unwrap();
-    assert_eq!(history(&first_round(&app, "ada@example.net").await), ["1 ATTEMPT first ACCEPTED"]);
-    not_listed(&app, "PROVIDER_FAILING").await;
+    let reset = app.send(SendEmailRequest { priority: Priority::High.into(), ..email_to("ada@example.net") }).await;
+    assert_eq!(history(&app.wait_for(&reset, Status::SuccessSent).await), ["1 ATTEMPT first ACCEPTED"]);
+    until("it works", || has_condition(&app, ProviderCondition::Working)).await;
     app.finish().await;
 }
 
@@ -262,40 +270,23 @@ async fn mistyped_domains_raise_no_critical_problem_and_hold_up_no_email() {
         let counted = "provider_traffic where provider = 'first' and cardinality(failed_messages) > 0";
         until("the attempts are stored", || async { app.database.count(counted).await == 1 }).await;
         assert_none_is_critical(&problems(&app).await);
-        if !addresses.contains(&lenient.address()) {
-            assert!(app.list_providers().await.iter().all(|one| one.condition() != ProviderCondition::Failing));
-            assert!(!app.waits("first"));
-        }
+        assert!(!has_condition(&app, ProviderCondition::Failing).await && !app.waits("first"));
         assert_eq!(first_round(&app, "bob@example.net").await.status(), Status::SuccessSent);
         app.finish().await;
     }
 }
 
 #[tokio::test]
-async fn deferrals_of_one_recipient_are_no_run() {
-    let (first, backup) = (relay_with_dns().await, relay("backup").await);
-    let app = service(&[first.address, backup.address()]).await;
-    for number in 0..8 {
-        let mut request = email_to("ada@typo.example");
-        request.idempotency_key = number.to_string();
-        let status = app.wait_for(&app.send(request).await, Status::RequiredResend).await;
-        assert_eq!(history(&status), ["1 ATTEMPT first DEFERRED"]);
-    }
-    app.finish().await;
-}
-
-#[tokio::test]
-async fn a_second_address_in_to_does_not_end_the_run() {
+async fn a_second_address_in_to_does_not_hide_the_deferrals() {
     let (first, backup) = (relay_with_dns().await, relay("backup").await);
     let app = service(&[first.address, backup.address()]).await;
     // The first email does not show yet which address stays the same.
-    for number in 0..EARLY_EMAILS + 3 {
+    for number in 0..=EMAILS_FOR_WARNING {
         let mut request = email_to(&format!("user{number}@customers.example"));
         request.email.as_mut().unwrap().to.extend(email_to("accounting@example.net").email.unwrap().to);
-        let expected = if number > EARLY_EMAILS { Status::SuccessSent } else { Status::RequiredResend };
-        assert_eq!(app.wait_for(&app.send(request).await, expected).await.events.last().unwrap().round, 1);
+        assert_sent_by_backup_in_time(&app.wait_for(&app.send(request).await, Status::SuccessSent).await, "");
     }
-    listed(&app, "PROVIDER_FAILING", |problem| problem.reply.ends_with("Domain not found")).await;
+    listed(&app, "MANY_ATTEMPTS_FAILED", |problem| problem.reply.ends_with("Domain not found")).await;
     app.finish().await;
 }
 

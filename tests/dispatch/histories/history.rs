@@ -56,12 +56,21 @@ pub enum Fault {
     ConfirmsLate,
     /// A relay answers 451 without a reason.
     Defers,
+    /// A relay answers `450 4.1.2` to every recipient outside its own domain.
+    DefersOtherDomains,
+    /// The same with `554 5.7.1 Access denied`.
+    RefusesOtherDomains,
+    /// A relay defers each recipient outside its own domain for five minutes.
+    Greylists,
+    /// A relay throttles one call, after the data.
+    StrayThrottle,
     QuotaUsedUp,
     /// It answers 429 with a Retry-After of a minute.
     AsksToWait,
     /// An API refuses our key.
     WrongKey,
-    /// It takes this many emails a second, and throttles the others without a Retry-After.
+    /// It takes this many emails a second, and throttles the others without a Retry-After. A relay does so after the
+    /// data.
     Throttles {
         per_second: u32,
         limiter: Limiter,
@@ -90,6 +99,17 @@ pub struct Email {
     pub policy: UnknownOutcome,
     /// Why no provider takes it.
     pub flaw: Option<Flaw>,
+    pub domain: Domain,
+}
+
+/// The domain of an email's recipient.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Domain {
+    Customer,
+    /// A relay takes it even while it turns other domains away.
+    Own,
+    /// It does not exist. A relay defers it, and an API accepts it.
+    Dead,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -100,6 +120,14 @@ pub enum Flaw {
     Unauthorized,
     /// It is answered like an outage.
     CausesError,
+}
+
+impl Fault {
+    /// Whether it concerns all emails, and not single recipients or the rate.
+    pub fn is_outage(self) -> bool {
+        use Fault::{DefersOtherDomains, Greylists, RefusesOtherDomains, StrayThrottle, Throttles};
+        !matches!(self, DefersOtherDomains | RefusesOtherDomains | Greylists | StrayThrottle | Throttles { .. })
+    }
 }
 
 impl Account {
@@ -119,7 +147,14 @@ impl Account {
 
 impl Email {
     pub fn ordinary(at: Duration) -> Self {
-        Self { at, priority: Priority::Normal, valid_for: None, policy: UnknownOutcome::Resend, flaw: None }
+        Self {
+            at,
+            priority: Priority::Normal,
+            valid_for: None,
+            policy: UnknownOutcome::Resend,
+            flaw: None,
+            domain: Domain::Customer,
+        }
     }
 
     pub fn sign_in_code(at: Duration) -> Self {
@@ -140,12 +175,43 @@ impl History {
             2 => generator.undelivered(),
             3 => generator.daily_limit(),
             4..=6 => generator.flawed_emails(),
+            11..=14 => generator.refusing_relay(),
             19 if seed % 40 == 19 => generator.hanging_mailing(),
             19 => generator.errors_among_traffic(),
             _ => generator.outages(),
         };
         history.emails.sort_by_key(|email| email.at);
         history
+    }
+}
+
+impl Account {
+    /// A second provider that works, is down, throttles, or reaches its daily limit.
+    pub fn generate_backup(seed: u64) -> Self {
+        let mut generator = Generator(Random::seed_from_u64(!seed));
+        let (account, always) = (generator.account(), Duration::ZERO..3 * DAY);
+        match generator.0.random_range(0..8) {
+            0 => account,
+            1 | 2 => account.with(Fault::Down { fails_checks: generator.0.random_bool(0.5) }, always),
+            3 => account.with(Fault::Silent, always),
+            4 => account.with(Fault::Throttles { per_second: 1, limiter: Limiter::TokenBucket }, always),
+            5 => account.with(Fault::QuotaUsedUp, always),
+            _ => Self { messages_per_day: Some(generator.pick(&[1, 5])), ..account },
+        }
+    }
+}
+
+impl Email {
+    /// Further emails among those of a history, to dead domains or to the own domain: a burst, or one beside each.
+    pub fn generate_others(history: &History, seed: u64) -> Vec<Self> {
+        let mut generator = Generator(Random::seed_from_u64(!seed));
+        let mut times: Vec<Duration> = history.emails.iter().take(40).map(|email| email.at).collect();
+        if generator.0.random_bool(0.5) {
+            times = vec![generator.pick(&times); generator.pick(&[3, 6, 25])];
+        }
+        let domain = generator.pick(&[Domain::Dead, Domain::Own]);
+        let earlier = generator.time(Duration::ZERO..20 * SECOND);
+        times.into_iter().map(|at| Self { domain, ..Self::ordinary(at - earlier) }).collect()
     }
 }
 
@@ -223,6 +289,26 @@ impl Generator {
                 start += length;
             }
         }
+        History { providers, emails }
+    }
+
+    /// A relay that works, but turns single recipients away.
+    fn refusing_relay(&mut self) -> History {
+        let mut emails = self.traffic();
+        let domains = self.pick(&[
+            &[Domain::Customer][..],
+            &[Domain::Customer, Domain::Own],
+            &[Domain::Customer, Domain::Customer, Domain::Customer, Domain::Own, Domain::Dead],
+        ]);
+        for email in &mut emails {
+            email.domain = self.pick(domains);
+        }
+        let fault =
+            self.pick(&[Fault::DefersOtherDomains, Fault::RefusesOtherDomains, Fault::Greylists, Fault::StrayThrottle]);
+        let start = emails[0].at - MINUTE + self.time(Duration::ZERO..3 * MINUTE);
+        let length = self.pick(&[90 * SECOND, 6 * MINUTE, 18 * MINUTE, 3 * DAY]);
+        let mut providers = vec![Account::healthy(Kind::Relay).with(fault, start..start + length)];
+        providers.extend(self.0.random_bool(0.7).then(|| self.account()));
         History { providers, emails }
     }
 

@@ -1,8 +1,9 @@
 //! Holds the promises of failover against generated histories. `make histories` runs 10,000 of them.
 //!
 //! To look at one history, with all its calls:
-//! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories`.
+//! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories -- --nocapture`.
 
+mod comparisons;
 mod history;
 mod promises;
 mod provider;
@@ -43,21 +44,41 @@ fn seeds() -> Range<u64> {
     start.parse().unwrap()..end.parse().unwrap()
 }
 
+/// Prints all calls, if only one history is run.
+fn print_if_alone(title: &str, history: &History, run: &world::Run) {
+    if seeds().count() == 1 {
+        eprintln!("== {title}\n{:?}", history.providers);
+        history.emails.iter().zip(&run.fates).enumerate().for_each(|email| eprintln!("{email:?}"));
+        run.calls.iter().for_each(|call| eprintln!("{call:?}"));
+    }
+}
+
 #[test]
 fn generated_histories_keep_every_promise() {
+    assert_generated(MIN_ASSERTIONS, |history, seed| {
+        let run = world::run(history, seed);
+        print_if_alone("as generated", history, &run);
+        promises::check(history, &run)
+    });
+}
+
+#[test]
+fn in_generated_histories_a_backup_makes_no_email_later() {
+    assert_generated(&[("a backup makes no email later", 2_000)], comparisons::add_backup);
+}
+
+#[test]
+fn in_generated_histories_other_emails_make_no_email_later() {
+    assert_generated(&[("other emails make no email later", 1_500)], comparisons::add_emails);
+}
+
+fn assert_generated(min_assertions: &[(&str, usize)], check: impl Fn(&History, u64) -> promises::Report) {
     let mut broken = Vec::new();
     let mut reached = BTreeMap::<_, usize>::new();
     for seed in seeds() {
-        let history = History::generate(seed);
-        let run = world::run(&history, seed);
-        let promises::Report { breaches, assertions } = promises::check(&history, &run);
+        let promises::Report { breaches, assertions } = check(&History::generate(seed), seed);
         for (promise, count) in assertions {
             *reached.entry(promise).or_default() += count;
-        }
-        if seeds().count() == 1 {
-            eprintln!("{:?}", history.providers);
-            history.emails.iter().zip(&run.fates).enumerate().for_each(|email| eprintln!("{email:?}"));
-            run.calls.iter().for_each(|call| eprintln!("{call:?}"));
         }
         broken.extend(breaches.first().map(|first| format!("seed {seed}, {} breaches: {first}", breaches.len())));
     }
@@ -65,7 +86,7 @@ fn generated_histories_keep_every_promise() {
     assert!(broken.is_empty(), "{} of {} histories:\n{}", broken.len(), seeds().count(), broken.join("\n"));
     // A few histories, or another choice of them, may lack the rare faults.
     if seeds().start == 0 {
-        for &(promise, min) in MIN_ASSERTIONS {
+        for &(promise, min) in min_assertions {
             assert!(reached[promise] >= min * (seeds().count() / 100), "`{promise}` is hardly reached");
         }
     }

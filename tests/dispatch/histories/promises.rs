@@ -20,19 +20,19 @@ use postrider_email::{
 };
 
 use super::{
-    history::{Account, Email, Fault, Flaw, History, Kind, MINUTE, SECOND},
+    history::{Account, Domain, Email, Fault, Flaw, History, Kind, MINUTE, SECOND},
     provider::Call,
     world::{Fate, Run, STATEMENT},
 };
 
 /// After a recovery, a provider may be left alone for this long.
-const RECOVERY: Duration = Duration::from_secs(20);
+pub const RECOVERY: Duration = Duration::from_secs(20);
 
 /// The concurrent calls that one provider gets by default.
-const CONCURRENCY: usize = 32;
+pub const CONCURRENCY: usize = 32;
 
 /// Whether a promise was kept, and if not, why; `None` if it does not cover the case.
-type Finding = Option<Result<(), String>>;
+pub type Finding = Option<Result<(), String>>;
 
 #[derive(Default)]
 pub struct Report {
@@ -42,7 +42,7 @@ pub struct Report {
 }
 
 impl Report {
-    fn add(&mut self, promise: &'static str, subject: &str, finding: Finding) {
+    pub fn add(&mut self, promise: &'static str, subject: &str, finding: Finding) {
         *self.assertions.entry(promise).or_default() += usize::from(finding.is_some());
         if let Some(Err(why)) = finding {
             self.breaches.push(format!("{promise}: {subject}: {why}"));
@@ -83,7 +83,7 @@ pub fn check(history: &History, run: &Run) -> Report {
     report
 }
 
-fn require(holds: bool, why: impl FnOnce() -> String) -> Finding {
+pub fn require(holds: bool, why: impl FnOnce() -> String) -> Finding {
     Some(if holds { Ok(()) } else { Err(why()) })
 }
 
@@ -128,7 +128,7 @@ fn loses_few_emails(history: &History, fault: Fault, calls: &[Call]) -> Finding 
 }
 
 /// The times in which Postrider cannot be expected to send through a provider.
-fn impairments(account: &Account) -> Vec<Range<Duration>> {
+pub fn impairments(account: &Account) -> Vec<Range<Duration>> {
     let impairment = |(fault, during): &(Fault, Range<Duration>)| {
         let aftermath = match fault {
             // Its Retry-After, with jitter.
@@ -164,6 +164,20 @@ impl Case<'_> {
         self.calls.iter().filter(|call| call.class == OutcomeClass::OutcomeUnknown)
     }
 
+    fn has_class(&self, class: OutcomeClass) -> bool {
+        self.calls.iter().any(|call| call.class == class)
+    }
+
+    /// Whether a relay has deferred its recipient, and no backup would take it. It then rightly waits for its backoff.
+    fn is_deferred_by_all(&self) -> bool {
+        let has_no_way_out = match self.email.domain {
+            Domain::Dead => self.history.providers.iter().all(|account| account.kind == Kind::Relay),
+            Domain::Customer | Domain::Own => self.history.providers.len() == 1,
+        };
+        has_no_way_out
+            && self.calls.iter().any(|call| call.class == OutcomeClass::Deferred && call.fault != Some(Fault::Defers))
+    }
+
     fn is_held(&self) -> bool {
         self.email.policy == UnknownOutcome::Hold && self.lost_replies().next().is_some()
     }
@@ -192,8 +206,9 @@ impl Case<'_> {
             Status::SuccessSent => self.left_at().is_some(),
             Status::Expired => has_expired && !may_be_sent,
             Status::FailedOutcomeUnknown => self.is_held() || (has_expired && may_be_sent),
+            Status::FailedNotRetryable => self.history.providers.len() == 1 && self.has_class(OutcomeClass::Declined),
             // Ten rounds with the default backoff take 45 minutes, less their jitter.
-            _ => self.email.flaw.is_some() && self.email.at + 40 * MINUTE <= at,
+            _ => (self.email.flaw.is_some() || self.is_deferred_by_all()) && self.email.at + 40 * MINUTE <= at,
         };
         require(is_allowed, || format!("it ended as {status:?} at {at:?}"))
     }
@@ -262,7 +277,8 @@ impl Case<'_> {
 
     /// Promises 1, 2, 3 and 5: the delay after its arrival, after a lost reply, and after a recovery.
     fn leaves_in_time(&self) -> Finding {
-        if self.email.flaw.is_some() || self.is_held() || self.backs_off() {
+        let has_failed = self.fate.end.is_some_and(|(status, _)| status == Status::FailedNotRetryable);
+        if self.email.flaw.is_some() || has_failed || self.is_held() || self.backs_off() || self.is_deferred_by_all() {
             return None;
         }
         let (free_from, allowed) = (self.free_from(), self.allowed_delay());

@@ -1,6 +1,9 @@
 //! An adapter that answers as its history says, with the default timeouts of a real one.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -11,7 +14,7 @@ use postrider_email::delivery::{
 use postrider_provider::{Capabilities, Provider, SendRequest};
 use tokio::time::{Instant, sleep};
 
-use super::history::{Account, DAY, Email, Fault, Flaw, Kind, Limiter, MINUTE, SECOND};
+use super::history::{Account, DAY, Domain, Email, Fault, Flaw, Kind, Limiter, MINUTE, SECOND};
 
 const LATENCY: Duration = Duration::from_millis(50);
 const FAILING: Signal = Signal::Failing { retry_after: None };
@@ -46,6 +49,8 @@ pub struct State {
     delivered: BTreeSet<usize>,
     /// The incidents whose stray error is used up, by their start.
     strays: BTreeSet<Duration>,
+    /// When each email was first greylisted.
+    greylisted_at: BTreeMap<usize, Duration>,
     /// How much of its rate is used, and when that was calculated.
     used: (f64, Duration),
 }
@@ -55,6 +60,8 @@ type Answer = (Class, Scope, Signal, Duration);
 const ACCEPTED: Answer = (Class::Accepted, Scope::Recipient, Signal::Healthy, LATENCY);
 const UNAVAILABLE: Answer = (Class::Unavailable, Scope::Provider, FAILING, LATENCY);
 const UNAUTHORIZED: Answer = (Class::Misconfigured, Scope::Account, Signal::Misconfigured, LATENCY);
+const DEFERRED: Answer = (Class::Deferred, Scope::RecipientAtProvider, Signal::Healthy, LATENCY);
+const THROTTLED: Answer = (Class::Throttled, Scope::Provider, COOLDOWN, LATENCY);
 
 fn after((class, scope, signal, _): Answer, duration: Duration) -> Answer {
     (class, scope, signal, duration)
@@ -69,6 +76,14 @@ impl Adapter {
     }
 
     fn answer(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {
+        let (answer, fault) = self.answer_by_fault(request, email, state);
+        let is_dead = self.account.kind == Kind::Relay && self.emails[email].domain == Domain::Dead;
+        // A relay looks at the recipient before it reads the email.
+        let reads_email = matches!(answer.0, Class::Accepted | Class::OutcomeUnknown | Class::Throttled);
+        if is_dead && reads_email { (DEFERRED, None) } else { (answer, fault) }
+    }
+
+    fn answer_by_fault(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {
         let now = self.started_at.elapsed();
         let is_relay = self.account.kind == Kind::Relay;
         let Some((fault, during)) = self.account.fault_at(now) else {
@@ -83,7 +98,18 @@ impl Adapter {
         };
         let lost = (Class::OutcomeUnknown, Scope::Connection, FAILING, LATENCY);
         let answer = match fault {
-            Fault::StrayError if !state.strays.insert(during.start) => return (ACCEPTED, None),
+            Fault::StrayError | Fault::StrayThrottle if !state.strays.insert(during.start) => return (ACCEPTED, None),
+            Fault::DefersOtherDomains | Fault::RefusesOtherDomains | Fault::Greylists
+                if self.emails[email].domain == Domain::Own =>
+            {
+                return (ACCEPTED, None);
+            }
+            Fault::Greylists if *state.greylisted_at.entry(email).or_insert(now) + 5 * MINUTE <= now => {
+                return (ACCEPTED, None);
+            }
+            Fault::DefersOtherDomains | Fault::Greylists => DEFERRED,
+            Fault::RefusesOtherDomains => (Class::Declined, Scope::RecipientAtProvider, Signal::Healthy, LATENCY),
+            Fault::StrayThrottle => THROTTLED,
             Fault::Down { .. } | Fault::StrayError => UNAVAILABLE,
             Fault::Silent if is_relay => after(UNAVAILABLE, request.patience.before_content.unwrap_or(5 * MINUTE)),
             Fault::Silent => after(UNAVAILABLE, 10 * SECOND),
@@ -110,9 +136,7 @@ impl Adapter {
                 (Class::Throttled, Scope::Provider, Signal::Cooldown { retry_after: Some(MINUTE) }, LATENCY)
             }
             Fault::WrongKey => UNAUTHORIZED,
-            Fault::Throttles { per_second, limiter } if !state.take_token(per_second, limiter, now) => {
-                (Class::Throttled, Scope::Provider, COOLDOWN, LATENCY)
-            }
+            Fault::Throttles { per_second, limiter } if !state.take_token(per_second, limiter, now) => THROTTLED,
             Fault::Throttles { .. }
             | Fault::DropsForQuota
             | Fault::Suspended
@@ -182,7 +206,13 @@ impl Provider for Adapter {
                     UNAVAILABLE
                 }
             };
-            Outcome::uniform(&request.recipients, &Verdict::new(class, scope, "mock", ""), signal)
+            let is_relay = self.account.kind == Kind::Relay;
+            let verdict = Verdict {
+                follows_login: is_relay && matches!(class, Class::Deferred | Class::Declined | Class::Throttled),
+                is_unconfirmed: is_relay && class == Class::Throttled,
+                ..Verdict::new(class, scope, "mock", "")
+            };
+            Outcome::uniform(&request.recipients, &verdict, signal)
         })
     }
 

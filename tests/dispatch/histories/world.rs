@@ -72,16 +72,34 @@ struct World<'a> {
     waiting: BTreeSet<(OffsetDateTime, usize)>,
     rounds: JoinSet<(usize, Round)>,
     fates: Vec<Fate>,
-    random: Random,
+    jitter: Jitter,
+}
+
+/// The source of the random numbers of a run; `None` if it has no jitter.
+struct Jitter(Option<Random>);
+
+impl Jitter {
+    fn next(&mut self) -> f64 {
+        self.0.as_mut().map_or(0.5, |random| random.random())
+    }
 }
 
 pub fn run(history: &History, seed: u64) -> Run {
+    run_with(history, Jitter(Some(Random::seed_from_u64(seed))))
+}
+
+/// For runs that are compared with each other.
+pub fn run_without_jitter(history: &History) -> Run {
+    run_with(history, Jitter(None))
+}
+
+fn run_with(history: &History, jitter: Jitter) -> Run {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let accounts = history.providers.iter().cloned().enumerate();
         let adapters: Vec<_> =
             accounts.map(|(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone()))).collect();
-        let fates = World::new(history, &adapters, seed).dispatch().await;
+        let fates = World::new(history, &adapters, jitter).dispatch().await;
         let mut calls: Vec<Call> = adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()).collect();
         calls.sort_by_key(|call| call.start);
         Run { calls, fates }
@@ -89,15 +107,14 @@ pub fn run(history: &History, seed: u64) -> Run {
 }
 
 impl<'a> World<'a> {
-    fn new(history: &'a History, adapters: &[Arc<Adapter>], seed: u64) -> Self {
-        let mut random = Random::seed_from_u64(seed);
+    fn new(history: &'a History, adapters: &[Arc<Adapter>], mut jitter: Jitter) -> Self {
         let configured = adapters.iter().zip(&history.providers).map(|(adapter, account)| {
             let defaults = config::Provider::new(ProviderKind::Http(HttpProvider::new("http://127.0.0.1:1")));
             let settings = config::Provider { messages_per_day: account.messages_per_day, ..defaults };
             (adapter.clone() as Arc<dyn Provider>, settings)
         });
         let (registry, clock) = (ProviderRegistry::default(), Clock::starting_at(START));
-        let providers = ManagedProviders::with_jitter(configured.clone(), &registry, &clock, random.random());
+        let providers = ManagedProviders::with_jitter(configured.clone(), &registry, &clock, jitter.next());
         let order: config::Chain = adapters.iter().map(|adapter| adapter.name().as_str()).collect();
         let chain = Chain::new("default", &order, &providers).unwrap();
         let records = Records {
@@ -120,7 +137,7 @@ impl<'a> World<'a> {
             waiting: BTreeSet::new(),
             rounds: JoinSet::new(),
             fates: Vec::new(),
-            random,
+            jitter,
         }
     }
 
@@ -235,9 +252,10 @@ impl<'a> World<'a> {
         let offer = Offer {
             message: message.clone(),
             open: vec![RecipientIndex(0)],
+            is_untried: state.untried,
             unknown_before: state.unknown_since.is_some(),
             try_first: row.try_first.clone(),
-            try_last: state.try_last(&self.retry).cloned(),
+            try_last: state.unknown_provider.clone(),
             only_first: state.is_bound(),
             counted_at: chain.has_counted(state),
             times: MessageTimes {
@@ -265,19 +283,16 @@ impl<'a> World<'a> {
     fn settle(&mut self, (index, round): (usize, Round)) {
         let now = self.now();
         let row = &mut self.outbox[index];
-        let next = delivery::next(&row.state, &[RecipientIndex(0)], &round, &self.retry, now, self.random.random());
+        let next = delivery::next(&row.state, &[RecipientIndex(0)], &round, &self.retry, now, self.jitter.next());
         row.block_reason = None;
-        let (due_at, try_first, deferral, block_reason) = match next {
+        let (due_at, try_first, block_reason) = match next {
             Next::Finished(status) | Next::Failed { status, .. } => {
                 self.fates[index].end = Some((status, (now - START).unsigned_abs()));
                 return;
             }
-            Next::Retry { due_at, try_first, deferral, block_reason, .. } => {
-                (due_at, try_first, deferral, block_reason)
-            }
+            Next::Retry { due_at, try_first, block_reason, .. } => (due_at, try_first, block_reason),
         };
         row.state.rounds += u32::from(delivery::uses_up_round(&row.state, &round, &self.retry, now));
-        row.state.deferral = deferral.or(row.state.deferral.take());
         if let Some(last) = round.attempts.last() {
             let is_unknown = last.has_class(OutcomeClass::OutcomeUnknown);
             row.state.untried = false;

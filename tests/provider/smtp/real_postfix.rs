@@ -7,7 +7,7 @@ use postrider_provider::Provider;
 use postrider_test_support::{
     caller::email_to,
     postfix::Postfix,
-    postfix_daemons::{GreylistingPolicy, SaslServer},
+    postfix_daemons::{PolicyServer, SaslServer},
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -129,7 +129,7 @@ async fn a_message_above_its_size_limit_is_unfit_there_whether_the_limit_is_anno
 #[tokio::test]
 #[ignore = "needs postfix and root"]
 async fn a_greylisted_recipient_is_deferred_alone_and_accepted_the_next_time() {
-    let policy = GreylistingPolicy::start("grey@example.com").await;
+    let policy = PolicyServer::greylisting("grey@example.com").await;
     let restrictions = format!("smtpd_recipient_restrictions = check_policy_service inet:127.0.0.1:{}\n", policy.port);
     let postfix = Postfix::start(&restrictions);
     let relay = provider(&secured(&postfix));

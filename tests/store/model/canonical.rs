@@ -50,9 +50,6 @@ fn simplify_row(setup: &Setup, row: &mut Row, now: Tick) {
         OutcomeClass::OutcomeUnknown if !setup.hold => (provider, class),
         _ => (Provider::First, OutcomeClass::Accepted),
     });
-    // Deferrals are not counted if another provider may have the message, or if it must not be sent twice.
-    let counts = !setup.hold && row.unknown_since.is_none() && row.due_at.is_some();
-    row.deferral = row.deferral.filter(|_| counts).map(|(by, rounds)| (by, rounds.min(setup.max_deferral_retries + 1)));
     row.unknown_since = row.unknown_since.map(|_| 0);
     row.begun_at = row.begun_at.map(|_| 0);
     // It does not matter since when a message is due.
@@ -101,7 +98,6 @@ fn late(setup: &Setup, world: &World, mut sender: Sender) -> Option<Sender> {
     sender.claimed.accepted_before = false;
     sender.claimed.unknown_since = None;
     sender.claimed.unknown_at = None;
-    sender.claimed.deferral = None;
     sender.claimed.try_first = false;
     sender.cancel_requested = false;
     sender.skipped.clear();

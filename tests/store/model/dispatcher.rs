@@ -7,9 +7,7 @@ use postrider_email::delivery::{OutcomeClass, Status};
 
 use super::{
     record::Claimed,
-    values::{
-        Answer, Answers, Broken, ClaimedState, Decision, Deferral, Provider, Recipients, Setup, Tick, Try, decide,
-    },
+    values::{Answer, Answers, Broken, ClaimedState, Decision, Provider, Recipients, Setup, Tick, Try, decide},
     write_back::{Held, Outcome, Step, unknown_since},
 };
 
@@ -123,21 +121,14 @@ impl Sender {
     }
 
     /// The provider to ask first, then the others in the order of the chain, then those that were asked again without a
-    /// known outcome or deferred the message once more; each once.
+    /// known outcome; each once.
     pub fn next_provider(&self, setup: &Setup) -> Option<Provider> {
         let first = Some(self.claimed.provider).filter(|_| self.claimed.try_first);
         let others = Provider::ALL.into_iter().filter(|_| !self.holds_unknown(setup));
-        let try_last = self.try_last(setup);
+        let try_last = self.claimed.unknown_at;
         let (last, others): (Vec<_>, Vec<_>) = others.partition(|one| try_last == Some(*one));
         let is_new = |one: &Provider| !self.skipped.contains(one) && self.tries.iter().all(|t| t.provider != *one);
         first.into_iter().chain(others).chain(last).find(is_new).filter(|_| !self.offered.is_empty())
-    }
-
-    fn try_last(&self, setup: &Setup) -> Option<Provider> {
-        let Claimed { unknown_at, unknown_since, deferral, .. } = self.claimed;
-        let is_given_up =
-            |&(_, rounds): &Deferral| rounds > setup.max_deferral_retries && !setup.hold && unknown_since.is_none();
-        unknown_at.or(deferral.filter(is_given_up).map(|(by, _)| by))
     }
 
     /// Whether a provider may have the message, and the caller asked not to risk a duplicate.
@@ -183,7 +174,7 @@ impl Sender {
         // No other provider may get what this one may have, and the row can name only one.
         let may_have_it = asked.has_class(OutcomeClass::OutcomeUnknown);
         let ends = may_have_it || asked.has_class(OutcomeClass::MessageRejected);
-        self.offered = if ends { Recipients::NONE } else { asked.left(OutcomeClass::fails_over) };
+        self.offered = if ends { Recipients::NONE } else { asked.left(|class| !class.is_final()) };
         self.end_if_nobody_is_left(setup);
         asked
     }
@@ -201,7 +192,6 @@ impl Sender {
             accepted_before: self.claimed.accepted_before,
             unknown_since: self.claimed.unknown_since,
             unknown_at: self.claimed.unknown_at,
-            deferral: self.claimed.deferral,
             untried: self.claimed.untried,
             cancel_requested: self.cancel_requested,
         };

@@ -22,7 +22,6 @@ const SMALL: Setup = Setup {
     expire_at: None,
     give_up_at: 3,
     max_rounds: 2,
-    max_deferral_retries: 0,
     senders: 2,
     cancels: true,
     crashes: 0,

@@ -184,7 +184,6 @@ impl OutboxDriver<'_> {
             accepted_before: claimed.state.accepted_before,
             unknown_since: claimed.state.unknown_since.map(|_| 0),
             unknown_at: claimed.state.unknown_provider.as_ref().and_then(|name| Provider::named(name.as_str())),
-            deferral: claimed.state.deferral.as_ref().map(values::deferral_of),
         }
     }
 
@@ -261,12 +260,11 @@ impl OutboxDriver<'_> {
         match decision {
             Decision::Finished(status) => Next::Finished(status),
             Decision::Person { status, open } => Next::Failed { status, open: open.indices() },
-            Decision::Again { due_at, open, try_first, deferral, .. } => Next::Retry {
+            Decision::Again { due_at, open, try_first, .. } => Next::Retry {
                 status: if is_untried { Status::NotYetSent } else { Status::RequiredResend },
                 due_at: self.time_of(now, due_at),
                 open: open.indices(),
                 try_first: try_first.map(Provider::name),
-                deferral: deferral.map(values::deferral),
                 block_reason: None,
             },
         }

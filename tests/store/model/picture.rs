@@ -44,7 +44,6 @@ const ONE_RECIPIENT: Setup = Setup {
     expire_at: None,
     give_up_at: 3,
     max_rounds: 2,
-    max_deferral_retries: 0,
     senders: 1,
     cancels: true,
     crashes: 1,

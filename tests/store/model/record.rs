@@ -6,7 +6,7 @@
 use postrider_email::delivery::{OutcomeClass, Status};
 use postrider_store::HistoryKind;
 
-use super::values::{Broken, Deferral, LEASE, Provider, Recipients, Setup, Tick, Try};
+use super::values::{Broken, LEASE, Provider, Recipients, Setup, Tick, Try};
 
 /// The holder of a lease: the dispatcher of that number, or one that has crashed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -26,7 +26,6 @@ pub struct Row {
     pub rounds: u8,
     pub attempts: u8,
     pub last: Option<(Provider, OutcomeClass)>,
-    pub deferral: Option<Deferral>,
     pub provider: Option<Provider>,
     pub try_first: bool,
     pub accepted_before: bool,
@@ -67,7 +66,6 @@ pub struct Claimed {
     pub accepted_before: bool,
     pub unknown_since: Option<Tick>,
     pub unknown_at: Option<Provider>,
-    pub deferral: Option<Deferral>,
 }
 
 /// The result of a claim.
@@ -96,7 +94,6 @@ impl Record {
             rounds: 0,
             attempts: 0,
             last: None,
-            deferral: None,
             provider: None,
             try_first: false,
             accepted_before: false,
@@ -323,7 +320,6 @@ impl Row {
                 .last
                 .filter(|(_, class)| *class == OutcomeClass::OutcomeUnknown)
                 .map(|(provider, _)| provider),
-            deferral: self.deferral,
         }
     }
 

@@ -79,7 +79,6 @@ impl OutboxDriver<'_> {
             rounds: number("rounds"),
             attempts: number("attempts"),
             last: provider("last_provider").zip(text("last_class").and_then(OutcomeClass::parse)),
-            deferral: provider("deferred_by").map(|by| (by, number("deferrals"))),
             provider: provider("provider"),
             try_first: flag("ask_first"),
             accepted_before: flag("accepted_before"),

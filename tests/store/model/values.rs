@@ -171,15 +171,12 @@ impl Try {
     }
 }
 
-/// The provider that last deferred the message, and in how many rounds.
-pub type Deferral = (Provider, u8);
-
 /// The decision of the transition function, in the model's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Decision {
     Finished(Status),
     Person { status: Status, open: Recipients },
-    Again { due_at: Tick, open: Recipients, round_spent: bool, try_first: Option<Provider>, deferral: Option<Deferral> },
+    Again { due_at: Tick, open: Recipients, round_spent: bool, try_first: Option<Provider> },
 }
 
 /// The settings of a message and its world.
@@ -192,8 +189,6 @@ pub struct Setup {
     pub expire_at: Option<Tick>,
     pub give_up_at: Tick,
     pub max_rounds: u8,
-    /// How often a provider that defers the message is asked again before the others.
-    pub max_deferral_retries: u8,
     /// The number of dispatchers.
     pub senders: usize,
     /// Whether the message may be canceled.
@@ -253,7 +248,6 @@ impl Setup {
             growth: Growth::Linear,
             ceiling: 100 * STEP,
             jitter: 0.0,
-            max_deferral_retries: u32::from(self.max_deferral_retries),
             has_quick_retries: false,
             longest_wait: 100 * STEP,
         }
@@ -268,7 +262,6 @@ pub struct ClaimedState {
     pub accepted_before: bool,
     pub unknown_since: Option<Tick>,
     pub unknown_at: Option<Provider>,
-    pub deferral: Option<Deferral>,
     pub untried: bool,
     pub cancel_requested: bool,
 }
@@ -280,7 +273,6 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
         accepted_before: claimed_state.accepted_before,
         unknown_since: claimed_state.unknown_since.map(at),
         unknown_provider: claimed_state.unknown_at.map(Provider::name),
-        deferral: claimed_state.deferral.map(deferral),
         untried: claimed_state.untried,
         cancel_requested: claimed_state.cancel_requested,
         expire_at: setup.expire_at.map(at),
@@ -302,25 +294,13 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
     match next(&standing, &claimed_state.open.indices(), &round, &setup.policy(), at(now), 0.5) {
         Next::Finished(status) => Decision::Finished(status),
         Next::Failed { status, open } => Decision::Person { status, open: Recipients::of(&open) },
-        Next::Retry { due_at, open, try_first, deferral, .. } => Decision::Again {
+        Next::Retry { due_at, open, try_first, .. } => Decision::Again {
             due_at: tick(due_at),
             open: Recipients::of(&open),
             round_spent: round.counts(),
             try_first: try_first.and_then(|name| Provider::named(name.as_str())),
-            deferral: deferral.as_ref().map(deferral_of),
         },
     }
-}
-
-/// Converts a deferral of the model to one of the service.
-pub fn deferral((by, rounds): Deferral) -> delivery::Deferral {
-    delivery::Deferral { by: by.name(), rounds: u32::from(rounds) }
-}
-
-/// Converts a deferral of the service to one of the model.
-pub fn deferral_of(deferral: &delivery::Deferral) -> Deferral {
-    let by = Provider::named(deferral.by.as_str()).expect("one of ours");
-    (by, u8::try_from(deferral.rounds).expect("few rounds"))
 }
 
 fn at(tick: Tick) -> OffsetDateTime {

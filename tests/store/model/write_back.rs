@@ -102,7 +102,6 @@ impl Record {
             // The round goes on.
             round_spent: false,
             try_first: Some(step.to),
-            deferral: None,
         };
         let (accepted, unknown_since) = (!accepted(step.tries).is_empty(), unknown_since(step.tries));
         let outcome = Outcome { round: step.round, tries: step.tries, accepted, unknown_since, decision };
@@ -137,9 +136,6 @@ impl Record {
                 true => status == Status::FailedNotRetryable && outcome.is_closed(),
             };
         let status = if is_sent { Status::SuccessSent } else { status };
-        if let Decision::Again { deferral: Some(deferral), .. } = outcome.decision {
-            row.deferral = Some(deferral);
-        }
         row.rounds += u8::from(outcome.counts_as_round());
         row.open = open;
         row.accepted_before |= outcome.accepted;

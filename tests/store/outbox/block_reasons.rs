@@ -29,7 +29,6 @@ fn met(db: &Database, claimed: &ClaimedMessage, block_reason: Option<&BlockReaso
         due_at: db.outbox.clock().now() + HOUR,
         open: vec![RecipientIndex(0)],
         try_first: None,
-        deferral: None,
         block_reason: block_reason.cloned(),
     };
     settlement_of(claimed, Vec::new(), next)

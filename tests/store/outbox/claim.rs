@@ -284,7 +284,6 @@ impl Situation {
             accepted_before: self.accepted_before,
             unknown_since: self.unknown_before.then_some(now - HOUR),
             unknown_provider: None,
-            deferral: None,
             untried: false,
             cancel_requested: self.canceled,
             expire_at: self.expired.then_some(now - SECOND),

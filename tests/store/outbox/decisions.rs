@@ -97,7 +97,6 @@ async fn skipped_providers_of_a_round_without_an_attempt_are_in_the_row_and_the_
             due_at: db.outbox.clock().now() + Duration::from_secs(60),
             open: vec![RecipientIndex(0)],
             try_first: None,
-            deferral: None,
             block_reason: None,
         };
         let round = Settlement { skipped: waiting.clone(), ..settlement_of(&one, Vec::new(), next) };

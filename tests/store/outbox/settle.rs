@@ -485,7 +485,6 @@ fn waits(db: &Database) -> Next {
         due_at: db.outbox.clock().now(),
         open: vec![RecipientIndex(0)],
         try_first: None,
-        deferral: None,
         block_reason: None,
     }
 }

@@ -128,8 +128,8 @@ async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
 #[tokio::test(start_paused = true)]
 async fn a_demoted_provider_keeps_its_retries_and_gets_those_that_another_cannot_finish() {
     let test = demoted_for_all(["a", "b"], &["a"]);
-    let deferred_by_a = Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
-    assert_eq!(summary(&test.send(deferred_by_a).await), "a:ACCEPTED");
+    let lost_at_a = Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
+    assert_eq!(summary(&test.send(lost_at_a).await), "a:ACCEPTED");
     let given_up_by_b = Offer { try_last: Some(ProviderName::new("b")), ..offer(1) };
     assert_eq!(summary(&test.send(given_up_by_b).await), "a:ACCEPTED");
 }

@@ -34,14 +34,20 @@ impl FailoverRound {
         !refusals.is_empty()
     }
 
-    /// Counts it against a provider in a run of refusals if another provider has taken a recipient that it refused.
-    pub(super) fn judge_runs(&self) {
+    /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`takeovers.rs`).
+    pub(super) fn count_takeovers(&self) {
+        if !self.offer.is_untried || self.providers.len() == 1 {
+            return;
+        }
         for Progress { provider, .. } in &self.providers {
-            if let Some(attempt) = self.round.attempts.iter().rfind(|attempt| attempt.used_provider(provider.name()))
-                && self.has_failed_over(attempt, Verdict::is_open_refusal)
-                && let Some(judged) = provider.health.judge_run(attempt)
-            {
-                self.offer.attempt_log.after_judgment(&judged);
+            let Some(first) = self.attempts_at(provider).next() else { continue };
+            // Throttling is routine at a provider that takes other emails.
+            let is_busy = first.has_class(OutcomeClass::Throttled) && provider.health.is_sending();
+            let is_taken_over =
+                !first.outcome.is_acceptance() && !is_busy && self.has_failed_over(first, Verdict::is_open_refusal);
+            let refuses_all = provider.health.count_first_attempt(is_taken_over.then_some(self.offer.message.id));
+            if refuses_all {
+                self.offer.attempt_log.after_refusal_of_all(first);
             }
         }
     }

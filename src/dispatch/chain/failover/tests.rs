@@ -43,7 +43,7 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_tried() {
         (RecipientRejected, HEALTHY, "a:RECIPIENT_REJECTED"),
         (MessageRejected, HEALTHY, "a:MESSAGE_REJECTED"),
         (Declined, HEALTHY, "a:UNFIT_HERE b:ACCEPTED"),
-        (Deferred, HEALTHY, "a:DEFERRED"),
+        (Deferred, HEALTHY, "a:DEFERRED b:ACCEPTED"),
         (Unavailable, failing, "a:UNAVAILABLE b:ACCEPTED"),
         (Throttled, cooldown, "a:THROTTLED b:ACCEPTED"),
         (QuotaUsedUp, cooldown, "a:QUOTA_USED_UP b:ACCEPTED"),
@@ -242,7 +242,7 @@ async fn the_provider_to_try_last_is_tried_if_the_others_fail() {
     test.mock("b").will([down()]);
     test.mock("c").will([down()]);
     assert_eq!(summary(&test.send(last()).await), "b:UNAVAILABLE c:UNAVAILABLE a:ACCEPTED");
-    // The provider that deferred the message still goes first.
+    // The provider that may have the message still goes first.
     let both = Offer { try_first: Some(ProviderName::new("c")), ..last() };
     test.mock("c").will([down()]);
     test.mock("b").will([down()]);

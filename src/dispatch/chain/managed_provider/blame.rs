@@ -5,14 +5,8 @@
 //! "relay access denied", it does not even claim to be about our account. It is *unconfirmed* if it blames our account,
 //! but the provider may only be passing on the words of a recipient's server.
 //!
-//! Any other [refusal or deferral](Verdict::is_open_refusal) adds to a *run*, which an accepted email ends. In a run of
-//! several different recipients, no email waits for the provider. Strangers can cause such a run, so it counts against
-//! the provider only when another one takes a refused recipient.
-//!
 //! An email that is refused as invalid counts against neither provider if two refuse it and none takes it. A rejected
 //! recipient, and a class that a gateway names itself, are final and do not count either.
-//!
-//! Each process counts its own run. The emails that were deferred before it was long enough move with their next round.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -20,7 +14,7 @@ use std::{
 };
 
 use postrider_email::{
-    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal},
     message::{Email, Message, MessageId, RecipientIndex},
 };
 use tokio::time::Instant;
@@ -28,8 +22,8 @@ use tokio::time::Instant;
 /// The account counts as misconfigured once this many different emails get an unclear refusal in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
 
-/// A provider that refuses or defers this many different emails in a row is down.
-const REFUSALS_OF_AN_OUTAGE: usize = 5;
+/// A provider that defers this many different emails in a row without a reason is down.
+const DEFERRALS_OF_AN_OUTAGE: usize = 5;
 
 /// If more messages than this fail in a row, that was an outage, and it singles out none of them.
 const MAX_SUSPECTS: usize = 8;
@@ -44,8 +38,6 @@ pub(super) struct Blame {
     undecided: VecDeque<FailedMessage>,
     /// The refused emails that count toward [`MISCONFIGURED_THRESHOLD`], one for each hash.
     streak: VecDeque<RefusedEmail>,
-    /// The hashes of the recipients in the current run, up to [`REFUSALS_OF_AN_OUTAGE`].
-    run: BTreeSet<u64>,
     /// The last email that was accepted for some recipients and left open for others.
     last_partial: Option<PartialAcceptance>,
     /// The messages that were singled out, once for each time.
@@ -119,10 +111,10 @@ impl Blame {
         self.undecided.iter().any(|failed| !self.singled_out.contains(&failed.id))
     }
 
-    /// The message goes to the next provider. Anybody can choose a recipient that is deferred, so each message counts
-    /// only once against the provider, and only several show an outage.
+    /// Anybody can choose a recipient that is deferred, so each message counts only once against the provider, and only
+    /// several show an outage.
     fn classify_deferral(&self, outcome: Outcome, is_first: bool) -> Outcome {
-        let signal = if self.undecided.len() >= REFUSALS_OF_AN_OUTAGE {
+        let signal = if self.undecided.len() >= DEFERRALS_OF_AN_OUTAGE {
             ProviderSignal::Failing { retry_after: None }
         } else if is_first {
             ProviderSignal::Deferring
@@ -183,22 +175,9 @@ impl Blame {
         if are_named_as_copies || stay_the_same { outcome.with_accepted_as_copies() } else { outcome }
     }
 
-    /// Adds the refused recipients to the run.
-    pub(super) fn record_refusal(&mut self, message: &Message, outcome: &Outcome) {
-        if !self.refuses_everyone() {
-            self.run.insert(recipients_hash(&message.email, outcome.recipients_with(Verdict::is_open_refusal)));
-        }
-    }
-
-    /// Whether the run is long enough to show an outage.
-    pub(super) fn refuses_everyone(&self) -> bool {
-        self.run.len() >= REFUSALS_OF_AN_OUTAGE
-    }
-
     /// Singles out the messages that failed before this accepted call began.
     pub(super) fn record_acceptance(&mut self, started_at: Instant) {
         self.streak.clear();
-        self.run.clear();
         let was_outage = self.undecided.len() > MAX_SUSPECTS;
         while let Some(failed) = self.undecided.pop_front_if(|failed| failed.at <= started_at) {
             if failed.is_unclear || !was_outage {
@@ -253,7 +232,6 @@ impl Blame {
     pub(super) fn reset(&mut self) {
         self.undecided.clear();
         self.streak.clear();
-        self.run.clear();
     }
 
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
@@ -330,6 +308,7 @@ fn scope_to_message(mut outcome: Outcome) -> Outcome {
 mod tests {
     use std::time::Duration;
 
+    use postrider_email::delivery::Verdict;
     use tokio::time::advance;
 
     use super::*;

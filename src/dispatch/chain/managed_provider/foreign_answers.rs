@@ -8,10 +8,8 @@ use postrider_email::{
     delivery::{HealthCause, Outcome, OutcomeClass, ProviderName},
     message::MessageId,
 };
-use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity};
+use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use time::{Duration, OffsetDateTime};
-
-use super::ManagedProviders;
 
 /// An answer by the contract ends the problem only this long after the last foreign one. A gateway may use its own JSON
 /// only for errors, and these must last until a notice is sent.
@@ -42,7 +40,7 @@ impl ForeignAnswers {
         }
     }
 
-    fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
+    pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
         let seen = self.0.lock().filter(|seen| now - seen.last_at < MAX_AGE)?;
         let summary = format!("Provider {name} answers with JSON that Postrider does not understand");
         let detail = "Its emails count as sent even if the answer reports an error, so they may be lost.";
@@ -56,11 +54,5 @@ impl ForeignAnswers {
             example: Some(seen.last_message),
             ..Problem::new(ProblemCode::MappingMissing, Severity::Warning, summary, next_step)
         })
-    }
-}
-
-impl ProblemSource for ManagedProviders {
-    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        self.providers.get().iter().filter_map(|(name, provider)| provider.foreign_answers.problem(name, now)).collect()
     }
 }

@@ -35,6 +35,7 @@ use self::state::TrackerState;
 use super::{
     cooldown::{Sender, Unavailable, being_probed},
     health_log::log_changes,
+    takeovers::{TakeoverShare, Takeovers},
     throttle::Throttle,
 };
 use crate::chain::{clock_pair::ClockPair, reservations::Counter};
@@ -53,8 +54,7 @@ pub(in crate::chain) struct CallContext<'a> {
     /// Whether the last fifth of the daily limit is kept from the message: nobody waits for it, and another provider
     /// is merely busy.
     pub(in crate::chain) leaves_reserve: bool,
-    /// Whether this provider is to be tried again before any other: it deferred the message or may already have
-    /// received it.
+    /// Whether this provider is to be tried again before any other, because it may already have the message.
     pub(in crate::chain) is_retry: bool,
     pub(in crate::chain) is_urgent: bool,
     pub(in crate::chain) content_bytes: u64,
@@ -62,6 +62,8 @@ pub(in crate::chain) struct CallContext<'a> {
     pub(in crate::chain) has_alternative: bool,
     /// Whether another provider of the chain could send the message, at present or later.
     pub(in crate::chain) has_backup: bool,
+    /// How many attempts the message's round has made at this provider.
+    pub(in crate::chain) earlier_attempts: usize,
 }
 
 impl<'a> CallContext<'a> {
@@ -78,6 +80,7 @@ impl<'a> CallContext<'a> {
         content_bytes: 0,
         has_alternative: false,
         has_backup: false,
+        earlier_attempts: 0,
     };
 
     /// The context of the first call for this message.
@@ -270,6 +273,20 @@ impl HealthTracker {
             && state.has_accepted_lately(self.shared.context.clock.now())
     }
 
+    /// Counts the first attempt of an email, and whether a backup has taken what this provider turned away. Returns
+    /// whether that is so for all recent ones.
+    pub(in crate::chain) fn count_first_attempt(&self, taken_over: Option<MessageId>) -> bool {
+        let now = self.shared.context.clock.now();
+        let mut state = self.shared.state.lock();
+        state.takeovers.count_first_attempt(taken_over, now);
+        state.takeovers.large_share(now).is_some_and(|share| share.is_all())
+    }
+
+    /// How many of its recent emails a backup has taken over, if those are many.
+    pub(super) fn large_takeover_share(&self, now: OffsetDateTime) -> Option<TakeoverShare> {
+        self.shared.state.lock().takeovers.large_share(now)
+    }
+
     /// When it last accepted an email.
     pub(in crate::chain) fn accepted_at(&self) -> Option<OffsetDateTime> {
         self.shared.state.lock().evidence.accepted_at
@@ -323,6 +340,7 @@ impl HealthTracker {
             started_at: now,
             upload_time: Duration::ZERO,
             has_backup: call.has_backup,
+            earlier_attempts: call.earlier_attempts,
             breaker: Some(breaker),
             cooldowns: Some(cooldowns),
         })
@@ -432,6 +450,7 @@ impl HealthTracker {
             state.cooldowns.reenable();
             state.blame.reset();
             state.blame_by_sender.clear();
+            state.takeovers = Takeovers::default();
             state.evidence = Evidence::default();
         }
 

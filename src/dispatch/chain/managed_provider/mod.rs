@@ -15,6 +15,7 @@ mod provider_refusals;
 mod rate_limit;
 mod rate_turns;
 mod slow_start;
+mod takeovers;
 mod throttle;
 mod upload_limit;
 
@@ -32,7 +33,10 @@ use postrider_email::{
     message::Clock,
 };
 use postrider_health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses};
-use postrider_monitoring::telemetry;
+use postrider_monitoring::{
+    problem::{Problem, ProblemSource},
+    telemetry,
+};
 use postrider_provider::{Capabilities, Provider, SendRequest};
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -117,6 +121,17 @@ impl ManagedProviders {
     /// Finds the provider that uses this adapter; `None` if a reload has replaced the adapter.
     pub(super) fn with_adapter(&self, adapter: &Arc<dyn Provider>) -> Option<Arc<ManagedProvider>> {
         self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter))
+    }
+}
+
+impl ProblemSource for ManagedProviders {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for (name, provider) in self.providers.get().iter() {
+            problems.extend(provider.foreign_answers.problem(name, now));
+            problems.extend(provider.health.large_takeover_share(now).map(|share| share.problem(name)));
+        }
+        problems
     }
 }
 

@@ -4,6 +4,9 @@
 //! starts no cooldown. Calls then start at intervals that shrink with each success. Without a Retry-After the
 //! provider's rate has to be searched for: the interval also grows with each throttle, and so stays near the provider's
 //! own.
+//!
+//! A relay may throttle at any stage of a session. After RCPT, its words may be those of one recipient's server, which
+//! no pace satisfies. So only the first few such replies to one email slow the other emails down.
 
 use std::time::Duration;
 
@@ -29,6 +32,9 @@ const INTERVAL_FACTOR: f64 = 0.8;
 const FIRST_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 const SEARCH_SUCCESS_FACTOR: f64 = 0.95;
 const SEARCH_THROTTLE_FACTOR: f64 = 1.4;
+
+/// An unconfirmed throttle changes the pace only in this many attempts of a round.
+const MAX_UNCONFIRMED_ATTEMPTS: usize = 3;
 
 /// The pause before a search begins.
 const SEARCH_DELAY: Duration = Duration::from_millis(500);
@@ -84,9 +90,7 @@ impl Throttle {
     pub(in crate::chain) fn is_brief(&self, outcome: &Outcome) -> bool {
         let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
         let is_short = usable_retry_after(retry_after)
-            .map_or(self.may_search && !outcome.is_unconfirmed_refusal(), |delay| {
-                self.waits_for_retry_after && delay <= MAX_DELAY
-            });
+            .map_or(self.may_search, |delay| self.waits_for_retry_after && delay <= MAX_DELAY);
         let has_lasted = self.pace.lock().throttled_since.is_some_and(|since| since.elapsed() >= MAX_WITHOUT_SUCCESS);
         outcome.has_class(OutcomeClass::Throttled) && is_short && !has_lasted
     }
@@ -96,8 +100,9 @@ impl Throttle {
         self.current_pace().stretched_at.is_some()
     }
 
-    /// Records how a call ended. Returns whether it was a brief throttle.
-    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant) -> bool {
+    /// Records how a call ended. Returns whether it was a brief throttle. `earlier_attempts` are those that the same
+    /// round has made at this provider.
+    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant, earlier_attempts: usize) -> bool {
         let (is_brief, now) = (self.is_brief(outcome), Instant::now());
         let mut pace = self.current_pace();
         match outcome.signal {
@@ -105,6 +110,7 @@ impl Throttle {
                 pace.throttled_since.get_or_insert(now);
                 match usable_retry_after(retry_after) {
                     Some(delay) => pace.restart(now + delay, FIRST_INTERVAL),
+                    None if outcome.is_unconfirmed_refusal() && earlier_attempts >= MAX_UNCONFIRMED_ATTEMPTS => {}
                     None => pace.stretch(started_at, now),
                 }
             }

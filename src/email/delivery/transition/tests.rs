@@ -13,7 +13,6 @@ fn policy() -> RetryPolicy {
         growth: Growth::Linear,
         ceiling: 60 * MINUTE,
         jitter: 0.0,
-        max_deferral_retries: 2,
         has_quick_retries: false,
         longest_wait: 72 * 60 * MINUTE,
     }
@@ -80,7 +79,7 @@ fn each_class_decides_what_happens_next() {
         (RecipientRejected, "FAILED_NOT_RETRYABLE open=0"),
         (MessageRejected, "FAILED_NOT_RETRYABLE open=0"),
         (Declined, "FAILED_NOT_RETRYABLE open=1"),
-        (Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
+        (Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (QuotaUsedUp, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
@@ -127,7 +126,7 @@ fn after_a_failover_the_last_attempt_decides() {
         (Misconfigured, Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
         (Declined, Declined, "FAILED_NOT_RETRYABLE open=1"),
         (Declined, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
-        (Unavailable, Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=b"),
+        (Unavailable, Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
     ];
     for (first, second, expected) in table {
         let round = round(&[("a", first), ("b", second)]);
@@ -138,9 +137,8 @@ fn after_a_failover_the_last_attempt_decides() {
 #[test]
 fn each_recipient_has_its_own_outcome() {
     let three = round_of(vec![attempt("b", &[Accepted, RecipientRejected, Deferred])]);
-    let Next::Retry { open, try_first, .. } = next_after(&state(), &three) else { panic!("not tried again") };
+    let Next::Retry { open, .. } = next_after(&state(), &three) else { panic!("not tried again") };
     assert_eq!(open, [RecipientIndex(2)]);
-    assert_eq!(try_first, Some(ProviderName::new("b")));
 
     let partly_sent = DeliveryState { accepted_before: true, rounds: 1, ..state() };
     let rejected = round(&[("b", RecipientRejected)]);
@@ -185,14 +183,14 @@ fn the_delay_grows_up_to_the_ceiling_and_varies_in_both_directions() {
 #[test]
 fn waiting_does_not_count_as_a_round_and_ends_when_a_provider_is_available() {
     let waiting = Round {
-        skipped: vec![skip("a", SkipEnd::At(NOW + 5 * MINUTE)), skip("b", SkipEnd::Never)],
-        ready_at: Some(NOW + 5 * MINUTE),
+        skipped: vec![skip("a", SkipEnd::At(NOW + MINUTE / 2)), skip("b", SkipEnd::Never)],
+        ready_at: Some(NOW + MINUTE / 2),
         ..Round::default()
     };
-    assert_eq!(summary(&state(), &waiting), "NOT_YET_SENT in=300s open=1 spent=false first=-");
+    assert_eq!(summary(&state(), &waiting), "NOT_YET_SENT in=30s open=1 spent=false first=-");
 
     let tried = DeliveryState { rounds: 2, untried: false, ..state() };
-    assert_eq!(summary(&tried, &waiting), "REQUIRED_RESEND in=300s open=1 spent=false first=-");
+    assert_eq!(summary(&tried, &waiting), "REQUIRED_RESEND in=30s open=1 spent=false first=-");
 
     let too_long = DeliveryState { give_up_at: NOW, ..tried };
     assert_eq!(summary(&too_long, &waiting), "FAILED_RETRIES_EXHAUSTED open=1");
@@ -296,7 +294,7 @@ fn with_resend_a_provider_that_may_have_the_message_is_tried_first_once_and_then
         (asked_again("a"), &unknown, "REQUIRED_RESEND in=120s open=1 spent=true first=-"),
         // The first unknown outcome of the next provider.
         (asked_again("b"), &unknown, "REQUIRED_RESEND in=120s open=1 spent=true first=a"),
-        (asked_again("a"), &round(&[("a", Deferred)]), "REQUIRED_RESEND in=120s open=1 spent=true first=a"),
+        (asked_again("a"), &round(&[("a", Deferred)]), "REQUIRED_RESEND in=120s open=1 spent=true first=-"),
         (
             asked_again("a"),
             &round(&[("b", Unavailable), ("a", OutcomeUnknown)]),
@@ -316,53 +314,16 @@ fn with_resend_a_provider_that_may_have_the_message_is_tried_first_once_and_then
 }
 
 #[test]
-fn a_provider_that_keeps_deferring_is_tried_last() {
-    let deferring = |by: &str, rounds| DeliveryState {
-        rounds: 1,
-        untried: false,
-        deferral: Some(Deferral { by: ProviderName::new(by), rounds }),
-        ..state()
-    };
-    let summary_of = |state: &DeliveryState, round: &Round| {
-        let Next::Retry { try_first, deferral, .. } = next_after(state, round) else { panic!("not tried again") };
-        let deferral = deferral.map(|deferral| format!("{}×{}", deferral.by, deferral.rounds));
-        format!("{} {}", try_first.map_or("-".into(), |first| first.to_string()), deferral.unwrap_or("-".into()))
-    };
-    let defers = round(&[("a", Deferred)]);
-    let maybe_sent = |state| DeliveryState { unknown_since: Some(NOW - MINUTE), ..state };
-    let hold = |state| DeliveryState { unknown_outcome: UnknownOutcome::Hold, ..state };
-    for (state, round, expected, last) in [
-        (state(), &defers, "a a×1", None),
-        (deferring("a", 1), &defers, "a a×2", None),
-        (deferring("a", 2), &defers, "- a×3", None),
-        (deferring("a", 3), &defers, "- a×4", Some("a")),
-        (deferring("a", 3), &round(&[("b", Unavailable), ("a", Deferred)]), "- a×4", Some("a")),
-        // Each provider has its own count.
-        (deferring("a", 3), &round(&[("b", Deferred)]), "b b×1", Some("a")),
-        (deferring("a", 3), &round(&[("b", Unavailable)]), "- -", Some("a")),
-        // A provider that defers a message has not accepted it. No duplicate is possible, so `Hold` does not keep the
-        // message at that provider.
-        (hold(deferring("a", 3)), &defers, "- a×4", Some("a")),
-        // A message that some provider may have is not moved to another one because of a deferral.
-        (maybe_sent(deferring("a", 3)), &defers, "a -", None),
+fn after_a_round_that_does_not_count_the_backoff_or_an_available_provider_ends_the_wait() {
+    let in_seconds = |seconds| Some(NOW + Duration::from_secs(seconds));
+    for (class, ready_at, expected) in [
+        (Throttled, in_seconds(12 * 3600), "in=60s open=1 spent=false"),
+        (Throttled, in_seconds(10), "in=10s open=1 spent=false"),
+        (Misconfigured, in_seconds(12 * 3600), "in=60s open=1 spent=false"),
+        (Deferred, in_seconds(10), "in=60s open=1 spent=true"),
     ] {
-        assert_eq!(summary_of(&state, round), expected, "{state:?}");
-        assert_eq!(state.try_last(&policy()).map(ProviderName::as_str), last, "{state:?}");
-    }
-}
-
-#[test]
-fn only_open_recipients_count_for_a_deferral() {
-    let before = Deferral { by: ProviderName::new("a"), rounds: 2 };
-    let state = DeliveryState { rounds: 1, untried: false, deferral: Some(before), ..state() };
-    let mixed = round_of(vec![attempt("a", &[Deferred, Unavailable]), attempt("b", &[Deferred])]);
-    let accepted_elsewhere = round_of(vec![attempt("a", &[Accepted, Deferred])]);
-    for (round, open, first, by, rounds) in [(mixed, 2, Some("b"), "b", 1), (accepted_elsewhere, 1, None, "a", 3)] {
-        let Next::Retry { open: left, try_first, deferral, .. } = next_after(&state, &round) else {
-            panic!("not tried again")
-        };
-        assert_eq!((left.len(), try_first.as_ref().map(ProviderName::as_str)), (open, first));
-        assert_eq!(deferral, Some(Deferral { by: ProviderName::new(by), rounds }));
+        let round = Round { ready_at, ..round(&[("a", class)]) };
+        assert_eq!(summary(&state(), &round), format!("REQUIRED_RESEND {expected} first=-"), "{round:?}");
     }
 }
 
@@ -453,9 +414,8 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
         (unknown_for(30), &lost_with_key, (5, false, true)),
         (unknown_for(40), &lost_with_key, (5, false, false)),
         (held, &lost_with_key, (60, true, true)),
-        (expiring.clone(), &lost_with_key, (5, true, false)),
-        (state(), &deferred, (60, true, true)),
-        (expiring, &deferred, (30, true, false)),
+        (expiring, &lost_with_key, (5, true, false)),
+        (state(), &deferred, (60, true, false)),
     ]
     .into_iter()
     .enumerate()

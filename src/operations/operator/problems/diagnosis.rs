@@ -90,9 +90,6 @@ impl Diagnosis {
             Self::new("answers without TLS on this port", format!("Correct `providers.{name}.url`, {RELOAD}."))
         } else if let Some(diagnosis) = Self::of_tls(name, cause) {
             diagnosis
-        } else if *cause == HealthCause::ALL_REFUSED {
-            let action = "Correct what its reply names. Postrider keeps trying it, and uses it again when it works.";
-            Self::new("has refused several different recipients in a row", action)
         } else if *cause == HealthCause::ALL_INVALID {
             let action = format!("Correct what its reply names, in the emails or in `providers.{name}`.");
             Self { without_fallback: "wait or fail", ..Self::new("rejects every email as invalid", action) }

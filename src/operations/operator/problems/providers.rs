@@ -59,6 +59,29 @@ pub(super) fn confirm_refused_processes(snapshot: &Snapshot, reported: &mut Vec<
     });
 }
 
+/// Completes the warnings of processes about a provider whose emails a backup takes over, with its reply to the example.
+/// Removes them while the provider has a problem of its own, which says more.
+pub(super) async fn explain_takeovers(
+    operator: &Operator,
+    snapshot: &Snapshot,
+    reported: &mut Vec<Problem>,
+) -> Result<(), StoreError> {
+    for view in &snapshot.providers {
+        let name = &view.provider.name;
+        let is_own = |problem: &Problem| {
+            problem.code == ProblemCode::ManyAttemptsFailed && problem.subject.provider.as_ref() == Some(name)
+        };
+        let Some(index) = reported.iter().position(is_own) else { continue };
+        if view.problem().is_some() {
+            reported.remove(index);
+        } else if let Some(example) = reported[index].example {
+            let mut attempts = operator.store.checks.failed_attempts_of(name, &[example.as_uuid()]).await?;
+            reported[index].reply = attempts.pop().map(|first| first.reply).unwrap_or_default();
+        }
+    }
+    Ok(())
+}
+
 /// Whether a provider with a half-open circuit (`Probing`) has accepted an email or had a check that did not fail since
 /// it became unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would
 /// never end. The check of some accounts is always inconclusive.

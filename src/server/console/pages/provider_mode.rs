@@ -1,5 +1,5 @@
 //! A provider's buttons, and the actions that turn it on or off, or drain it. A draining provider gets only messages
-//! that it has deferred or may have accepted.
+//! that it may already have accepted.
 
 use maud::{Markup, html};
 use postrider_health::ProviderMode;
@@ -72,9 +72,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     let (verb, effect) = match mode {
         ProviderMode::On => return Ok(PageReply::redirect("providers")),
         ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
-        ProviderMode::Drain => {
-            ("Drain", "It gets no new messages, only those that it has deferred or may have accepted.")
-        }
+        ProviderMode::Drain => ("Drain", "It gets no new messages, only those that it may already have accepted."),
     };
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");

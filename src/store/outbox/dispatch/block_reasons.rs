@@ -136,6 +136,37 @@ impl Outbox {
         self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
+    /// Makes the messages due that changed settings may let through: those that are blocked for one of these reasons,
+    /// and those that wait for their backoff because a provider has refused our account or rate. Runs one SQL
+    /// statement, which reads all waiting messages.
+    pub async fn end_waits_for_settings(&self, block_reasons: &[BlockReason]) -> Result<(), StoreError> {
+        let block_reasons: Vec<String> = block_reasons.iter().filter_map(write).collect();
+        let statement = || {
+            sqlx::query!(
+                r#"
+                update pending
+                set due_at = now(), obstacle = null
+                where ctid = any (array(
+                    select ctid
+                    from pending
+                    where status in ('NOT_YET_SENT', 'REQUIRED_RESEND')
+                        and due_at > now()
+                        and postponed_until is null
+                        and case
+                            when obstacle is null then last_class in ('THROTTLED', 'QUOTA_USED_UP', 'MISCONFIGURED')
+                            else obstacle = any ($1)
+                        end
+                    for update skip locked
+                ))
+                "#,
+                &block_reasons
+            )
+            .execute(&self.database.general_pool)
+        };
+        self.database.general_pool.with_retries("obstacles", statement).await?;
+        Ok(())
+    }
+
     /// The statement takes the time of acceptance from the first 48 bits (12 hex digits) of each UUIDv7.
     async fn unblock_by_text(&self, text: &str, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);

@@ -7,7 +7,7 @@
 //! its connection stopped answering.
 
 use postrider_email::{
-    delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
+    delivery::{self, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
     message::{MessageId, TraceContext, UnknownOutcome},
 };
 use postrider_monitoring::telemetry::{self, log};
@@ -46,8 +46,6 @@ struct ClaimRow {
     unknown_since: Option<OffsetDateTime>,
     /// The provider of the last attempt, if that attempt's outcome is unknown.
     unknown_provider: Option<String>,
-    deferred_by: Option<String>,
-    deferrals: Option<i32>,
     expire_at: Option<OffsetDateTime>,
     give_up_at: Option<OffsetDateTime>,
     longest_wait_ms: Option<i64>,
@@ -455,7 +453,6 @@ impl ClaimRow {
     fn into_claimed(self, id: Uuid, token: i64, request: &ClaimRequest) -> Result<ClaimedMessage, StoreError> {
         let lane_claim = request.lanes.get(self.lane_index()).ok_or_else(missing_column)?;
         let wait = self.wait(lane_claim.lane).map(Box::new);
-        let deferred_by = self.deferred_by.as_deref().map(ProviderName::new);
         // Skips that cannot be read are no reason not to send the message.
         let skipped = super::history::skips_from_json(self.skipped).unwrap_or_default();
         Ok(ClaimedMessage {
@@ -473,7 +470,6 @@ impl ClaimRow {
                 accepted_before: self.accepted_before.ok_or_else(missing_column)?,
                 unknown_since: self.unknown_since,
                 unknown_provider: self.unknown_provider.as_deref().map(ProviderName::new),
-                deferral: deferred_by.map(|by| Deferral { by, rounds: count_or_zero(self.deferrals) }),
                 expire_at: self.expire_at,
                 give_up_at: self.give_up_at.ok_or_else(missing_column)?,
                 longest_wait: stored_wait(self.longest_wait_ms),

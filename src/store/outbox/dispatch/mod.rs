@@ -107,7 +107,7 @@ pub struct ClaimedMessage {
     pub chain: String,
     /// The provider to try first.
     pub provider: ProviderName,
-    /// Whether `provider` was chosen before this claim, because it deferred the message or may already have it.
+    /// Whether `provider` was chosen before this claim, because it may already have the message.
     pub try_first: bool,
     /// Whether the start of an attempt with `provider` is already recorded. If not, it must be recorded before the
     /// first byte is sent.

@@ -33,8 +33,6 @@ pub(super) struct OutcomeRecord<'a> {
     all_closed: bool,
     unknown_since: Option<Timestamp>,
     skipped: Option<Vec<StoredSkip>>,
-    deferred_by: Option<&'a str>,
-    deferrals: Option<u32>,
     obstacle: Option<String>,
 }
 
@@ -99,12 +97,10 @@ impl<'a> OutcomeRecord<'a> {
         match &settlement.next {
             Next::Finished(_) => record,
             Next::Failed { open, .. } => Self { open_recipients: numbers(open.iter().copied()), ..record },
-            Next::Retry { due_at, open, try_first, deferral, block_reason, .. } => Self {
+            Next::Retry { due_at, open, try_first, block_reason, .. } => Self {
                 due_at: Some(Timestamp(*due_at)),
                 open_recipients: numbers(open.iter().copied()),
                 try_first: try_first.as_ref().map(ProviderName::as_str),
-                deferred_by: deferral.as_ref().map(|deferral| deferral.by.as_str()),
-                deferrals: deferral.as_ref().map(|deferral| deferral.rounds),
                 obstacle: block_reason.as_ref().and_then(block_reasons::write),
                 ..record
             },

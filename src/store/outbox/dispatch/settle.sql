@@ -19,12 +19,12 @@ input as (
         status status,
         due_at timestamptz,         -- of the next round; null if the message has failed or is finished
         open_recipients smallint[], -- those neither accepted nor rejected for good, such as deferred ones
-        try_first text,             -- the provider that has deferred the message or may have it
+        try_first text,             -- the provider that may have the message
         round_spent boolean,        -- the round counts toward `retry.max_rounds`
         any_accepted boolean,       -- a provider has accepted a recipient in this round
         all_closed boolean,         -- none of the recipients of the last attempt is tried again
         -- These are as in `pending`.
-        unknown_since timestamptz, skipped jsonb, deferred_by text, deferrals integer, obstacle text
+        unknown_since timestamptz, skipped jsonb, obstacle text
     )
 ),
 -- Those whose lease is still held, each with its row as `before`. Locking in the order of the ids avoids deadlocks.
@@ -63,8 +63,6 @@ next_state as materialized (
         outcome.due_at is not null and decided.try_first is not null as ask_first,
         (before).accepted_before or outcome.any_accepted as accepted_before,
         coalesce((before).unknown_since, outcome.unknown_since) as unknown_since,
-        coalesce(outcome.deferred_by, (before).deferred_by) as deferred_by,
-        coalesce(outcome.deferrals, (before).deferrals) as deferrals,
         (before).rounds + outcome.round_spent::integer as rounds,
         (before).attempts + coalesce(last_attempt.attempts, 0) as attempts,
         coalesce(last_attempt.started_at, (before).last_attempt_at) as last_attempt_at,
@@ -150,8 +148,6 @@ updated as (
         accepted_before = next_state.accepted_before,
         provider = next_state.provider,
         ask_first = next_state.ask_first,
-        deferred_by = next_state.deferred_by,
-        deferrals = next_state.deferrals,
         unknown_since = next_state.unknown_since,
         skipped = next_state.skipped,
         obstacle = next_state.obstacle,

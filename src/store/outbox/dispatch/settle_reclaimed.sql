@@ -137,7 +137,7 @@ select
     next_state.lane_ordinal, updated.token as "token?", next_state.id, (before).due_at, next_state.rounds,
     next_state.attempts, (before).open_recipients, (before).accepted_before, next_state.unknown_since,
     case when next_state.last_class = 'OUTCOME_UNKNOWN' then next_state.last_provider end as unknown_provider,
-    (before).deferred_by, (before).deferrals, (before).expire_at,
+    (before).expire_at,
     coalesce(updated.give_up_at, (before).give_up_at) as "give_up_at?",
     coalesce(updated.longest_wait_ms, (before).longest_wait_ms) as longest_wait_ms,
     (before).hold, updated.ask_first as "ask_first?",

@@ -315,7 +315,10 @@ async fn a_deferral_without_a_reason_is_a_failure_unless_the_provider_accepts_ot
     }
     let failed_over = "a:UNAVAILABLE b:ACCEPTED";
     let open = "b:ACCEPTED a(circuit is open)";
-    assert_eq!(summaries, [failed_over, "a:ACCEPTED", "a:DEFERRED", failed_over, failed_over, failed_over, open]);
+    assert_eq!(
+        summaries,
+        [failed_over, "a:ACCEPTED", "a:DEFERRED b:ACCEPTED", failed_over, failed_over, failed_over, open]
+    );
 
     // A probe that is deferred counts as failed.
     advance(Duration::from_secs(10)).await;

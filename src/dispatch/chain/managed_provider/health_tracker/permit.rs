@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use postrider_email::{
-    delivery::{Attempt, HealthCause, Outcome, OutcomeClass, ProviderSignal, Verdict},
+    delivery::{Attempt, HealthCause, Outcome, ProviderSignal},
     message::Message,
 };
 use postrider_health::{Failure, FailureKind, UnavailableReason};
 use postrider_monitoring::telemetry::log;
 use tokio::time::Instant;
 
-use super::{HealthTracker, TrackerInner, state::TrackerState};
+use super::{HealthTracker, TrackerInner};
 use crate::chain::{
     managed_provider::{
         blame::Judgment,
@@ -30,6 +30,7 @@ pub(in crate::chain::managed_provider) struct HealthPermit {
     /// The part of the call that was spent on its upload.
     pub(in crate::chain::managed_provider) upload_time: Duration,
     pub(super) has_backup: bool,
+    pub(super) earlier_attempts: usize,
     pub(super) breaker: Option<BreakerCall>,
     pub(super) cooldowns: Option<CooldownCall>,
 }
@@ -81,33 +82,13 @@ impl HealthPermit {
         let is_about_sender = outcome.signal == ProviderSignal::MisconfiguredForSenderDomain;
         let blame =
             if is_about_sender { state.blame_for(self.health.sender_of(&message.email)) } else { &mut state.blame };
-        let outcome = blame.classify(message, outcome, Instant::now());
-        self.add_to_run(&mut state, message, outcome)
-    }
-
-    /// Adds a refusal to the provider's run (see `blame.rs`). In a long run, it does not show that the provider works,
-    /// and `judge_run` decides at the end of the round what it does show.
-    fn add_to_run(&self, state: &mut TrackerState, message: &Message, outcome: Outcome) -> Outcome {
-        if outcome.is_acceptance() || outcome.recipients_with(Verdict::is_open_refusal).next().is_none() {
-            return outcome;
-        }
-        let now = self.health.shared.context.clock.now();
-        if outcome.has_class(OutcomeClass::Throttled) && state.has_accepted_lately(now) {
-            return outcome;
-        }
-        state.blame.record_refusal(message, &outcome);
-        let is_excused = outcome.signal == ProviderSignal::Healthy
-            || (outcome.signal == ProviderSignal::Neutral && outcome.has_class(OutcomeClass::Deferred));
-        if is_excused && self.has_backup && state.blame.refuses_everyone() {
-            return Outcome { signal: ProviderSignal::Refusing, ..outcome };
-        }
-        outcome
+        blame.classify(message, outcome, Instant::now())
     }
 
     /// Reports what the outcome says about the provider.
     pub(in crate::chain::managed_provider) fn finish(mut self, outcome: &Outcome) {
         let TrackerInner { settings, context, throttle, .. } = &*self.health.shared;
-        let is_brief_throttle = throttle.record(outcome, self.started_at);
+        let is_brief_throttle = throttle.record(outcome, self.started_at, self.earlier_attempts);
         // An unconfirmed refusal is reported at the end of the round, by `judge_refusal`.
         let report = if is_brief_throttle || outcome.is_unconfirmed_refusal() {
             CallReport::Nothing
@@ -199,33 +180,6 @@ impl HealthTracker {
         Some(judged)
     }
 
-    /// Decides whether an attempt whose refused recipient another provider has taken shows that this one refuses
-    /// everyone. If so, returns the attempt with that signal.
-    pub(in crate::chain) fn judge_run(&self, attempt: &Attempt) -> Option<Attempt> {
-        let now = Instant::now();
-        self.shared.change(now, |state| {
-            if !state.blame.refuses_everyone() {
-                return None;
-            }
-            let mut judged = attempt.clone();
-            judged.outcome.signal = ProviderSignal::Failing { retry_after: None };
-            judged.outcome.cause = Some(HealthCause::ALL_REFUSED);
-            state.evidence.record_attempt(&judged);
-            // The circuit breaker has counted every other signal when the call ended.
-            if attempt.outcome.signal == ProviderSignal::Refusing
-                && let Ok(call) = state.breaker.start_call(now)
-            {
-                state.report_to_breaker(
-                    call,
-                    CallResult::Failure { retry_after: None },
-                    judged.outcome.cause.as_ref(),
-                    now,
-                );
-            }
-            Some(judged)
-        })
-    }
-
     /// Reports the outcome of a call that has ended already to the cooldowns.
     fn report_judged(&self, sender: Sender<'_>, outcome: &Outcome) {
         let call = self.shared.state.lock().cooldowns.past_call();
@@ -237,6 +191,7 @@ impl HealthTracker {
             started_at: Instant::now(),
             upload_time: Duration::ZERO,
             has_backup: false,
+            earlier_attempts: 0,
             breaker: None,
             cooldowns: Some(call),
         };

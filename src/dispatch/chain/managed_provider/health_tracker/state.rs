@@ -20,6 +20,7 @@ use crate::chain::managed_provider::{
     circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
     cooldown::{Cooldowns, Sender, Unavailable, jitter},
     health_log::LoggedHealth,
+    takeovers::Takeovers,
 };
 
 /// The default of `breaker.slow_call`.
@@ -29,7 +30,7 @@ const SLOW_CALL: Duration = Duration::from_secs(15);
 /// cooldown it is a quarter of that cooldown.
 const MAX_YIELD: Duration = Duration::from_secs(2);
 
-/// A provider that has accepted an email this lately and then throttles is merely busy.
+/// A provider that has accepted an email this lately and then throttles or defers is merely busy.
 const BUSY_WINDOW: Duration = Duration::from_secs(120);
 
 /// For how many senders the blame is remembered.
@@ -46,6 +47,7 @@ pub(super) struct TrackerState {
     /// key is the sender's domain and the hash of its address. For unconfirmed refusals it has no hash.
     pub(super) blame_by_sender: BTreeMap<(String, Option<u32>), Blame>,
     pub(super) evidence: Evidence,
+    pub(super) takeovers: Takeovers,
     /// When the last call began.
     pub(super) called_at: Option<Instant>,
     /// How long the last successful call took.
@@ -85,6 +87,7 @@ impl TrackerState {
             blame: Blame::default(),
             blame_by_sender: BTreeMap::new(),
             evidence: Evidence::default(),
+            takeovers: Takeovers::default(),
             called_at: None,
             success_duration: Duration::ZERO,
             mode: ProviderMode::On,
@@ -231,6 +234,10 @@ impl TrackerState {
         self.breaker.finish_call(call, result, now);
         if self.breaker.generation() != generation {
             self.set_cause(UnavailableReason::CircuitOpen, cause.cloned());
+            // An outage has its own problem, and must not leave a warning behind.
+            if self.breaker.down_since().is_none() {
+                self.takeovers = Takeovers::default();
+            }
         }
     }
 

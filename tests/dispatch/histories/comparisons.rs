@@ -1,0 +1,145 @@
+//! The promises that compare two runs of the same history: neither a backup nor other emails make an email later.
+//!
+//! Each exception is a function of this file, which gives its reason.
+
+use std::time::Duration;
+
+use postrider_email::delivery::OutcomeClass;
+
+use super::{
+    history::{Account, Email, Fault, History, SECOND},
+    print_if_alone,
+    promises::{Finding, RECOVERY, Report, impairments, require},
+    provider::Call,
+    world,
+};
+
+/// How often the dispatcher looks at waiting emails.
+const POLL: Duration = SECOND;
+
+/// Compares the first provider alone with the same provider before a generated backup.
+pub fn add_backup(history: &History, seed: u64) -> Report {
+    let mut report = Report::default();
+    let alone = History { providers: history.providers[..1].to_vec(), emails: history.emails.clone() };
+    if has_demotion(&alone) || shares_daily_limit(&alone) {
+        return report;
+    }
+    let mut with_backup = alone.clone();
+    with_backup.providers.push(Account::generate_backup(seed));
+
+    let mut before = ways("alone", &alone);
+    let mut after = ways("with a backup", &with_backup);
+    if shares_rate(&alone) {
+        before.sort_by_key(Way::left_at);
+        after.sort_by_key(Way::left_at);
+    }
+    for (before, after) in before.iter().zip(&after) {
+        report.add("a backup makes no email later", &after.subject(), is_no_later(&alone, before, after));
+    }
+    report
+}
+
+/// Compares the history with one that has further emails to dead domains or to the own domain.
+pub fn add_emails(history: &History, seed: u64) -> Report {
+    let mut report = Report::default();
+    if has_demotion(history) || shares_daily_limit(history) || shares_rate(history) {
+        return report;
+    }
+    let others = Email::generate_others(history, seed);
+    let mut emails: Vec<_> = history.emails.iter().map(|email| (*email, true)).collect();
+    emails.extend(others.into_iter().map(|email| (email, false)));
+    emails.sort_by_key(|(email, _)| email.at);
+    let with_others = History { emails: emails.iter().map(|(email, _)| *email).collect(), ..history.clone() };
+
+    let before = ways("without other emails", history);
+    let mut after = ways("with other emails", &with_others);
+    after.retain(|way| emails[way.index].1);
+    for (before, after) in before.iter().zip(&after) {
+        report.add("other emails make no email later", &after.subject(), is_no_later(history, before, after));
+    }
+    report
+}
+
+/// One email and its calls in one run.
+struct Way {
+    index: usize,
+    email: Email,
+    calls: Vec<Call>,
+}
+
+fn ways(title: &str, history: &History) -> Vec<Way> {
+    let run = world::run_without_jitter(history);
+    print_if_alone(title, history, &run);
+    let emails = history.emails.iter().enumerate();
+    let mut ways: Vec<Way> = emails.map(|(index, email)| Way { index, email: *email, calls: Vec::new() }).collect();
+    for call in run.calls {
+        ways[call.email].calls.push(call);
+    }
+    ways
+}
+
+impl Way {
+    fn subject(&self) -> String {
+        format!("email {}", self.index)
+    }
+
+    fn left_at(&self) -> Option<Duration> {
+        self.calls.iter().find(|call| call.class == OutcomeClass::Accepted).map(|call| call.start)
+    }
+
+    /// An attempt at a backup takes its time.
+    fn time_at_backups(&self) -> Duration {
+        self.calls.iter().filter(|call| call.provider > 0).map(|call| call.end - call.start).sum()
+    }
+
+    /// After a lost reply, an email waits on purpose, so that it does not arrive twice.
+    fn has_lost_reply(&self) -> bool {
+        self.calls.iter().any(|call| call.class == OutcomeClass::OutcomeUnknown)
+    }
+}
+
+fn is_no_later(history: &History, before: &Way, after: &Way) -> Finding {
+    let left_at = before.left_at()?;
+    let deadline = left_at + POLL + after.time_at_backups() + wait_for_probe(history, &before.email, left_at);
+    let expires_before = after.email.valid_for.is_some_and(|time| after.email.at + time <= deadline);
+    if expires_before || after.has_lost_reply() {
+        return None;
+    }
+    require(after.left_at().is_some_and(|at| at <= deadline), || {
+        format!("it left at {:?} instead of {left_at:?}", after.left_at())
+    })
+}
+
+/// An email waits for a better provider on purpose, since a demoted one may lose it.
+fn has_demotion(history: &History) -> bool {
+    use Fault::{Blocked, DropsForQuota, NeverDelivers, Suspended};
+    faults(history).any(|fault| matches!(fault, Blocked | DropsForQuota | NeverDelivers | Suspended))
+}
+
+/// One email uses what another would have had.
+fn shares_daily_limit(history: &History) -> bool {
+    history.providers.iter().any(|account| account.messages_per_day.is_some())
+}
+
+/// The emails of a burst share the provider's rate, and a throttled one queues again. So they change places, and only
+/// the first, the second and each further departure can be compared.
+fn shares_rate(history: &History) -> bool {
+    faults(history).any(|fault| matches!(fault, Fault::Throttles { .. }))
+}
+
+fn faults(history: &History) -> impl Iterator<Item = Fault> {
+    history.providers.iter().flat_map(|account| &account.incidents).map(|(fault, _)| *fault)
+}
+
+/// A provider that has failed is probed at intervals, and these begin at different times in the two runs. So an email
+/// that meets an outage can leave at any time that the promise about recoveries allows. A flawed email looks like an
+/// outage until it is singled out.
+fn wait_for_probe(history: &History, email: &Email, left_at: Duration) -> Duration {
+    let mut outages = history.providers.iter().flat_map(|account| {
+        let incidents = account.incidents.iter().zip(impairments(account));
+        incidents.filter(|((fault, _), _)| fault.is_outage()).map(|(_, during)| during)
+    });
+    let meets_outage = outages.any(|during| during.start <= left_at && email.at <= during.end + RECOVERY);
+    let flawed = history.emails.iter().filter(|email| email.flaw.is_some()).count() as u32;
+    RECOVERY * (u32::from(meets_outage) + flawed)
+}
