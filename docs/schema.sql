@@ -1237,7 +1237,7 @@ COMMENT ON COLUMN postrider.pending.last_class IS 'The outcome class of the last
 
 COMMENT ON COLUMN postrider.pending.hold IS 'Whether the policy HOLD applies: after an unknown outcome, only the same provider is tried, and only while it deduplicates. An operator who retries FAILED_OUTCOME_UNKNOWN clears it.';
 
-COMMENT ON COLUMN postrider.pending.ask_first IS 'Whether provider is tried before the others, as when it deferred the message or may have it.';
+COMMENT ON COLUMN postrider.pending.ask_first IS 'Whether provider is tried before the others, as when it may have the message.';
 
 COMMENT ON COLUMN postrider.pending.accepted_before IS 'Whether a provider has accepted at least one recipient.';
 
@@ -1257,9 +1257,9 @@ COMMENT ON COLUMN postrider.pending.size_bytes IS 'message.size_bytes at accepta
 
 COMMENT ON COLUMN postrider.pending.skipped IS 'The providers that the last round skipped after its last attempt, as in event.skipped.';
 
-COMMENT ON COLUMN postrider.pending.deferred_by IS 'Only for versions up to 0.10: the provider that last deferred a recipient.';
+COMMENT ON COLUMN postrider.pending.deferred_by IS 'A provider that deferred a recipient in the last round.';
 
-COMMENT ON COLUMN postrider.pending.deferrals IS 'Only for versions up to 0.10: in how many rounds deferred_by has deferred it.';
+COMMENT ON COLUMN postrider.pending.deferrals IS 'Only versions up to 0.10 read it: in how many rounds deferred_by has deferred it.';
 
 COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, or a ContentFault if its content was not read. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
 

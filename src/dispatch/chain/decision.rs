@@ -257,6 +257,7 @@ fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &
         unavailable_for: end.map(|end| end.saturating_duration_since(situation.now)).unwrap_or_default(),
         down_for: candidate.down_for,
     };
+    // A deferral may pass within the wait, and the demoted provider may lose the email.
     let has_deferred = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Deferred));
     candidate.incapable.is_none()
         && (has_deferred || !situation.was_refused_by(candidate))

@@ -369,7 +369,7 @@ impl FailoverRound {
             ProviderSignal::ConnectionLimit { .. } if earlier < MAX_ATTEMPTS_AT_CONNECTION_LIMIT => Turn::Busy,
             _ => Turn::Over,
         };
-        progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.blames_provider());
+        progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.is_provider_failure());
         // The pace deals with a brief throttle, so it does not matter whose words it has.
         if is_throttled {
             attempt.outcome.verdicts.iter_mut().for_each(|(_, verdict)| verdict.is_unconfirmed = false);

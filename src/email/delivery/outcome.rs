@@ -68,7 +68,7 @@ impl OutcomeClass {
     }
 
     /// Whether the provider or our account kept the message from being sent, whatever its recipients and content.
-    pub fn blames_provider(self) -> bool {
+    pub fn is_provider_failure(self) -> bool {
         use OutcomeClass::{Misconfigured, QuotaUsedUp, Throttled, Unavailable};
         matches!(self, Unavailable | Throttled | QuotaUsedUp | Misconfigured)
     }

@@ -37,8 +37,8 @@ pub(super) fn retry_at(
     if let Some(lost) = round.attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)) {
         return after_lost_reply(state, round, lost, now);
     }
-    // A receiver that greylists expects the backoff.
-    if round.has_class(OutcomeClass::Deferred) {
+    // A receiver that greylists expects the backoff. That is no reason to wait for a provider before it.
+    if round.attempts.first()?.has_class(OutcomeClass::Deferred) {
         return None;
     }
     let failures = round.last_attempts().filter(|attempt| blames_provider(attempt));

@@ -98,7 +98,6 @@ fn fate(name: &str, strength: Option<DemotionStrength>, alternative: Alternative
         (ProviderLabel::Available, _) => format!("go through {names}"),
         (_, Some((own, other))) if other == own => format!("take their usual way, since {names} has the same problem"),
         (_, Some((own, other))) if other > own => format!("stay with {name}, since they bounce at {names}"),
-        (ProviderLabel::Untested, _) => format!("depend on {names}, which has not been tested yet"),
         _ => format!("depend on {names}, which is {}", label.text()),
     }
 }

@@ -1,11 +1,15 @@
 //! A relay that works, but defers or throttles some emails. All timers have their defaults.
 
-use std::{net::SocketAddr, time::Instant};
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 use postrider_devtools::sandbox::{Inbox, smtp};
 use postrider_proto::v1::{
     GetStatusResponse, Mailbox, Priority, ProviderCondition, ProviderMode, RecipientState, SendEmailRequest, Status,
 };
+use postrider_store::BacklogCache;
 use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, emails, held, history, until},
@@ -108,6 +112,20 @@ async fn a_mailing_leaves_the_reserve_alone_while_the_relay_accepts_other_emails
         assert_eq!(history(&sent(&app, reset("ada@slow.example")).await).last().unwrap(), "1 ATTEMPT backup ACCEPTED");
         app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn an_email_that_the_backup_declines_still_waits_as_a_deferred_one() {
+    let first = relay_that_answers(DOMAIN_NOT_FOUND).await;
+    let backup = relay_that_answers("554 5.7.1 Access denied").await;
+    let app = service(&[first.address, backup.address]).await;
+    let status = first_round(&app, "ada@slow.example").await;
+    assert_eq!(history(&status), ["1 ATTEMPT first DEFERRED", "1 ATTEMPT backup UNFIT_HERE"]);
+    let backlog = BacklogCache::new(app.database.outbox.clone(), Duration::ZERO).get().await.unwrap();
+    let lanes = app.database.outbox.list_lanes().await.unwrap();
+    let lane = backlog.lane(lanes[0].lane.id);
+    assert!(lane.oldest.is_some() && lane.oldest_not_deferred.is_none());
+    app.finish().await;
 }
 
 #[tokio::test]

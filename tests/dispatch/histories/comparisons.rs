@@ -87,9 +87,9 @@ impl Way {
         self.calls.iter().find(|call| call.class == OutcomeClass::Accepted).map(|call| call.start)
     }
 
-    /// An attempt at a backup takes its time.
+    /// One attempt at a backup may add its time.
     fn time_at_backups(&self) -> Duration {
-        self.calls.iter().filter(|call| call.provider > 0).map(|call| call.end - call.start).sum()
+        self.calls.iter().filter(|call| call.provider > 0).map(|call| call.end - call.start).max().unwrap_or_default()
     }
 
     /// After a lost reply, an email waits on purpose, so that it does not arrive twice.

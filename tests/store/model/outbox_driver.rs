@@ -22,7 +22,7 @@ use time::OffsetDateTime;
 use super::{
     dispatcher::{Operation, Sender, Stage},
     record::{ClaimReply, Claimed},
-    values::{self, Decision, LEASE, Provider, Recipients, STEP, Setup, Tick},
+    values::{Decision, LEASE, Provider, Recipients, STEP, Setup, Tick},
     world::{Action, Response, SENDERS, World},
     write_back::{Held, WriteBack},
 };
@@ -249,6 +249,7 @@ impl OutboxDriver<'_> {
             round: u32::from(outcome.round),
             attempts,
             skipped: Vec::new(),
+            deferred_by: None,
             round_spent: outcome.counts_as_round(),
             accepted: outcome.accepted,
             unknown_since: unknown.map(|index| started_at[index]),

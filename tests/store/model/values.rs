@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use postrider_email::{
     delivery::{
-        self, Attempt, DeliveryState, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
+        Attempt, DeliveryState, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
         RetryPolicy, Round, Skip, SkipEnd, Status, Verdict, next,
     },
     message::{RecipientIndex, UnknownOutcome},

@@ -127,6 +127,7 @@ fn settlement(claimed: &ClaimedMessage, outbox: &Outbox) -> Settlement {
         skipped: Vec::new(),
         accepted: true,
         unknown_since: None,
+        deferred_by: None,
         round_spent: true,
         next: Next::Finished(Status::SuccessSent),
     }

@@ -3,6 +3,7 @@
 use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
 
 use super::{FailoverRound, Progress};
+use crate::chain::managed_provider::takeovers::FirstAttempt;
 
 impl FailoverRound {
     /// Decides whose fault the round's unconfirmed refusals are (see `blame.rs`), and returns whether there were any.
@@ -43,10 +44,14 @@ impl FailoverRound {
             let Some(first) = self.attempts_at(provider).next() else { continue };
             // Throttling is routine at a provider that takes other emails.
             let is_busy = first.has_class(OutcomeClass::Throttled) && provider.health.is_sending();
-            let is_taken_over =
-                !first.outcome.is_acceptance() && !is_busy && self.has_failed_over(first, Verdict::is_open_refusal);
-            let refuses_all = provider.health.count_first_attempt(is_taken_over.then_some(self.offer.message.id));
-            if refuses_all {
+            let fate = if first.outcome.is_acceptance() {
+                FirstAttempt::Accepted
+            } else if !is_busy && self.has_failed_over(first, Verdict::is_open_refusal) {
+                FirstAttempt::TakenOver(self.offer.message.id)
+            } else {
+                FirstAttempt::Other
+            };
+            if provider.health.count_first_attempt(fate) {
                 self.offer.attempt_log.after_refusal_of_all(first);
             }
         }

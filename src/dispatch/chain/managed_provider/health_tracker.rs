@@ -35,7 +35,7 @@ use self::state::TrackerState;
 use super::{
     cooldown::{Sender, Unavailable, being_probed},
     health_log::log_changes,
-    takeovers::{TakeoverShare, Takeovers},
+    takeovers::{FirstAttempt, TakeoverShare, Takeovers},
     throttle::Throttle,
 };
 use crate::chain::{clock_pair::ClockPair, reservations::Counter};
@@ -273,13 +273,12 @@ impl HealthTracker {
             && state.has_accepted_lately(self.shared.context.clock.now())
     }
 
-    /// Counts the first attempt of an email, and whether a backup has taken what this provider turned away. Returns
-    /// whether that is so for all recent ones.
-    pub(in crate::chain) fn count_first_attempt(&self, taken_over: Option<MessageId>) -> bool {
+    /// Counts the first attempt of an email. Returns whether a backup has taken over all recent ones.
+    pub(in crate::chain) fn count_first_attempt(&self, attempt: FirstAttempt) -> bool {
         let now = self.shared.context.clock.now();
         let mut state = self.shared.state.lock();
-        state.takeovers.count_first_attempt(taken_over, now);
-        state.takeovers.large_share(now).is_some_and(|share| share.is_all())
+        state.takeovers.count(attempt, now);
+        state.takeovers.are_all(now)
     }
 
     /// How many of its recent emails a backup has taken over, if those are many.

@@ -15,7 +15,7 @@ mod provider_refusals;
 mod rate_limit;
 mod rate_turns;
 mod slow_start;
-mod takeovers;
+pub(super) mod takeovers;
 mod throttle;
 mod upload_limit;
 

@@ -30,6 +30,16 @@ pub(super) struct Takeovers {
     started_at: Option<OffsetDateTime>,
     /// The last email that a backup took over, and when.
     last: Option<(MessageId, OffsetDateTime)>,
+    /// The takeovers since the provider last accepted an email at its first attempt.
+    since_acceptance: u64,
+}
+
+/// What became of an email after its first attempt at a provider.
+#[derive(Clone, Copy)]
+pub(in crate::chain) enum FirstAttempt {
+    Accepted,
+    TakenOver(MessageId),
+    Other,
 }
 
 #[derive(Default)]
@@ -46,18 +56,27 @@ pub(super) struct TakeoverShare {
 }
 
 impl Takeovers {
-    /// `taken_over` is the email, if a backup took it.
-    pub(super) fn count_first_attempt(&mut self, taken_over: Option<MessageId>, now: OffsetDateTime) {
+    pub(super) fn count(&mut self, attempt: FirstAttempt, now: OffsetDateTime) {
         let started_at = *self.started_at.get_or_insert(now);
         if self.current.first_attempts >= MIN_PERIOD_ATTEMPTS && now - started_at >= MIN_PERIOD {
             self.previous = std::mem::take(&mut self.current);
             self.started_at = Some(now);
         }
         self.current.first_attempts += 1;
-        if let Some(message) = taken_over {
-            self.current.takeovers += 1;
-            self.last = Some((message, now));
+        match attempt {
+            FirstAttempt::Accepted => self.since_acceptance = 0,
+            FirstAttempt::TakenOver(message) => {
+                self.current.takeovers += 1;
+                self.since_acceptance += 1;
+                self.last = Some((message, now));
+            }
+            FirstAttempt::Other => {}
         }
+    }
+
+    /// Whether the share is large, and the provider has accepted nothing between the last several takeovers.
+    pub(super) fn are_all(&self, now: OffsetDateTime) -> bool {
+        self.since_acceptance >= MIN_TAKEOVERS && self.large_share(now).is_some()
     }
 
     pub(super) fn large_share(&self, now: OffsetDateTime) -> Option<TakeoverShare> {
@@ -70,10 +89,6 @@ impl Takeovers {
 }
 
 impl TakeoverShare {
-    pub(super) fn is_all(&self) -> bool {
-        self.takeovers == self.first_attempts
-    }
-
     /// The reply is left out, since it may be erased. The list of problems adds it from the history of the example.
     pub(super) fn problem(&self, name: &ProviderName) -> Problem {
         let summary = format!("Provider {name} refuses or defers many emails");
@@ -107,7 +122,8 @@ mod tests {
         for (letters, seconds) in parts {
             for letter in letters.chars() {
                 now += Duration::seconds(*seconds);
-                takeovers.count_first_attempt((letter == 't').then(|| MessageId::new_at(now)), now);
+                let taken_over = FirstAttempt::TakenOver(MessageId::new_at(now));
+                takeovers.count(if letter == 't' { taken_over } else { FirstAttempt::Accepted }, now);
             }
         }
         (takeovers, now)
@@ -132,6 +148,16 @@ mod tests {
             let share = takeovers.large_share(now).map(|share| (share.takeovers, share.first_attempts));
             assert_eq!(share, expected, "{parts:?}");
         }
+    }
+
+    #[test]
+    fn a_relay_that_stops_accepting_refuses_all_and_one_at_the_end_of_a_mailing_does_not() {
+        for (letters, expected) in [("a".repeat(20), true), ("a".repeat(200), false)] {
+            let (takeovers, now) = count(&[(&letters, 0), ("tttttttt", 0)]);
+            assert_eq!(takeovers.are_all(now), expected);
+        }
+        let (takeovers, now) = count(&[(&"at".repeat(20), 1)]);
+        assert!(!takeovers.are_all(now));
     }
 
     #[test]

@@ -394,6 +394,10 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
         [(Unavailable, false), (OutcomeUnknown, false), (OutcomeUnknown, true), (Deferred, false)]
             .map(|(class, has_key)| failed(class, has_key, OutcomeScope::Provider));
     let own_fault = failed(Unavailable, false, OutcomeScope::MessageAtProvider);
+    let with_backup = |first: &Round, backup: &Round| {
+        let at_backup = Attempt { provider: Some(ProviderName::new("b")), ..backup.attempts[0].clone() };
+        round_of(vec![first.attempts[0].clone(), at_backup])
+    };
     let retried = DeliveryState { rounds: 1, ..state() };
     let unknown_for = |seconds| DeliveryState {
         unknown_since: Some(NOW - Duration::from_secs(seconds)),
@@ -416,6 +420,8 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
         (held, &lost_with_key, (60, true, true)),
         (expiring, &lost_with_key, (5, true, false)),
         (state(), &deferred, (60, true, false)),
+        (state(), &with_backup(&deferred, &down), (60, true, false)),
+        (state(), &with_backup(&down, &deferred), (5, true, false)),
     ]
     .into_iter()
     .enumerate()

@@ -137,8 +137,8 @@ impl Outbox {
     }
 
     /// Makes the messages due that changed settings may let through: those that are blocked for one of these reasons,
-    /// and those that wait for their backoff because a provider has refused our account or rate. Runs one SQL
-    /// statement, which reads all waiting messages.
+    /// and those that wait for their backoff because a provider has refused our account or rate. A message whose
+    /// rounds count keeps its backoff, or reloads would use them up. Runs one SQL statement, which reads all waiting messages.
     pub async fn end_waits_for_settings(&self, block_reasons: &[BlockReason]) -> Result<(), StoreError> {
         let block_reasons: Vec<String> = block_reasons.iter().filter_map(write).collect();
         let statement = || {
@@ -153,7 +153,8 @@ impl Outbox {
                         and due_at > now()
                         and postponed_until is null
                         and case
-                            when obstacle is null then last_class in ('THROTTLED', 'QUOTA_USED_UP', 'MISCONFIGURED')
+                            when obstacle is null
+                                then rounds = 0 and last_class in ('THROTTLED', 'QUOTA_USED_UP', 'MISCONFIGURED')
                             else obstacle = any ($1)
                         end
                     for update skip locked

@@ -175,6 +175,8 @@ pub struct Settlement {
     pub accepted: bool,
     /// The start time of the round's first attempt with an unknown outcome.
     pub unknown_since: Option<OffsetDateTime>,
+    /// A provider that deferred a recipient in any attempt of the round.
+    pub deferred_by: Option<ProviderName>,
     /// Whether the round counts toward the limit of rounds, judged by all its attempts, stored or not.
     pub round_spent: bool,
     /// What happens next.
@@ -184,11 +186,13 @@ pub struct Settlement {
 impl Settlement {
     /// Builds the settlement of round `number`, with all its attempts.
     pub fn new(lease: Lease, number: u32, round: Round, next: Next) -> Self {
+        let deferral = round.attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::Deferred));
         Self {
             lease,
             round: number,
             accepted: round.has_class(OutcomeClass::Accepted),
             unknown_since: delivery::unknown_since(&round.attempts),
+            deferred_by: deferral.and_then(|attempt| attempt.provider.clone()),
             round_spent: round.counts(),
             skipped: round.skipped_since_last_attempt().to_vec(),
             attempts: round.attempts,

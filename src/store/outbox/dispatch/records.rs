@@ -33,6 +33,7 @@ pub(super) struct OutcomeRecord<'a> {
     all_closed: bool,
     unknown_since: Option<Timestamp>,
     skipped: Option<Vec<StoredSkip>>,
+    deferred_by: Option<&'a str>,
     obstacle: Option<String>,
 }
 
@@ -101,6 +102,7 @@ impl<'a> OutcomeRecord<'a> {
                 due_at: Some(Timestamp(*due_at)),
                 open_recipients: numbers(open.iter().copied()),
                 try_first: try_first.as_ref().map(ProviderName::as_str),
+                deferred_by: settlement.deferred_by.as_ref().map(ProviderName::as_str),
                 obstacle: block_reason.as_ref().and_then(block_reasons::write),
                 ..record
             },

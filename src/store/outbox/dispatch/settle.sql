@@ -24,7 +24,7 @@ input as (
         any_accepted boolean,       -- a provider has accepted a recipient in this round
         all_closed boolean,         -- none of the recipients of the last attempt is tried again
         -- These are as in `pending`.
-        unknown_since timestamptz, skipped jsonb, obstacle text
+        unknown_since timestamptz, skipped jsonb, deferred_by text, obstacle text
     )
 ),
 -- Those whose lease is still held, each with its row as `before`. Locking in the order of the ids avoids deadlocks.
@@ -56,7 +56,7 @@ last_attempt as materialized (
 -- The state of each message after its round.
 next_state as materialized (
     select
-        id, token, decided.status, still.open_recipients, outcome.skipped, outcome.obstacle,
+        id, token, decided.status, still.open_recipients, outcome.skipped, outcome.deferred_by, outcome.obstacle,
         -- A message that was canceled meanwhile is due immediately, so that the next claim ends it.
         case when (before).cancel_requested and outcome.due_at > now() then now() else outcome.due_at end as due_at,
         case decided.status when 'FAILED_OUTCOME_UNKNOWN' then (before).provider else decided.try_first end as provider,
@@ -148,6 +148,8 @@ updated as (
         accepted_before = next_state.accepted_before,
         provider = next_state.provider,
         ask_first = next_state.ask_first,
+        deferred_by = next_state.deferred_by,
+        deferrals = case when next_state.deferred_by is not null then 1 end, -- Older versions need it.
         unknown_since = next_state.unknown_since,
         skipped = next_state.skipped,
         obstacle = next_state.obstacle,

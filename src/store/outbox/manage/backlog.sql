@@ -14,8 +14,12 @@ with counted as (
         status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
         -- The message waits only because the recipient's server deferred it. This still holds for a minute after it is
         -- due, because a dispatcher may take a moment to claim it.
-        coalesce(last_class = 'DEFERRED' and obstacle is null and due_at > now() - interval '1 minute', false)
-            as is_deferred,
+        coalesce(
+            (last_class = 'DEFERRED' or deferred_by is not null)
+                and obstacle is null
+                and due_at > now() - interval '1 minute',
+            false
+        ) as is_deferred,
         case when failed_at is not null then status end as failed_status,
         case when failed_at is not null then last_provider end as last_provider,
         case when failed_at is not null then last_class end as last_class,
