@@ -286,7 +286,7 @@ pub(super) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> 
         }
         match answer(candidates, index, situation) {
             Answer::Yes if candidate.turn == Turn::Busy => busy.push(index),
-            Answer::Yes => return ask(candidates, index, situation),
+            Answer::Yes => return ask(candidates, index, &busy, situation),
             Answer::AsTrial => return Step::ClaimTrial(index),
             no => return Step::Skip(index, no),
         }
@@ -300,8 +300,9 @@ pub(super) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> 
     }
 }
 
-/// Decides how long the email queues for a provider that has answered `Yes`, or skips it if it has no room.
-fn ask(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Step {
+/// Decides how long the email queues for a provider that has answered `Yes`, or skips it if it has no room. `busy`
+/// are the providers before it that were only busy.
+fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situation<'_>) -> Step {
     let candidate = &candidates[index];
     if let Some(until) = candidate.yields_until {
         let being_probed = Unavailable::recheck_at(until, UnavailableReason::BeingProbed);
@@ -323,9 +324,16 @@ fn ask(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Ste
         None => situation.deadline,
     };
     let rate_wait_end = candidate.rate_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
+    let until = rate_wait_end.map_or(until, |end| end.min(until));
+    let mut providers = vec![(index, patience)];
+    // An email that would wait here to the end keeps its turn at the busy ones, which may be free sooner.
+    if until == situation.deadline && !has_demotions(candidates) {
+        let for_busy = queue_for_busy(candidates, busy, until, situation);
+        providers.extend(for_busy.into_iter().flat_map(|queue| queue.providers));
+    }
     Step::Try(Queue {
-        providers: vec![(index, patience)],
-        until: rate_wait_end.map_or(until, |end| end.min(until)),
+        providers,
+        until,
         needs_place: diverted_from.is_some(),
         has_alternative: patience.before_content.is_some()
             && candidate.availability.rank == Rank::Working

@@ -61,8 +61,8 @@ pub type Chains = BTreeMap<String, Chain>;
 /// An unavailable provider is skipped. A provider is *busy* if it has reached one of our own limits. The message waits
 /// for a busy provider until the deadline of the offer. Being busy does not mean that the provider is unhealthy, and
 /// operators do not expect a limit to cause failover. With `when_busy = "next"`, the message goes to the next provider
-/// instead, as an urgent one soon does at a rate limit. If none of the others takes the message, it waits for
-/// the first busy provider that becomes free.
+/// instead, as an urgent one soon does at a rate limit. If the others are busy too, or do not take the message, it
+/// waits for the first that becomes free.
 ///
 /// As a [`tower::Service`] it takes an [`Offer`] and returns a [`postrider_email::delivery::Round`]. It has no error
 /// and is always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.

@@ -1,13 +1,14 @@
 //! The promises that compare two runs of the same history: neither a backup nor other emails make an email later.
 //!
-//! Each exception is a function of this file, which gives its reason.
+//! Each exception is a function of this file, which gives its reason. An email is also exempt if the delay that these
+//! allow would take it past its expiry, or into the next outage.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use postrider_email::delivery::OutcomeClass;
 
 use super::{
-    history::{Account, Email, Fault, History, SECOND},
+    history::{Account, Email, Fault, History, MINUTE, SECOND},
     print_if_alone,
     promises::{Finding, RECOVERY, Report, impairments, require},
     provider::Call,
@@ -32,6 +33,8 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
     if shares_rate(&alone) {
         before.sort_by_key(Way::left_at);
         after.sort_by_key(Way::left_at);
+        let longest_attempt = after.iter().map(|way| way.attempt_at_backup).max().unwrap_or_default();
+        after.iter_mut().for_each(|way| way.attempt_at_backup = longest_attempt);
     }
     for (before, after) in before.iter().zip(&after) {
         report.add("a backup makes no email later", &after.subject(), is_no_later(&alone, before, after));
@@ -65,15 +68,23 @@ struct Way {
     index: usize,
     email: Email,
     calls: Vec<Call>,
+    /// Its longest attempt at a backup, by which it may be later.
+    attempt_at_backup: Duration,
 }
 
 fn ways(title: &str, history: &History) -> Vec<Way> {
     let run = world::run_without_jitter(history);
     print_if_alone(title, history, &run);
     let emails = history.emails.iter().enumerate();
-    let mut ways: Vec<Way> = emails.map(|(index, email)| Way { index, email: *email, calls: Vec::new() }).collect();
+    let mut ways: Vec<Way> = emails
+        .map(|(index, email)| Way { index, email: *email, calls: Vec::new(), attempt_at_backup: Duration::ZERO })
+        .collect();
     for call in run.calls {
-        ways[call.email].calls.push(call);
+        let way = &mut ways[call.email];
+        if call.provider > 0 {
+            way.attempt_at_backup = way.attempt_at_backup.max(call.end - call.start);
+        }
+        way.calls.push(call);
     }
     ways
 }
@@ -87,9 +98,11 @@ impl Way {
         self.calls.iter().find(|call| call.class == OutcomeClass::Accepted).map(|call| call.start)
     }
 
-    /// One attempt at a backup may add its time.
-    fn time_at_backups(&self) -> Duration {
-        self.calls.iter().filter(|call| call.provider > 0).map(|call| call.end - call.start).max().unwrap_or_default()
+    /// The last provider that is left gets minutes to greet, even if it recovers meanwhile. It is chance whether such a
+    /// call begins just before the recovery, or just after it.
+    fn has_awaited_greeting(&self) -> bool {
+        let is_long = |call: &&Call| call.provider == 0 && call.end - call.start > RECOVERY;
+        self.calls.iter().filter(is_long).any(|call| call.fault == Some(Fault::Silent))
     }
 
     /// After a lost reply, an email waits on purpose, so that it does not arrive twice.
@@ -100,9 +113,10 @@ impl Way {
 
 fn is_no_later(history: &History, before: &Way, after: &Way) -> Finding {
     let left_at = before.left_at()?;
-    let deadline = left_at + POLL + after.time_at_backups() + wait_for_probe(history, &before.email, left_at);
+    let deadline = left_at + POLL + after.attempt_at_backup + wait_for_probe(history, before)?;
     let expires_before = after.email.valid_for.is_some_and(|time| after.email.at + time <= deadline);
-    if expires_before || after.has_lost_reply() {
+    let misses_gap = outages(history).any(|during| (left_at..deadline).contains(&during.start));
+    if expires_before || misses_gap || after.has_lost_reply() || after.has_awaited_greeting() {
         return None;
     }
     require(after.left_at().is_some_and(|at| at <= deadline), || {
@@ -131,15 +145,18 @@ fn faults(history: &History) -> impl Iterator<Item = Fault> {
     history.providers.iter().flat_map(|account| &account.incidents).map(|(fault, _)| *fault)
 }
 
+fn outages(history: &History) -> impl Iterator<Item = Range<Duration>> {
+    let incidents = history.providers.iter().flat_map(|account| account.incidents.iter().zip(impairments(account)));
+    incidents.filter(|((fault, _), _)| fault.is_outage()).map(|(_, during)| during)
+}
+
 /// A provider that has failed is probed at intervals, and these begin at different times in the two runs. So an email
-/// that meets an outage can leave at any time that the promise about recoveries allows. A flawed email looks like an
-/// outage until it is singled out.
-fn wait_for_probe(history: &History, email: &Email, left_at: Duration) -> Duration {
-    let mut outages = history.providers.iter().flat_map(|account| {
-        let incidents = account.incidents.iter().zip(impairments(account));
-        incidents.filter(|((fault, _), _)| fault.is_outage()).map(|(_, during)| during)
-    });
-    let meets_outage = outages.any(|during| during.start <= left_at && email.at <= during.end + RECOVERY);
+/// that meets an outage, or the slow start after it, can be later by one interval and one probe. A flawed email looks
+/// like an outage until it is singled out.
+fn wait_for_probe(history: &History, way: &Way) -> Option<Duration> {
+    let accepted = way.calls.last()?;
+    let meets_outage =
+        outages(history).any(|during| during.start <= accepted.start && way.email.at <= during.end + 5 * MINUTE);
     let flawed = history.emails.iter().filter(|email| email.flaw.is_some()).count() as u32;
-    RECOVERY * (u32::from(meets_outage) + flawed)
+    Some((RECOVERY + (accepted.end - accepted.start)) * (u32::from(meets_outage) + flawed))
 }

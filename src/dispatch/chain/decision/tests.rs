@@ -27,9 +27,9 @@ const EXAMPLES: &[(&[&str], &str, &str)] = &[
     // Earlier rounds count for more than the rank.
     (&["works", "failing first"],           "",          "try b"),
     (&["last", "failing"],                  "",          "try b"),
-    // With `when_busy = "next"`, the email queues only when every provider is busy.
+    // With `when_busy = "next"`, the email takes the next provider, or else the first that becomes free.
     (&["overflows", "works"],               "",          "try a, queue 0 s"),
-    (&["overflows busy", "works"],          "",          "try b"),
+    (&["overflows busy", "works"],          "",          "try b or a"),
     (&["overflows busy", "overflows busy"], "",          "try a or b"),
     (&["overflows slotless", "works"],      "",          "skip a: full"),
     (&["overflows first", "works"],         "",          "try a"),
