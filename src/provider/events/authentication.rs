@@ -21,6 +21,15 @@ const RETRY_TOLERANCE_SECONDS: u64 = 48 * 3600;
 
 pub(crate) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
 
+/// The limit for each field of a body that is parsed before its signature is verified. The longest real ones, a
+/// subscription URL and a signature of SNS, have a few hundred bytes.
+const MAX_UNVERIFIED_BYTES: usize = 2048;
+
+/// Returns a field that anybody may have written, unless it is too long to be given to a parser.
+pub(crate) fn bounded(field: &str) -> Option<&str> {
+    (field.len() <= MAX_UNVERIFIED_BYTES).then_some(field)
+}
+
 /// Checks the timestamp of a signature that retries may reuse.
 pub(crate) fn verify_signature_age(request: &EventRequest<'_>, signed_at: Option<i64>) -> Result<(), EventRefusal> {
     match signed_at {

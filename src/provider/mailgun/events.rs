@@ -20,7 +20,7 @@ use serde_json::{Number, Value, value::RawValue};
 use crate::{
     events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
-        authentication::{WRONG_SIGNATURE, hmac_keys, verify_signature_age},
+        authentication::{WRONG_SIGNATURE, bounded, hmac_keys, verify_signature_age},
         batch::{
             CauseSource, CustomFields, RawEvent, RawEventKind, in_angle_brackets, permanent, temporary, unix_time,
         },
@@ -45,9 +45,9 @@ impl MailgunEvents {
     /// Verifies the signature, and returns a hash of what it covers.
     fn verify(&self, request: &EventRequest<'_>, signature: &Signature<'_>) -> Result<u64, EventRefusal> {
         let timestamp = signature.timestamp.get().trim_matches('"');
-        verify_signature_age(request, timestamp.parse().ok())?;
-        let signed = format!("{timestamp}{}", signature.token);
-        let tag = hex::decode(&signature.signature).map_err(|_| WRONG_SIGNATURE)?;
+        verify_signature_age(request, bounded(timestamp).and_then(|text| text.parse().ok()))?;
+        let signed = format!("{timestamp}{}", bounded(&signature.token).ok_or(WRONG_SIGNATURE)?);
+        let tag = bounded(&signature.signature).and_then(|text| hex::decode(text).ok()).ok_or(WRONG_SIGNATURE)?;
         let is_signed = self.keys.iter().any(|key| hmac::verify(key, signed.as_bytes(), &tag).is_ok());
         if is_signed { Ok(self.hasher.hash_one(signed)) } else { Err(WRONG_SIGNATURE) }
     }

@@ -28,7 +28,7 @@ use webpki::EndEntityCert;
 use crate::events::{
     EventRefusal::{self, Unauthenticated, Unavailable},
     EventRequest,
-    authentication::{WRONG_SIGNATURE, verify_signature_age},
+    authentication::{WRONG_SIGNATURE, bounded, verify_signature_age},
     batch::parse_rfc3339,
 };
 
@@ -87,7 +87,8 @@ impl SnsEndpoint {
         let unsigned = Unauthenticated("body: expected a signed SNS message, without raw message delivery");
         let message: SnsMessage = serde_json::from_slice(request.body).map_err(|_| unsigned)?;
         let origin = self.topics.get(&message.topic_arn).ok_or(Unauthenticated("TopicArn: not in events.topics"))?;
-        verify_signature_age(request, parse_rfc3339(&message.timestamp).map(OffsetDateTime::unix_timestamp))?;
+        let signed_at = bounded(&message.timestamp).and_then(parse_rfc3339);
+        verify_signature_age(request, signed_at.map(OffsetDateTime::unix_timestamp))?;
         let url = parse_url_at_origin(origin, &message.signing_cert_url).filter(is_certificate_url);
         let url = url.ok_or(Unauthenticated("SigningCertURL: not a certificate of SNS in the topic's region"))?;
         message.verify(&self.certificate(url).await?).ok_or(WRONG_SIGNATURE)?;
@@ -139,8 +140,10 @@ impl SnsEndpoint {
     }
 }
 
+/// The length and the beginning are checked first, so that the parser never sees a stranger's scheme or host.
 fn parse_url_at_origin(origin: &Origin, text: &str) -> Option<Url> {
-    Url::parse(text).ok().filter(|url| url.origin() == *origin && url.username().is_empty() && url.password().is_none())
+    let after_origin = bounded(text)?.strip_prefix(&origin.ascii_serialization())?;
+    if after_origin.starts_with(['/', '?']) { Url::parse(text).ok() } else { None }
 }
 
 /// Whether the URL is that of a signing certificate. Other SNS URLs are API calls, whose responses may echo text that
@@ -158,7 +161,7 @@ impl SnsMessage {
             "2" => &signature::RSA_PKCS1_2048_8192_SHA256,
             _ => return None,
         });
-        let signature = STANDARD.decode(&self.signature).ok()?;
+        let signature = STANDARD.decode(bounded(&self.signature)?).ok()?;
         let certificate = EndEntityCert::try_from(certificate).ok()?;
         certificate.verify_signature(&algorithm, self.signed_text().as_bytes(), &signature).ok()
     }

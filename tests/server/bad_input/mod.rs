@@ -4,6 +4,7 @@
 //! The validation rules themselves are tested beside the code.
 
 pub(super) mod attachments;
+mod before_login;
 mod by_machine;
 mod compressed;
 mod many_parts;

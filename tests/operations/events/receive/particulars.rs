@@ -387,6 +387,10 @@ async fn other_topics_and_urls_outside_sns_are_refused() {
         ("SigningCertURL", other.base() + CERTIFICATE_PATH),
         ("SigningCertURL", account.sns.base() + CERTIFICATE_PATH + "?Action=Publish"),
         ("SigningCertURL", account.sns.base() + "/other.pem"),
+        ("SigningCertURL", "blob:".repeat(12_000)),
+        ("SigningCertURL", format!("blob:{}{CERTIFICATE_PATH}", account.sns.base())),
+        ("SigningCertURL", format!("{}@{}{CERTIFICATE_PATH}", account.sns.base(), &other.base()["http://".len()..])),
+        ("SigningCertURL", format!("{}/SimpleNotificationService-{}.pem", account.sns.base(), "1".repeat(3_000))),
         ("SubscribeURL", other.base()),
     ] {
         let fields = json!({"Type": "SubscriptionConfirmation", "Token": "t", field: value});
