@@ -277,8 +277,10 @@ impl CallMetadata {
         }
         if let Some(key) = &profile.api_key {
             let bearer = format!("Bearer {}", key.expose_secret());
-            let mut value: MetadataValue<Ascii> =
-                bearer.parse().map_err(|_| CommandError::usage("the API key contains invalid characters"))?;
+            let mut value: MetadataValue<Ascii> = bearer
+                .as_bytes()
+                .try_into()
+                .map_err(|_| CommandError::usage("the API key contains invalid characters"))?;
             value.set_sensitive(true);
             entries.push(("authorization", value));
         }

@@ -56,7 +56,7 @@ fn sensitive_value(setting: &'static str, secret: &SecretString, text: &str) -> 
     if secret.expose_secret().is_empty() {
         return Err(SettingsError::new(setting, "is empty"));
     }
-    let mut value = HeaderValue::from_str(text)
+    let mut value = HeaderValue::from_bytes(text.as_bytes())
         .map_err(|_| SettingsError::new(setting, "contains characters that are invalid in a header"))?;
     value.set_sensitive(true);
     Ok(value)

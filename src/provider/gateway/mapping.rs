@@ -146,7 +146,7 @@ impl Mapping {
                 other => other.to_string(),
             };
             let invalid = |_| mistake("gives a header with a line break or another control character");
-            let mut value = HeaderValue::try_from(&text).map_err(invalid)?;
+            let mut value = HeaderValue::from_bytes(text.as_bytes()).map_err(invalid)?;
             let has_token = self.token.as_ref().is_some_and(|token| text.contains(token.expose_secret()));
             value.set_sensitive(has_token || name == AUTHORIZATION);
             headers.insert(name, value);

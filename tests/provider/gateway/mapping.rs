@@ -249,3 +249,9 @@ async fn a_check_posts_no_email() {
         assert!(result != Passed || *detail == format!("{status} {body}"), "{detail}");
     }
 }
+
+#[tokio::test]
+async fn a_header_may_have_characters_beyond_ascii() {
+    let (outcome, _peer) = send_with("{body: ., headers: {\"X-Campaign\": \"März\"}}", to_ada()).await;
+    assert_eq!(outcome.verdicts[0].1.class, OutcomeClass::Accepted);
+}

@@ -26,3 +26,9 @@ fn invalid_settings_are_refused_without_showing_secrets() {
         assert_eq!(error.to_string(), expected);
     }
 }
+
+#[test]
+fn a_token_may_have_characters_beyond_ascii() {
+    let settings = settings("http://localhost/", |s| s.token = Some("geheimnisträger".to_owned().into()));
+    assert!(gateway::provider(ProviderName::new("gateway"), &settings).is_ok());
+}
