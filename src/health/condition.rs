@@ -332,9 +332,9 @@ impl Evidence {
         (!self.predates_account_change(at)).then_some(at)
     }
 
-    /// A relay that refuses every email passes its checks, so no check ends this. Strangers can cause it with wrong
-    /// addresses, so it is no failure.
-    fn refuses_all(&self) -> bool {
+    /// Whether a backup takes over all of its emails. A relay that refuses every email passes its checks, so no check
+    /// ends this. Strangers can cause it with wrong addresses, so it is no failure.
+    pub fn refuses_all(&self) -> bool {
         self.refused_all_at.is_some_and(|at| !self.accepted_since(at) && !self.is_cleared_or_outdated(at))
     }
 

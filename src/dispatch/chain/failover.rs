@@ -131,6 +131,7 @@ impl FailoverRound {
         }
         self.judge_refusals();
         self.judge_invalid();
+        self.confirm_throttles();
         self.count_takeovers();
         telemetry::end_round(&self.round);
         self.round
@@ -198,7 +199,7 @@ impl FailoverRound {
             is_urgent: self.offer.is_urgent(provider.now()),
             recipients: if is_counted { 0 } else { self.offered.len().max(1) as u64 },
             leaves_reserve: self.leaves_reserve(provider),
-            earlier_attempts: self.attempts_at(provider).count(),
+            was_tried: self.attempts_at(provider).next().is_some(),
             ..CallContext::for_message(&self.offer.message)
         }
     }
@@ -370,8 +371,9 @@ impl FailoverRound {
             _ => Turn::Over,
         };
         progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.is_provider_failure());
-        // The pace deals with a brief throttle, so it does not matter whose words it has.
-        if is_throttled {
+        // The email is asked again after a brief throttle, so only the throttle that ends its turn is judged.
+        if is_throttled && attempt.outcome.is_unconfirmed_refusal() {
+            provider.health.suspect(&self.offer.message);
             attempt.outcome.verdicts.iter_mut().for_each(|(_, verdict)| verdict.is_unconfirmed = false);
         }
 

@@ -47,6 +47,8 @@ pub struct ProviderSummary {
     pub(crate) failed_email: Option<(FailureKind, OffsetDateTime)>,
     /// Whether that failure is a slow call, and the first since an accepted email. The email itself may be the cause.
     pub(crate) has_one_slow_call: bool,
+    /// Whether it has refused or deferred all of its recent emails, and a backup has sent them.
+    pub(crate) refuses_all: bool,
     /// When its last delivery event arrived.
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether a failure to deliver would be noticed.
@@ -174,6 +176,7 @@ impl ProviderSummary {
             has_one_slow_call: record.evidence.failed_email.as_ref().is_some_and(|(_, failure)| {
                 failure.cause == Some(HealthCause::SLOW) && record.evidence.failing_since == Some(failure.at)
             }),
+            refuses_all: record.evidence.refuses_all(),
             last_event_at: record.last_event_at,
             watch: DeliveryWatch::default(),
             daily_usage: record.daily_usage,

@@ -160,7 +160,7 @@ async fn a_reload_releases_an_email_that_was_too_large_for_the_limit_of_the_back
 }
 
 #[tokio::test]
-async fn a_recipient_that_is_always_throttled_gets_few_attempts_and_holds_up_no_other() {
+async fn a_recipient_that_is_always_throttled_gets_few_attempts_before_its_backoff() {
     let only = relay_that_answers("450 4.7.1 Recipient address rejected: rate limit exceeded").await;
     let app = service(&[only.address]).await;
     let throttled = app.send(email_to("ada@slow.example")).await;

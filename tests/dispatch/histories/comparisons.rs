@@ -42,7 +42,7 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
     report
 }
 
-/// Compares the history with one that has further emails to dead domains or to the own domain.
+/// Compares the history with one that has further emails to dead, throttling or own domains.
 pub fn add_emails(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
     if has_demotion(history) || shares_daily_limit(history) || shares_rate(history) {

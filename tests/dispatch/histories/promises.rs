@@ -171,7 +171,9 @@ impl Case<'_> {
     /// Whether a relay has deferred its recipient, and no backup would take it. It then rightly waits for its backoff.
     fn is_deferred_by_all(&self) -> bool {
         let has_no_way_out = match self.email.domain {
-            Domain::Dead => self.history.providers.iter().all(|account| account.kind == Kind::Relay),
+            Domain::Dead | Domain::Throttling => {
+                self.history.providers.iter().all(|account| account.kind == Kind::Relay)
+            }
             Domain::Customer | Domain::Own => self.history.providers.len() == 1,
         };
         has_no_way_out

@@ -77,10 +77,13 @@ impl Adapter {
 
     fn answer(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {
         let (answer, fault) = self.answer_by_fault(request, email, state);
-        let is_dead = self.account.kind == Kind::Relay && self.emails[email].domain == Domain::Dead;
         // A relay looks at the recipient before it reads the email.
         let reads_email = matches!(answer.0, Class::Accepted | Class::OutcomeUnknown | Class::Throttled);
-        if is_dead && reads_email { (DEFERRED, None) } else { (answer, fault) }
+        match (self.account.kind, self.emails[email].domain) {
+            (Kind::Relay, Domain::Dead) if reads_email => (DEFERRED, None),
+            (Kind::Relay, Domain::Throttling) if reads_email => (THROTTLED, None),
+            _ => (answer, fault),
+        }
     }
 
     fn answer_by_fault(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {

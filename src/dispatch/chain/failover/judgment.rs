@@ -35,6 +35,17 @@ impl FailoverRound {
         !refusals.is_empty()
     }
 
+    /// A throttle was about our rate if its recipient has been accepted since (see `throttle.rs`).
+    pub(super) fn confirm_throttles(&self) {
+        let is_accepted = |recipient| self.round.last_class(recipient) == Some(OutcomeClass::Accepted);
+        let is_throttle = |verdict: &Verdict| verdict.class == OutcomeClass::Throttled;
+        for Progress { provider, .. } in &self.providers {
+            if self.attempts_at(provider).any(|attempt| attempt.outcome.recipients_with(is_throttle).any(is_accepted)) {
+                provider.health.throttle().confirm();
+            }
+        }
+    }
+
     /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`takeovers.rs`).
     pub(super) fn count_takeovers(&self) {
         if !self.offer.is_untried || self.providers.len() == 1 {

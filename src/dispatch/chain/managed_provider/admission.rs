@@ -201,7 +201,7 @@ impl Admission {
         let slot = open_call.wait(UnavailableReason::ConcurrencyLimit, self.acquire_slot(call));
         let concurrency = self.wait_for(slot, UnavailableReason::ConcurrencyLimit, call, deadline).await?;
         drop(waiting);
-        let turn = open_call.wait(UnavailableReason::Throttled, self.health.throttle().acquire());
+        let turn = open_call.wait(UnavailableReason::Throttled, self.health.throttle().acquire(call));
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
         let turn = open_call.wait(UnavailableReason::RateLimit, self.rate.acquire());
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;

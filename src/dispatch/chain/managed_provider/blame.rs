@@ -216,6 +216,13 @@ impl Blame {
         Judgment { outcome, is_message_specific }
     }
 
+    /// Lets the next accepted email single out this message.
+    pub(super) fn suspect(&mut self, message: MessageId, now: Instant) {
+        if !self.singled_out.contains(&message) {
+            self.add_undecided(FailedMessage { id: message, at: now, is_unclear: true });
+        }
+    }
+
     /// Returns whether this is the message's first failure since the provider accepted one.
     fn add_undecided(&mut self, failed: FailedMessage) -> bool {
         let count_before = self.undecided.len();

@@ -62,8 +62,8 @@ pub(in crate::chain) struct CallContext<'a> {
     pub(in crate::chain) has_alternative: bool,
     /// Whether another provider of the chain could send the message, at present or later.
     pub(in crate::chain) has_backup: bool,
-    /// How many attempts the message's round has made at this provider.
-    pub(in crate::chain) earlier_attempts: usize,
+    /// Whether the message's round has already made an attempt at this provider.
+    pub(in crate::chain) was_tried: bool,
 }
 
 impl<'a> CallContext<'a> {
@@ -80,7 +80,7 @@ impl<'a> CallContext<'a> {
         content_bytes: 0,
         has_alternative: false,
         has_backup: false,
-        earlier_attempts: 0,
+        was_tried: false,
     };
 
     /// The context of the first call for this message.
@@ -339,7 +339,6 @@ impl HealthTracker {
             started_at: now,
             upload_time: Duration::ZERO,
             has_backup: call.has_backup,
-            earlier_attempts: call.earlier_attempts,
             breaker: Some(breaker),
             cooldowns: Some(cooldowns),
         })

@@ -6,7 +6,8 @@
 //! own.
 //!
 //! A relay may throttle at any stage of a session. After RCPT, its words may be those of one recipient's server, which
-//! no pace satisfies. So only the first few such replies to one email slow the other emails down.
+//! no pace satisfies. So such a search is *tentative*, and holds back only the throttled emails, until one of them is
+//! accepted after all.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use postrider_config::{self as config, WhenBusy};
 use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
 use tokio::time::{Instant, sleep_until};
 
-use super::cooldown::usable_retry_after;
+use super::{cooldown::usable_retry_after, health_tracker::CallContext};
 
 /// The longest Retry-After of a brief throttle, and the longest interval.
 const MAX_DELAY: Duration = Duration::from_secs(2);
@@ -32,9 +33,6 @@ const INTERVAL_FACTOR: f64 = 0.8;
 const FIRST_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 const SEARCH_SUCCESS_FACTOR: f64 = 0.95;
 const SEARCH_THROTTLE_FACTOR: f64 = 1.4;
-
-/// An unconfirmed throttle changes the pace only in this many attempts of a round.
-const MAX_UNCONFIRMED_ATTEMPTS: usize = 3;
 
 /// The pause before a search begins.
 const SEARCH_DELAY: Duration = Duration::from_millis(500);
@@ -67,6 +65,7 @@ struct Pace {
     /// The longest interval after the current series of throttles. A provider that counts by whole seconds throttles
     /// until the next one, however slow the calls are, so a series says little about its rate.
     resume_interval: Option<Duration>,
+    is_tentative: bool,
 }
 
 impl Throttle {
@@ -77,6 +76,7 @@ impl Throttle {
             throttled_since: None,
             stretched_at: None,
             resume_interval: None,
+            is_tentative: false,
         };
         Self {
             waits_for_retry_after: settings.when_busy == WhenBusy::Wait,
@@ -97,20 +97,25 @@ impl Throttle {
 
     /// Whether the provider's rate is being searched for.
     pub(super) fn is_searching(&self) -> bool {
-        self.current_pace().stretched_at.is_some()
+        let pace = self.current_pace();
+        pace.stretched_at.is_some() && !pace.is_tentative
     }
 
-    /// Records how a call ended. Returns whether it was a brief throttle. `earlier_attempts` are those that the same
-    /// round has made at this provider.
-    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant, earlier_attempts: usize) -> bool {
+    /// A throttled email was accepted after all, by this provider or another. The pace then applies to all calls.
+    pub(in crate::chain) fn confirm(&self) {
+        self.pace.lock().is_tentative = false;
+    }
+
+    /// Records how a call ended. Returns whether it was a brief throttle.
+    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant) -> bool {
         let (is_brief, now) = (self.is_brief(outcome), Instant::now());
         let mut pace = self.current_pace();
         match outcome.signal {
             ProviderSignal::Cooldown { retry_after } if is_brief => {
                 pace.throttled_since.get_or_insert(now);
+                pace.is_tentative = outcome.is_unconfirmed_refusal() && (pace.is_tentative || pace.interval.is_none());
                 match usable_retry_after(retry_after) {
                     Some(delay) => pace.restart(now + delay, FIRST_INTERVAL),
-                    None if outcome.is_unconfirmed_refusal() && earlier_attempts >= MAX_UNCONFIRMED_ATTEMPTS => {}
                     None => pace.stretch(started_at, now),
                 }
             }
@@ -131,7 +136,8 @@ impl Throttle {
 
     /// How many calls may start in this time; `None` if they are not paced.
     pub(super) fn calls_within(&self, time: Duration) -> Option<usize> {
-        let interval = self.current_pace().interval?;
+        let pace = self.current_pace();
+        let interval = pace.interval.filter(|_| !pace.is_tentative)?;
         Some(time.div_duration_f64(interval).ceil() as usize)
     }
 
@@ -144,8 +150,9 @@ impl Throttle {
     }
 
     /// Waits until one call may start.
-    pub(super) async fn acquire(&self) {
-        if self.try_start().is_ok() {
+    pub(super) async fn acquire(&self, call: CallContext<'_>) {
+        let is_exempt = !call.was_tried && self.current_pace().is_tentative;
+        if is_exempt || self.try_start().is_ok() {
             return;
         }
         let _first = self.head_of_line.lock().await;
@@ -199,5 +206,6 @@ impl Pace {
 
     fn end_search(&mut self) {
         (self.interval, self.stretched_at, self.resume_interval) = (None, None, None);
+        self.is_tentative = false;
     }
 }

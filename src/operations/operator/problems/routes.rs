@@ -61,6 +61,7 @@ impl Handling {
             }
             (_, ProviderLabel::PartlyAvailable) => Self::Part("refuses a sender address"),
             (_, ProviderLabel::PartlyDemoted) => Self::Part("may not deliver for some domains"),
+            _ if view.provider.refuses_all => Self::Part("refuses or defers its emails"),
             _ if stops_bulk => Self::Part("gets no more BULK emails today"),
             _ => Self::All,
         }

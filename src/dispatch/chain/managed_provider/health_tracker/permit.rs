@@ -30,7 +30,6 @@ pub(in crate::chain::managed_provider) struct HealthPermit {
     /// The part of the call that was spent on its upload.
     pub(in crate::chain::managed_provider) upload_time: Duration,
     pub(super) has_backup: bool,
-    pub(super) earlier_attempts: usize,
     pub(super) breaker: Option<BreakerCall>,
     pub(super) cooldowns: Option<CooldownCall>,
 }
@@ -88,7 +87,7 @@ impl HealthPermit {
     /// Reports what the outcome says about the provider.
     pub(in crate::chain::managed_provider) fn finish(mut self, outcome: &Outcome) {
         let TrackerInner { settings, context, throttle, .. } = &*self.health.shared;
-        let is_brief_throttle = throttle.record(outcome, self.started_at, self.earlier_attempts);
+        let is_brief_throttle = throttle.record(outcome, self.started_at);
         // An unconfirmed refusal is reported at the end of the round, by `judge_refusal`.
         let report = if is_brief_throttle || outcome.is_unconfirmed_refusal() {
             CallReport::Nothing
@@ -152,6 +151,13 @@ impl HealthTracker {
         judgment
     }
 
+    /// Notes an unconfirmed throttle that is not judged, because the email is asked again. An email that the provider
+    /// accepts meanwhile then singles this one out.
+    pub(in crate::chain) fn suspect(&self, message: &Message) {
+        let domain = Sender::whole_domain(self.sender_of(&message.email).domain);
+        self.shared.state.lock().blame_for(domain).suspect(message.id, Instant::now());
+    }
+
     /// Decides whether an attempt that was refused as invalid shows that the provider is failing. If so, returns the
     /// attempt with that signal.
     ///
@@ -191,7 +197,6 @@ impl HealthTracker {
             started_at: Instant::now(),
             upload_time: Duration::ZERO,
             has_backup: false,
-            earlier_attempts: 0,
             breaker: None,
             cooldowns: Some(call),
         };
