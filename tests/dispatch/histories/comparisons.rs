@@ -18,6 +18,9 @@ use super::{
 /// How often the dispatcher looks at waiting emails.
 const POLL: Duration = SECOND;
 
+/// The search for a provider's rate takes another course in each run, and can lag by this much.
+const RATE_SEARCH: Duration = Duration::from_secs(3);
+
 /// Compares the first provider alone with the same provider before a generated backup.
 pub fn add_backup(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
@@ -33,8 +36,8 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
     if shares_rate(&alone) {
         before.sort_by_key(Way::left_at);
         after.sort_by_key(Way::left_at);
-        let longest_attempt = after.iter().map(|way| way.attempt_at_backup).max().unwrap_or_default();
-        after.iter_mut().for_each(|way| way.attempt_at_backup = longest_attempt);
+        let longest = after.iter().map(|way| way.allowance).max().unwrap_or_default();
+        after.iter_mut().for_each(|way| way.allowance = longest + RATE_SEARCH);
     }
     for (before, after) in before.iter().zip(&after) {
         report.add("a backup makes no email later", &after.subject(), is_no_later(&alone, before, after));
@@ -42,7 +45,7 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
     report
 }
 
-/// Compares the history with one that has further emails to dead, throttling or own domains.
+/// Compares the history with one that has further emails to dead domains or to the own domain.
 pub fn add_emails(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
     if has_demotion(history) || shares_daily_limit(history) || shares_rate(history) {
@@ -68,8 +71,8 @@ struct Way {
     index: usize,
     email: Email,
     calls: Vec<Call>,
-    /// Its longest attempt at a backup, by which it may be later.
-    attempt_at_backup: Duration,
+    /// The time by which it may be later: that of its attempts at backups. A round makes one at each, or a few quick ones.
+    allowance: Duration,
 }
 
 fn ways(title: &str, history: &History) -> Vec<Way> {
@@ -77,12 +80,12 @@ fn ways(title: &str, history: &History) -> Vec<Way> {
     print_if_alone(title, history, &run);
     let emails = history.emails.iter().enumerate();
     let mut ways: Vec<Way> = emails
-        .map(|(index, email)| Way { index, email: *email, calls: Vec::new(), attempt_at_backup: Duration::ZERO })
+        .map(|(index, email)| Way { index, email: *email, calls: Vec::new(), allowance: Duration::ZERO })
         .collect();
     for call in run.calls {
         let way = &mut ways[call.email];
         if call.provider > 0 {
-            way.attempt_at_backup = way.attempt_at_backup.max(call.end - call.start);
+            way.allowance += call.end - call.start;
         }
         way.calls.push(call);
     }
@@ -113,7 +116,7 @@ impl Way {
 
 fn is_no_later(history: &History, before: &Way, after: &Way) -> Finding {
     let left_at = before.left_at()?;
-    let deadline = left_at + POLL + after.attempt_at_backup + wait_for_probe(history, before)?;
+    let deadline = left_at + POLL + after.allowance + wait_for_probe(history, before)?;
     let expires_before = after.email.valid_for.is_some_and(|time| after.email.at + time <= deadline);
     let misses_gap = outages(history).any(|during| (left_at..deadline).contains(&during.start));
     if expires_before || misses_gap || after.has_lost_reply() || after.has_awaited_greeting() {

@@ -110,7 +110,7 @@ pub enum Domain {
     Own,
     /// It does not exist. A relay defers it, and an API accepts it.
     Dead,
-    /// A relay always passes its throttling on. Only [other emails](Email::generate_others) go there.
+    /// A relay always passes its throttling on. This is not generated.
     Throttling,
 }
 
@@ -204,14 +204,14 @@ impl Account {
 }
 
 impl Email {
-    /// Further emails among those of a history, that a relay treats in their own way: a burst, or one beside each.
+    /// Further emails among those of a history, to dead domains or to the own domain: a burst, or one beside each.
     pub fn generate_others(history: &History, seed: u64) -> Vec<Self> {
         let mut generator = Generator(Random::seed_from_u64(!seed));
         let mut times: Vec<Duration> = history.emails.iter().take(40).map(|email| email.at).collect();
         if generator.0.random_bool(0.5) {
             times = vec![generator.pick(&times); generator.pick(&[3, 6, 25])];
         }
-        let domain = generator.pick(&[Domain::Dead, Domain::Dead, Domain::Own, Domain::Own, Domain::Throttling]);
+        let domain = generator.pick(&[Domain::Dead, Domain::Own]);
         let earlier = generator.time(Duration::ZERO..20 * SECOND);
         times.into_iter().map(|at| Self { domain, ..Self::ordinary(at - earlier) }).collect()
     }

@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, env, ops::Range, time::Duration};
 
 use postrider_email::delivery::Status;
 
-use self::history::{Account, DAY, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
+use self::history::{Account, DAY, Domain, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
 
 /// The fewest assertions that each promise must reach in 100 histories: about half of what it does reach.
 const MIN_ASSERTIONS: &[(&str, usize)] = &[
@@ -155,6 +155,33 @@ fn a_provider_that_throttles_without_a_retry_after_carries_most_of_its_rate() {
         let only = Account::healthy(Kind::Api).with(Fault::Throttles { per_second: 50, limiter }, Duration::ZERO..DAY);
         assert_promises(&History { providers: vec![only], emails: vec![Email::ordinary(MINUTE); 600] });
     }
+}
+
+#[test]
+fn recipients_that_are_always_throttled_slow_no_other_email() {
+    let mut emails: Vec<Email> = (0..120).map(|n| Email::ordinary(MINUTE + SECOND / 20 * n)).collect();
+    for email in emails.iter_mut().step_by(6) {
+        *email = Email { domain: Domain::Throttling, valid_for: Some(20 * MINUTE), ..*email };
+    }
+    emails.extend((1..=40).map(|n| Email::sign_in_code(MINUTE + 7 * SECOND * n)));
+    let history = History { providers: vec![Account::healthy(Kind::Relay)], emails };
+    for (email, fate) in history.emails.iter().zip(world::run(&history, 0).fates) {
+        let (status, at) = fate.end.unwrap();
+        // One interval of the pace may still be running when the search for a rate ends.
+        let is_in_time = status == Status::SuccessSent && at < email.at + 2 * SECOND;
+        assert!(is_in_time || email.domain == Domain::Throttling, "{email:?}: {status:?} at {at:?}");
+    }
+}
+
+#[test]
+fn a_slow_backup_does_not_keep_emails_from_a_provider_that_throttles() {
+    let throttled = |per_second| {
+        let fault = Fault::Throttles { per_second, limiter: Limiter::TokenBucket };
+        Account::healthy(Kind::Api).with(fault, Duration::ZERO..DAY)
+    };
+    let history = History { providers: vec![throttled(14), throttled(1)], emails: vec![Email::ordinary(MINUTE); 200] };
+    let last = world::run(&history, 0).fates.into_iter().map(|fate| fate.end.unwrap().1).max().unwrap();
+    assert!(last < MINUTE + 17 * SECOND, "{last:?}");
 }
 
 #[test]

@@ -101,9 +101,14 @@ impl Throttle {
         pace.stretched_at.is_some() && !pace.is_tentative
     }
 
-    /// A throttled email was accepted after all, by this provider or another. The pace then applies to all calls.
+    /// A throttled email was accepted after all, by this provider or another. A tentative search then begins afresh for
+    /// all calls, since the calls that it did not pace have stretched it.
     pub(in crate::chain) fn confirm(&self) {
-        self.pace.lock().is_tentative = false;
+        let mut pace = self.pace.lock();
+        if std::mem::take(&mut pace.is_tentative) {
+            pace.next_call_at = Instant::now();
+            pace.begin_search(Instant::now());
+        }
     }
 
     /// Records how a call ended. Returns whether it was a brief throttle.
@@ -196,11 +201,14 @@ impl Pace {
                 self.resume_interval.get_or_insert(2 * interval);
                 self.interval = Some(interval.mul_f64(SEARCH_THROTTLE_FACTOR).min(MAX_DELAY));
             }
-            None => {
-                self.restart(now + SEARCH_DELAY, FIRST_SEARCH_INTERVAL);
-                self.resume_interval = Some(FIRST_SEARCH_INTERVAL);
-            }
+            None => self.begin_search(now),
         }
+        self.stretched_at = Some(now);
+    }
+
+    fn begin_search(&mut self, now: Instant) {
+        self.restart(now + SEARCH_DELAY, FIRST_SEARCH_INTERVAL);
+        self.resume_interval = Some(FIRST_SEARCH_INTERVAL);
         self.stretched_at = Some(now);
     }
 
