@@ -422,6 +422,19 @@ pub(super) fn is_worth_another_try(
         && (has_recovered || situation.may_be_stray(other))
 }
 
+/// A provider that the round has skipped, and that would take the email by this time. The email leaves any queue for
+/// it: a backup at its rate limit would otherwise keep its queue for minutes after the first provider has recovered.
+pub(super) fn skipped_and_working<'a>(candidates: &'a [Candidate], situation: &Situation<'_>) -> Option<&'a Candidate> {
+    let mut skipped = candidates
+        .iter()
+        .enumerate()
+        .filter(|(_, candidate)| candidate.turn == Turn::Over && situation.attempts_at(candidate).next().is_none());
+    let is_working = |&(index, candidate): &(usize, &Candidate)| {
+        candidate.availability.rank == Rank::Working && answer(candidates, index, situation) == Answer::Yes
+    };
+    skipped.find(is_working).map(|(_, candidate)| candidate)
+}
+
 /// What an email waits for when its round is over.
 ///
 /// It is blocked if all providers that can send it are unavailable, or a demotion keeps it from them. That includes a

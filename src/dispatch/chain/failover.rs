@@ -39,7 +39,7 @@ const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
 /// How many attempts a round makes at a provider that throttles briefly.
 const MAX_ATTEMPTS_WHILE_THROTTLED: usize = 10;
 
-/// How often an email that waits at its last provider looks at the others.
+/// How often an email that queues, or waits at its last provider, looks at the others.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Service<Offer> for Chain {
@@ -266,7 +266,15 @@ impl FailoverRound {
                 CallContext { has_alternative: queue.has_alternative, has_backup, ..self.call_context(provider) };
             admissions.push(async move { (provider.admission.admit(call, queue.until).await, index, patience, place) });
         }
-        let first = admissions.next().await;
+        let first = tokio::select! {
+            biased;
+            first = admissions.next() => first,
+            position = self.await_skipped_provider() => {
+                drop(admissions);
+                self.providers[position].turn = Turn::Open;
+                return;
+            }
+        };
         drop(admissions);
 
         match first {
@@ -283,6 +291,16 @@ impl FailoverRound {
                 }
             }
             None => {}
+        }
+    }
+
+    /// Waits until a provider that the round has skipped works again, and returns its position.
+    async fn await_skipped_provider(&self) -> usize {
+        loop {
+            sleep(RECHECK_INTERVAL).await;
+            if let Some(candidate) = decision::skipped_and_working(&self.candidates(), &self.situation()) {
+                return candidate.position;
+            }
         }
     }
 

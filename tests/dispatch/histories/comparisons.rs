@@ -18,9 +18,6 @@ use super::{
 /// How often the dispatcher looks at waiting emails.
 const POLL: Duration = SECOND;
 
-/// The search for a provider's rate takes another course in each run, and can lag by this much.
-const RATE_SEARCH: Duration = Duration::from_secs(3);
-
 /// Compares the first provider alone with the same provider before a generated backup.
 pub fn add_backup(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
@@ -37,7 +34,7 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
         before.sort_by_key(Way::left_at);
         after.sort_by_key(Way::left_at);
         let longest = after.iter().map(|way| way.allowance).max().unwrap_or_default();
-        after.iter_mut().for_each(|way| way.allowance = longest + RATE_SEARCH);
+        after.iter_mut().for_each(|way| way.allowance = longest);
     }
     for (before, after) in before.iter().zip(&after) {
         report.add("a backup makes no email later", &after.subject(), is_no_later(&alone, before, after));
@@ -116,7 +113,7 @@ impl Way {
 
 fn is_no_later(history: &History, before: &Way, after: &Way) -> Finding {
     let left_at = before.left_at()?;
-    let deadline = left_at + POLL + after.allowance + wait_for_probe(history, before)?;
+    let deadline = left_at + POLL + after.allowance + wait_for_probe(history, before)? + wait_for_search(history);
     let expires_before = after.email.valid_for.is_some_and(|time| after.email.at + time <= deadline);
     let misses_gap = outages(history).any(|during| (left_at..deadline).contains(&during.start));
     if expires_before || misses_gap || after.has_lost_reply() || after.has_awaited_greeting() {
@@ -153,6 +150,12 @@ fn outages(history: &History) -> impl Iterator<Item = Range<Duration>> {
     incidents.filter(|((fault, _), _)| fault.is_outage()).map(|(_, during)| during)
 }
 
+/// The search for a provider's rate takes another course in each run, and can lag by a few seconds.
+fn wait_for_search(history: &History) -> Duration {
+    let searches = faults(history).any(|fault| matches!(fault, Fault::Throttles { .. } | Fault::StrayThrottle));
+    if searches { 3 * SECOND } else { Duration::ZERO }
+}
+
 /// A provider that has failed is probed at intervals, and these begin at different times in the two runs. So an email
 /// that meets an outage, or the slow start after it, can be later by one interval and one probe. A flawed email looks
 /// like an outage until it is singled out.
@@ -161,5 +164,7 @@ fn wait_for_probe(history: &History, way: &Way) -> Option<Duration> {
     let meets_outage =
         outages(history).any(|during| during.start <= accepted.start && way.email.at <= during.end + 5 * MINUTE);
     let flawed = history.emails.iter().filter(|email| email.flaw.is_some()).count() as u32;
-    Some((RECOVERY + (accepted.end - accepted.start)) * (u32::from(meets_outage) + flawed))
+    let names_interval = faults(history).any(|fault| fault == Fault::AsksToWait);
+    let interval = if names_interval { MINUTE + RECOVERY } else { RECOVERY };
+    Some((interval + (accepted.end - accepted.start)) * (u32::from(meets_outage) + flawed))
 }

@@ -185,6 +185,18 @@ fn a_slow_backup_does_not_keep_emails_from_a_provider_that_throttles() {
 }
 
 #[test]
+fn emails_leave_the_queue_of_a_slow_backup_when_the_first_provider_recovers() {
+    let first = Account::healthy(Kind::Api).with(Fault::Down { fails_checks: true }, Duration::ZERO..2 * MINUTE);
+    let slow = Fault::Throttles { per_second: 1, limiter: Limiter::TokenBucket };
+    let backup = Account::healthy(Kind::Api).with(slow, Duration::ZERO..DAY);
+    let mut emails: Vec<Email> = (1..=10).map(|n| Email::ordinary(10 * SECOND * n)).collect();
+    emails.extend([Email::ordinary(2 * MINUTE - 5 * SECOND); 200]);
+    let run = world::run(&History { providers: vec![first, backup], emails }, 0);
+    let last = run.fates.into_iter().map(|fate| fate.end.unwrap().1).max().unwrap();
+    assert!(last < 3 * MINUTE, "{last:?}");
+}
+
+#[test]
 fn a_relay_that_greets_late_is_waited_for_if_the_backup_is_no_better() {
     for fault in [Fault::Down { fails_checks: false }, Fault::GreetsLate(20 * SECOND)] {
         let relay = |fault| Account::healthy(Kind::Relay).with(fault, Duration::ZERO..DAY);
