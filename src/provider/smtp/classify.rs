@@ -11,7 +11,7 @@ use postrider_email::delivery::{HealthCause, OutcomeClass, OutcomeScope, Provide
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    refusal_reason::{RefusalReason, normalized_text},
+    refusal_reason::{OWN_MAILBOX_FULL, RefusalReason, normalized_text},
     reply::{ADDRESS_SUBJECT, Reply},
 };
 use crate::{
@@ -169,7 +169,7 @@ fn find_reason(stage: Stage, reply: &Reply) -> Option<RefusalReason> {
     let has_recipient_code =
         matches!(reply.enhanced, Some((1, 1..=6 | 10..=89) | (2, 1..=4 | 121..=122) | (7, 124 | 133..=136)));
     let stands = match reason {
-        RefusalReason::Greylisting | RefusalReason::Size | RefusalReason::Rate => true,
+        RefusalReason::Greylisting | RefusalReason::Size | RefusalReason::Rate | OWN_MAILBOX_FULL => true,
         RefusalReason::Content => stage != Stage::Rcpt,
         // Google's relay and Exchange Online report our quota with the codes of a mailbox.
         RefusalReason::Quota => {

@@ -9,6 +9,7 @@ mod rules;
 use postrider_email::delivery::HealthCause;
 use postrider_primitives::phrase::Fit;
 
+pub(super) use self::rules::OWN_MAILBOX_FULL;
 use self::rules::{ACCOUNT_MAY_NOT_SEND, KNOWN_NAMES, PREFIXES, RULES, Rule};
 use super::reply::{Reply, SYSTEM_SUBJECT};
 

@@ -606,6 +606,23 @@ fn a_recipient_may_be_rejected_after_the_content() {
 }
 
 #[test]
+fn a_fault_of_our_own_mailbox_at_microsoft_365_is_about_our_account() {
+    let full = "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException.MapiException";
+    let with_link = "554 5.2.2 Mailbox full. Visit https://aka.ms/mailboxfull for more information.; \
+        STOREDRV.Submission.Exception:QuotaExceededException.MapiExceptionQuotaExceeded; Failed to process message";
+    check(&[
+        (FinalDot, &format!("{full}ShutoffQuotaExceeded"), ACCOUNT_MISCONFIGURED),
+        (FinalDot, &format!("{full}QuotaExceeded"), ACCOUNT_MISCONFIGURED),
+        (FinalDot, with_link, ACCOUNT_MISCONFIGURED),
+        (FinalDot, "430 4.2.0 STOREDRV; mailbox logon failure", ACCOUNT_MISCONFIGURED),
+        // These are about the recipient's mailbox.
+        (FinalDot, "554 5.2.2 mailbox full; STOREDRV.Deliver.Exception:QuotaExceededException", RECIPIENT_REJECTED),
+        (FinalDot, "550 5.1.1 RESOLVER.ADR.RecipNotFound; not found", RECIPIENT_REJECTED),
+        (FinalDot, "554 host mx.b.example said: 430 4.2.0 STOREDRV; mailbox logon failure", DECLINED),
+    ]);
+}
+
+#[test]
 fn the_cause_tells_operators_why_a_provider_does_not_work() {
     let table = [
         ("550 5.7.60 no permission", Some("sender not verified")),

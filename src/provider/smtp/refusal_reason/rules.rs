@@ -32,6 +32,13 @@ pub(super) const RULES: &[Rule] = &[
         codes: &[(1, 90..=90), (7, 232..=233)],
         phrases: &["submissionquota~", "smtp relay limit", "smtp relay sending limit"],
     },
+    // Exchange Online saves each email in the sender's mailbox, and refuses it if that is full or cannot be opened.
+    Rule { reason: OWN_MAILBOX_FULL, codes: &[], phrases: &["storedrv.submission.exception:quotaexceeded~"] },
+    Rule {
+        reason: RefusalReason::Account("no access to our own mailbox"),
+        codes: &[],
+        phrases: &["storedrv; mailbox logon failure"],
+    },
     // Mailu limits our rate with the code of a mailbox, 4.2.1.
     Rule { reason: RefusalReason::Rate, codes: &[], phrases: &["too many emails too fast"] },
     Rule { reason: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
@@ -477,5 +484,6 @@ pub(super) const KNOWN_NAMES: [&str; 5] =
     ["spamhaus.org", "spamcop.net", "barracudacentral.org", "dnsbl.sorbs.net", "storedrv.deliver"];
 
 pub(super) const ACCOUNT_MAY_NOT_SEND: &str = "account may not send";
+pub(in crate::smtp) const OWN_MAILBOX_FULL: RefusalReason = RefusalReason::Account("our own mailbox is full");
 const RELAYING_DENIED: RefusalReason = RefusalReason::Access("relaying denied");
 const HELLO_NAME_REFUSED: RefusalReason = RefusalReason::Access("hello_name refused");
