@@ -1350,7 +1350,8 @@ CREATE TABLE postrider.provider_check (
     is_failure_costly boolean DEFAULT false NOT NULL,
     lacking_domains text[] DEFAULT '{}'::text[] NOT NULL,
     finding_at timestamp with time zone,
-    finding_cause text
+    finding_cause text,
+    senders text[]
 )
 WITH (vacuum_truncate='false');
 

@@ -57,12 +57,17 @@ def invalid_recipients($request): [
   | {address: ., status: "rejected", code: "mj-0013", detail: $detail}
 ];
 
+# Many more would exceed the size limit of a response.
+def senders_in_check: 100;
+
 # An error is in the result of the message, or it is the whole body.
 def response:
   .status as $status | .request as $request | .body | objects | (.Messages[0] // .)
   | if .Status == "success" then {status: "accepted", id: .To[0].MessageID}
     elif $request == null and .Count == 0 then
       {error: {class: "misconfigured", scope: "sender_domain", detail: "the API key has no validated sender"}}
+    elif $request == null and .Count != null then
+      {status: "accepted", senders: (if .Count < senders_in_check then [.Data[]?.Email] else null end)}
     else
       (.Errors // [select(.ErrorMessage)]) | select(length > 0)
       | {
@@ -76,8 +81,8 @@ def response:
     end;
 
 # Users report that Mailjet answers "success" for a sender that is not validated, and sends nothing. So the check asks
-# for a validated one.
-def check: {path: "/v3/REST/sender?Status=Active&Limit=1"};
+# for the validated ones. Mailjet lists a whole domain as *@DOMAIN.
+def check: {path: "/v3/REST/sender?Status=Active&Limit=\(senders_in_check)"};
 
 def event: {
   id: "\(.MessageID) \(.email) \(.event) \(.time)",

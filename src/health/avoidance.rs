@@ -167,6 +167,7 @@ impl Evidence {
         }
         if let Some(domains) = finished.lacking_domains() {
             self.lacking_domains = domains.to_vec();
+            self.senders.clone_from(&finished.check.domains.senders);
         }
     }
 
@@ -181,6 +182,7 @@ impl Evidence {
             (self.check, self.failed_check, self.passed_at) = (local.check, local.failed_check, local.passed_at);
             self.finding = local.finding;
             self.lacking_domains = local.lacking_domains;
+            self.senders = local.senders;
             self.first_passed_at = self.first_passed_at.max(local.first_passed_at);
         }
     }

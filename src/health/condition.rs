@@ -1,7 +1,9 @@
 //! Decides from checks, emails and test emails whether a provider works. `avoidance.rs` says what that means for the
 //! order of a chain.
 
-use postrider_email::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, named_enum};
+use postrider_email::delivery::{
+    HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, ValidatedSenders, named_enum,
+};
 use time::{Duration, OffsetDateTime};
 
 use super::{Demotion, DemotionStrength, ProviderHealth, ProviderMode, UnavailableReason, with_cause};
@@ -135,6 +137,8 @@ pub struct Evidence {
     pub finding: Option<AccountFinding>,
     /// The sender domains of the settings that its account cannot send from, although it can from others.
     pub lacking_domains: Vec<String>,
+    /// The only senders whose emails its account does not discard, if a check has listed them.
+    pub senders: Option<ValidatedSenders>,
     /// When a check last passed.
     pub passed_at: Option<OffsetDateTime>,
     /// When a first check last passed. A first check is the one that a process runs after it starts, or after the
@@ -199,13 +203,17 @@ impl Evidence {
         self.check_problem().is_some() || self.current_finding().is_some() || self.current_email_failure().is_some()
     }
 
-    /// Why checks say that the account cannot send from this domain, or with `None`, from any.
-    pub fn finding_for(&self, sender_domain: Option<&str>) -> Option<HealthCause> {
-        if let Some(finding) = self.current_finding() {
-            return Some(finding.cause.clone());
-        }
-        let domain = sender_domain?;
-        self.lacking_domains.iter().any(|lacking| lacking == domain).then_some(HealthCause::SENDER_NOT_VERIFIED)
+    /// Why checks say that the account cannot send at all.
+    pub fn finding_for_all(&self) -> Option<HealthCause> {
+        self.current_finding().map(|finding| finding.cause.clone())
+    }
+
+    /// Why checks say that the account cannot send from a sender at `domain`. `is_sender` compares that sender with an
+    /// address in lowercase.
+    pub fn finding_for(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> Option<HealthCause> {
+        let is_lacking = self.lacking_domains.iter().any(|lacking| lacking == domain)
+            || self.senders.as_ref().is_some_and(|senders| !senders.cover(domain, is_sender));
+        self.finding_for_all().or(is_lacking.then_some(HealthCause::SENDER_NOT_VERIFIED))
     }
 
     /// When the last check began.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_email::delivery::{
-    Check, CheckStep, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult,
+    Check, CheckStep, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult, ValidatedSenders,
 };
 use postrider_health::{Evidence, FinishedCheck};
 use postrider_test_support::postgres::Database;
@@ -42,6 +42,7 @@ fn check(kind: &str) -> Check {
         backoff: (kind == "forbidden").then_some(Duration::from_secs(3_600)),
         domains: SenderDomains {
             lacking: Vec::from_iter((kind == "lacking").then(|| "shop.example".to_owned())),
+            senders: matches!(kind, "lacking" | "no credits").then(|| ValidatedSenders(vec![format!("*@{kind}")])),
             ..SenderDomains::default()
         },
         accepts_anyway: matches!(kind, "sandbox" | "no credits"),

@@ -7,7 +7,10 @@
 //! A sandbox certainly delivers nothing. It is used only in a chain of sandboxes, which is taken to be a test system.
 //! Any other finding may be wrong, so it counts only while a provider without a finding is turned on.
 
-use postrider_email::delivery::{HealthCause, ProviderName};
+use postrider_email::{
+    delivery::{HealthCause, ProviderName},
+    message::EmailAddress,
+};
 
 use super::{
     Chain, ManagedProviders,
@@ -15,9 +18,9 @@ use super::{
 };
 
 impl ManagedProviders {
-    /// Why the provider would accept and discard an email from this domain, as far as this process knows.
-    pub fn discard_cause(&self, provider: &ProviderName, domain: &str) -> Option<HealthCause> {
-        let sender = Some(Sender { domain, hash: None });
+    /// Why the provider would accept and discard an email from this sender, as far as this process knows.
+    pub fn discard_cause(&self, provider: &ProviderName, from: &EmailAddress) -> Option<HealthCause> {
+        let sender = Some(Sender::new(from));
         self.get(provider)?.discard_cause(CallContext { sender, ..CallContext::ANY_MESSAGE })
     }
 }

@@ -1,6 +1,6 @@
 //! The result of checking a provider without an email, and the addresses of a test email.
 
-use std::time::Duration;
+use std::{fmt, time::Duration};
 
 use super::{HealthCause, ProviderSignal};
 use crate::message::{EmailAddress, MessageId};
@@ -39,6 +39,25 @@ pub struct SenderDomains {
     pub advice: &'static str,
     /// The domains of the settings that may not send, although others may. They do not keep the check from passing.
     pub lacking: Vec<String>,
+    /// All senders of an account that discards the emails of any other; `None` if they are not known.
+    pub senders: Option<ValidatedSenders>,
+}
+
+/// The senders that an account has validated, in lowercase: addresses, and `*@domain` for a whole domain.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ValidatedSenders(pub Vec<String>);
+
+impl ValidatedSenders {
+    /// Whether a sender at `domain` is among them. `is_sender` compares it with an address.
+    pub fn cover(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> bool {
+        self.0.iter().any(|listed| listed.strip_prefix("*@") == Some(domain) || is_sender(listed))
+    }
+}
+
+impl fmt::Debug for ValidatedSenders {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ValidatedSenders").finish_non_exhaustive()
+    }
 }
 
 /// How many of an account's sender domains a check has seen.
@@ -57,6 +76,20 @@ pub enum DomainCoverage {
 impl SenderDomains {
     pub fn with_coverage(coverage: DomainCoverage) -> Self {
         Self { coverage, ..Self::default() }
+    }
+
+    /// The domains of an account that can send only from these addresses, in which `*@domain` stands for a whole
+    /// domain. An entry that is not an address is ignored, since no email has it as its sender.
+    pub fn from_all_senders(senders: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let mut domains = Self::with_coverage(DomainCoverage::All);
+        let mut validated = Vec::new();
+        for address in senders.into_iter().filter_map(|sender| EmailAddress::parse(sender.as_ref()).ok()) {
+            if !domains.usable.iter().any(|domain| domain == address.domain()) {
+                domains.usable.push(address.domain().to_owned());
+            }
+            validated.push(address.as_str().to_ascii_lowercase());
+        }
+        Self { senders: Some(ValidatedSenders(validated)), ..domains }
     }
 
     /// Adds a domain in the form that addresses have. `fault` is its state if it may not send. A name that is not a

@@ -52,7 +52,7 @@ mod transition;
 pub use cause::HealthCause;
 pub use check::{
     Check, CheckStep, DomainCoverage, NoticeEmail, ProviderRequest, SenderDomains, StepResult, TEST_CLIENT,
-    TestAddresses, TestEmail, TestEmailKind,
+    TestAddresses, TestEmail, TestEmailKind, ValidatedSenders,
 };
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,

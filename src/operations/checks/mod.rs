@@ -95,6 +95,12 @@ impl Checker {
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter, &self.settings()).await;
         let duration = (self.store.database.clock().now() - began_at).unsigned_abs();
+        if is_first && sender_domains::has_unknown_senders(&check) {
+            log::warn!(
+                provider = adapter.name().as_str(),
+                "the account's senders cannot all be read; an email from an address that is not validated may be lost"
+            );
+        }
         let finished = FinishedCheck { check: &check, began_at, duration, is_first };
         self.providers.record_check(adapter, finished);
         // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,

@@ -45,6 +45,11 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
         let detail = "the provider did not answer the request for the sender domains";
         check.steps.push(CheckStep::new("domains", StepResult::Inconclusive, detail));
     }
+    if has_unknown_senders(&check) {
+        let detail = "warning: the account's senders cannot all be read, so an email from an address that is not \
+            validated may be accepted and lost";
+        check.steps.push(CheckStep::new("senders", StepResult::Passed, detail));
+    }
     // With several chains, a provider may be meant for only some domains. A wildcard does not say that one is in use.
     // But one that would discard the emails of a domain must not get them.
     let needs_all = settings.chains.len() <= 1 || check.accepts_anyway || named.iter().all(is_faulty);
@@ -57,6 +62,12 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
         }
     }
     check
+}
+
+/// Whether the account discards the emails of unknown senders, and the provider's answer does not name the known ones.
+pub(super) fn has_unknown_senders(check: &Check) -> bool {
+    let is_answered = check.failure().is_none() && check.domains.coverage != DomainCoverage::Unanswered;
+    check.accepts_anyway && is_answered && check.domains.senders.is_none()
 }
 
 /// Why the account cannot send from a domain, or from any that a wildcard matches. `None` if it can, or may be able to.

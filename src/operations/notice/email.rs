@@ -151,10 +151,13 @@ impl NoticeSender {
         let rank = rank(&state, &record, &NoticeEmail { from: from.clone(), ..email.clone() }, self.now());
         let may_discard = settings.providers.get(name).is_none_or(config::Provider::may_discard_emails);
         // Without a stored check, use what this process knows.
-        let discard_cause = match record.evidence.check {
-            Some(_) => record.evidence.finding_for(Some(&domain_of(from))).filter(|_| may_discard),
-            None => self.providers.discard_cause(&provider, &domain_of(from)),
-        };
+        let discard_cause = EmailAddress::parse(from).ok().filter(|_| may_discard).and_then(|from| {
+            let is_sender = |address: &str| from.as_str().eq_ignore_ascii_case(address);
+            match record.evidence.check {
+                Some(_) => record.evidence.finding_for(from.domain(), is_sender),
+                None => self.providers.discard_cause(&provider, &from),
+            }
+        });
         Candidate {
             name: name.to_owned(),
             availability: Availability::from_shared(state.mode, &state.health, usage, rank, self.now()),

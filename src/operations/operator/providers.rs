@@ -170,7 +170,7 @@ impl ProviderSummary {
             is_misconfigured: state.known.misconfigured_until.is_some(),
             demotions: state.demotions.clone(),
             assessment,
-            finding: record.evidence.finding_for(None),
+            finding: record.evidence.finding_for_all(),
             accepted_at: record.evidence.accepted_at,
             failed_email: record.evidence.failed_email.as_ref().map(|(kind, failure)| (*kind, failure.at)),
             has_one_slow_call: record.evidence.failed_email.as_ref().is_some_and(|(_, failure)| {

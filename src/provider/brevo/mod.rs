@@ -180,20 +180,19 @@ impl Api for Brevo {
     }
 }
 
-/// The domains that are authenticated, or that have an active sender.
+/// Reads the active senders and the authenticated domains. A part of them says nothing against any sender.
 fn sender_domains(senders: &Value, domains: &Value) -> SenderDomains {
     let (Some(senders), Some(listed)) = (senders["senders"].as_array(), domains["domains"].as_array()) else {
         return SenderDomains::default();
     };
-    let has_more = domains["total_pages"].as_u64().is_some_and(|pages| pages > 1);
-    let mut found = SenderDomains::with_coverage(if has_more { DomainCoverage::Some } else { DomainCoverage::All });
-    let active = senders.iter().filter(|sender| sender["active"] == true);
-    let of_senders = active.filter_map(|sender| Some(sender["email"].as_str()?.rsplit_once('@')?.1));
-    let authenticated = listed.iter().filter(|domain| domain["authenticated"] == true);
-    for name in of_senders.chain(authenticated.filter_map(|domain| domain["domain_name"].as_str())) {
-        found.add(name, None);
+    if domains["total_pages"].as_u64().is_some_and(|pages| pages > 1) {
+        return SenderDomains::default();
     }
-    found
+    let active = senders.iter().filter(|sender| sender["active"] == true);
+    let addresses = active.filter_map(|sender| sender["email"].as_str()).map(str::to_owned);
+    let authenticated = listed.iter().filter(|domain| domain["authenticated"] == true);
+    let names = authenticated.filter_map(|domain| domain["domain_name"].as_str());
+    SenderDomains::from_all_senders(addresses.chain(names.map(|name| format!("*@{name}"))))
 }
 
 /// Whether the account lists plans for emails, and none has credits left

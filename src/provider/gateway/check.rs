@@ -8,11 +8,12 @@
 //! An API behind a mapping gets the request of the mapping's `check` instead, or else a GET.
 
 use http::{Method, header::HeaderMap};
-use postrider_email::delivery::{OutcomeClass, ProviderSignal, StepResult};
+use postrider_email::delivery::{OutcomeClass, ProviderSignal, SenderDomains, StepResult};
 use postrider_net::outbound::{
     ApiResponse, Request,
     body::{Piece, RequestBody},
 };
+use serde_json::Value;
 use url::Url;
 
 use super::{
@@ -82,6 +83,7 @@ pub(super) fn classify_mapped(
         let context = RequestContext::for_check();
         let translate = |function| mapped_response::translate(mapping, function, &context, response).ok()?;
         let translated = mapping.response.as_ref().and_then(translate);
+        let senders = translated.as_ref().and_then(|translated| translated.json()?.get("senders").cloned());
         let refusal = translated.and_then(|translated| GatewayResponse::read(translated.bytes())?.refusal);
         let answer = mapping.without_token(&format!("{} {}", response.status, mapped_response::start_of(response)));
         let refusal = refusal.unwrap_or_default();
@@ -89,7 +91,7 @@ pub(super) fn classify_mapped(
         let accepts_anyway = is_about_account && *method == Method::GET;
         return match refusal.class {
             Some(class) if class != OutcomeClass::Declined => CheckFinding { accepts_anyway, ..default_finding },
-            _ => CheckFinding::passed(answer.trim_end()),
+            _ => with_senders(CheckFinding::passed(answer.trim_end()), senders.as_ref()),
         };
     }
     // A wrong path in `check` must not take the provider out of use.
@@ -97,6 +99,14 @@ pub(super) fn classify_mapped(
         return CheckFinding { signal: ProviderSignal::Refusing, ..default_finding };
     }
     default_finding
+}
+
+/// Adds a mapping's `senders`. With that field, the mapping says that its API discards the emails of other senders.
+fn with_senders(passed: CheckFinding, senders: Option<&Value>) -> CheckFinding {
+    let Some(senders) = senders else { return passed };
+    let addresses: Option<Vec<&str>> = senders.as_array().and_then(|list| list.iter().map(Value::as_str).collect());
+    let domains = addresses.map(SenderDomains::from_all_senders).unwrap_or_default();
+    CheckFinding { domains, ..passed }.accepting_anyway()
 }
 
 /// Classifies the response to a GET of the URL for emails. It shows only whether the server is up.

@@ -7,7 +7,7 @@ pub(super) mod test_emails;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use postrider_config::AccountFingerprint;
-use postrider_email::delivery::{HealthCause, ProviderName, StepResult};
+use postrider_email::delivery::{HealthCause, ProviderName, StepResult, ValidatedSenders};
 use postrider_health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause};
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
@@ -141,7 +141,8 @@ impl CheckStore {
                 is_costly,
                 finished.lacking_domains(),
                 finding.as_ref().filter(|_| !is_sandbox).map(HealthCause::as_str),
-                finished.replaces_finding()
+                finished.replaces_finding(),
+                check.domains.senders.as_ref().map(|senders| senders.0.as_slice())
             )
             .execute(&self.database.general_pool)
         };
@@ -301,6 +302,7 @@ struct RecordRow {
     account_changed_at: Option<OffsetDateTime>,
     failed_step: String,
     lacking_domains: Vec<String>,
+    senders: Option<Vec<String>>,
     cleared_at: Option<OffsetDateTime>,
     sandbox_at: Option<OffsetDateTime>,
     finding_at: Option<OffsetDateTime>,
@@ -360,6 +362,7 @@ impl RecordRow {
             failed_check,
             finding: self.finding(),
             lacking_domains: self.lacking_domains,
+            senders: self.senders.map(ValidatedSenders),
             passed_at: self.passed_at,
             first_passed_at: self.first_passed_at,
             accepted_at: self.accepted_at,

@@ -19,6 +19,7 @@ select
     checks.account_changed_at as "account_changed_at?",
     coalesce(checks.failed_step, '') as "failed_step!",
     coalesce(checks.lacking_domains, '{}') as "lacking_domains!",
+    checks.senders as "senders?",
     checks.cleared_at as "cleared_at?",
     checks.sandbox_at as "sandbox_at?",
     checks.finding_at as "finding_at?",

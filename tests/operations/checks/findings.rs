@@ -32,12 +32,14 @@ struct Account {
     credits: u32,
     /// The sender domains that may send.
     domains: &'static [&'static str],
+    /// The single addresses that may send.
+    addresses: &'static [&'static str],
     /// A path that is answered with an error status.
     error: Option<(&'static str, u16)>,
     accepted: usize,
 }
 
-const GOOD: Account = Account { credits: 300, domains: &[SHOP, NEWS], error: None, accepted: 0 };
+const GOOD: Account = Account { credits: 300, domains: &[SHOP, NEWS], addresses: &[], error: None, accepted: 0 };
 const NO_CREDITS: Account = Account { credits: 0, ..GOOD };
 const NO_SENDER: Account = Account { domains: &[], ..GOOD };
 
@@ -65,9 +67,13 @@ impl Vendor {
 
     /// Sends an email from that domain, and returns whether this account has got it.
     async fn gets_email(&self, service: &Caller, domain: &str) -> bool {
+        self.gets_email_from(service, &format!("office@{domain}")).await
+    }
+
+    async fn gets_email_from(&self, service: &Caller, sender: &str) -> bool {
         let before = self.account.lock().accepted;
         let mut request = SendEmailRequest { idempotency_key: rand::random::<u64>().to_string(), ..email_to(TO) };
-        request.email.as_mut().unwrap().from.as_mut().unwrap().address = format!("office@{domain}");
+        request.email.as_mut().unwrap().from.as_mut().unwrap().address = sender.to_owned();
         service.wait_for(&service.send(request).await, Status::SuccessSent).await;
         self.account.lock().accepted > before
     }
@@ -94,14 +100,22 @@ async fn answer(State(account): State<Arc<Mutex<Account>>>, uri: Uri, email: Str
     let body = match uri.path() {
         "/v3/smtp/email" => return (StatusCode::CREATED, Json(json!({"messageId": "<1@smtp-relay.mailin.fr>"}))),
         "/v3/account" => json!({"plan": [{"type": "free", "credits": account.credits}], "relay": {"enabled": true}}),
-        "/v3/senders" => json!({"senders": []}),
+        "/v3/senders" => {
+            let senders = account.addresses.iter().map(|address| json!({"email": address, "active": true}));
+            json!({"senders": Value::from_iter(senders)})
+        }
         "/v3/senders/domains" => {
             let domains =
                 [SHOP, NEWS].map(|name| json!({"domain_name": name, "authenticated": account.domains.contains(&name)}));
             json!({"domains": domains})
         }
         "/v3.1/send" => json!({"Messages": [{"Status": "success", "To": [{"MessageID": 1}]}]}),
-        "/v3/REST/sender" if !account.domains.is_empty() => json!({"Count": 1, "Data": [{"Status": "Active"}]}),
+        "/v3/REST/sender" if !account.domains.is_empty() || !account.addresses.is_empty() => {
+            let domains = account.domains.iter().map(|domain| format!("*@{domain}"));
+            let senders = domains.chain(account.addresses.iter().map(|address| (*address).to_owned()));
+            let data = Vec::from_iter(senders.map(|sender| json!({"Email": sender, "Status": "Active"})));
+            json!({"Count": data.len(), "Data": data})
+        }
         "/v3/REST/sender" if uri.to_string().contains("Status=Active") => json!({"Count": 0, "Data": []}),
         "/v3/REST/sender" => json!({"Count": 1, "Data": [{"Status": "Inactive"}]}),
         other => panic!("unexpected request for {other}"),
@@ -189,6 +203,83 @@ async fn only_the_emails_from_a_domain_that_brevo_lacks_go_to_the_backup() {
     vendor.check_as(&service, GOOD).await;
     assert!(vendor.gets_email(&service, NEWS).await);
     service.finish().await;
+}
+
+const ONE_ADDRESS: Account = Account { domains: &[NEWS], addresses: &["Owner@shop.example"], ..GOOD };
+
+#[tokio::test]
+async fn a_validated_address_covers_only_itself() {
+    for kind in ["brevo", "mailjet"] {
+        let (database, vendor, backup) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
+        let setup = vendor.setup(kind).http("backup", &backup.url());
+        let checking = Process::start(&database, &setup).await;
+        becomes(&checking, "main", Working).await;
+        checking.finish().await;
+
+        // This process knows only what is stored.
+        let service = Process::start(&database, &setup.set("checks.interval", "0s")).await;
+        for (sender, is_validated) in [
+            ("office@shop.example", false),
+            ("owner@other.example", false),
+            ("owner@shop.example", true),
+            ("OWNER@shop.example", true),
+            ("anyone@news.example", true),
+        ] {
+            assert_eq!(vendor.gets_email_from(&service, sender).await, is_validated, "{kind}: {sender}");
+        }
+        assert_eq!(provider(&service, "main").await.condition(), Working);
+        vendor.check_as(&service, GOOD).await;
+        assert!(vendor.gets_email(&service, SHOP).await, "{kind}");
+        service.finish().await;
+    }
+}
+
+#[tokio::test]
+async fn an_unvalidated_address_stays_with_an_only_provider_and_with_one_that_has_its_own_sender() {
+    let (database, vendor, backup) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
+    let own_sender =
+        vendor.setup("brevo").http("backup", &backup.url()).set("providers.main.from", "owner@shop.example");
+    for setup in [vendor.setup("brevo"), own_sender] {
+        let service = Process::start(&database, &setup).await;
+        vendor.check_as(&service, ONE_ADDRESS).await;
+        assert!(vendor.gets_email(&service, SHOP).await);
+        service.finish().await;
+    }
+}
+
+#[tokio::test]
+async fn an_email_that_waits_for_the_backup_leaves_when_its_address_is_validated() {
+    let (database, vendor, backup) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
+    backup.set_fault("refuse".parse().unwrap()).unwrap();
+    let setup = vendor.setup("brevo").http("backup", &backup.url()).unset("retry.pause").unset("retry.max_rounds");
+    let service = Process::start(&database, &setup).await;
+    becomes(&service, "main", Working).await;
+    let mut request = email_to(TO);
+    request.email.as_mut().unwrap().from.as_mut().unwrap().address = "office@shop.example".to_owned();
+    let id = service.send(request).await;
+    let waiting = service.wait(&id, |status| status.events.iter().any(|event| !event.provider.is_empty())).await;
+    assert_eq!(vendor.account.lock().accepted, 0, "{:?}", waiting.events);
+
+    vendor.check_as(&service, Account { addresses: &["office@shop.example"], ..ONE_ADDRESS }).await;
+    service.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!(vendor.account.lock().accepted, 1);
+    service.finish().await;
+}
+
+#[tokio::test]
+async fn a_check_warns_if_it_cannot_read_all_senders() {
+    let full_page = Account { addresses: &["owner@shop.example"; 100], ..NO_SENDER };
+    for (kind, account) in [("brevo", Account { error: Some(("/v3/senders", 403)), ..GOOD }), ("mailjet", full_page)] {
+        let (database, vendor, backup) = (Database::new().await, Vendor::start(account).await, gateway().await);
+        let service = Process::start(&database, &vendor.setup(kind).http("backup", &backup.url())).await;
+        let warns = || async { format!("{:?}", test(&service, "main", "", "").await.unwrap()).contains("warning") };
+        assert!(warns().await, "{kind}");
+        becomes(&service, "main", Working).await;
+        assert!(vendor.gets_email(&service, SHOP).await);
+        *vendor.account.lock() = GOOD;
+        assert!(!warns().await, "{kind}");
+        service.finish().await;
+    }
 }
 
 #[tokio::test]

@@ -546,18 +546,36 @@ pub(in crate::chain) struct Sender<'a> {
     pub(in crate::chain) domain: &'a str,
     /// A short hash of the address; `None` stands for all addresses of the domain.
     pub(in crate::chain) hash: Option<u32>,
+    /// Of a blocked message, only the domain and the hash are known.
+    address: Option<&'a EmailAddress>,
 }
 
 impl<'a> Sender<'a> {
     pub(in crate::chain) fn new(address: &'a EmailAddress) -> Self {
-        let mut hasher = DefaultHasher::new();
-        address.as_str().hash(&mut hasher);
-        Self { domain: address.domain(), hash: Some(hasher.finish() as u32) }
+        Self { domain: address.domain(), hash: Some(short_hash(address.as_str())), address: Some(address) }
+    }
+
+    pub(in crate::chain) fn from_hash(domain: &'a str, hash: Option<u32>) -> Self {
+        Self { domain, hash, address: None }
     }
 
     pub(super) fn whole_domain(domain: &'a str) -> Self {
-        Self { domain, hash: None }
+        Self::from_hash(domain, None)
     }
+
+    /// Whether it is this address. Case is ignored, unless only the hash is known.
+    pub(super) fn is(self, other: &str) -> bool {
+        match self.address {
+            Some(address) => address.as_str().eq_ignore_ascii_case(other),
+            None => self.hash == Some(short_hash(other)),
+        }
+    }
+}
+
+fn short_hash(address: &str) -> u32 {
+    let mut hasher = DefaultHasher::new();
+    address.hash(&mut hasher);
+    hasher.finish() as u32
 }
 
 /// Returns the reason that ends last, ignoring reasons that have already ended.

@@ -248,8 +248,11 @@ impl HealthTracker {
 
     /// Why checks say that its account cannot send the email of this call.
     pub(in crate::chain) fn finding_for(&self, call: CallContext<'_>) -> Option<HealthCause> {
-        let domain = self.with_own_sender(call).sender.map(|sender| sender.domain);
-        self.shared.state.lock().evidence.finding_for(domain)
+        let state = self.shared.state.lock();
+        match self.with_own_sender(call).sender {
+            Some(sender) => state.evidence.finding_for(sender.domain, |address| sender.is(address)),
+            None => state.evidence.finding_for_all(),
+        }
     }
 
     /// How many of the calls in progress have been reported as slow.

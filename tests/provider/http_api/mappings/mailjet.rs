@@ -68,7 +68,7 @@ async fn the_check_asks_for_a_validated_sender() {
         (401, "", "failed / misconfigured"),
     ];
     let request = assert_checks(&SUBJECT, &answers).await;
-    assert_eq!(request.line, "GET /v3/REST/sender?Status=Active&Limit=1 HTTP/1.1");
+    assert_eq!(request.line, "GET /v3/REST/sender?Status=Active&Limit=100 HTTP/1.1");
     let login = format!("Basic {}", BASE64_STANDARD.encode("YOUR_API_KEY:k3y"));
     assert_eq!(request.header("authorization"), Some(login.as_str()));
 }

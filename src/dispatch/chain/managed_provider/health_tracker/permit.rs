@@ -102,7 +102,7 @@ impl HealthPermit {
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
         let Self { health, domain, sender_hash, breaker, cooldowns, .. } = self;
-        let sender = Sender { domain, hash: *sender_hash };
+        let sender = Sender::from_hash(domain, *sender_hash);
         let should_log_domain = health.shared.change(now, |state| {
             if let Some(call) = breaker.take() {
                 state.report_to_breaker(call, result, cause.as_ref(), now);
