@@ -11,6 +11,7 @@
 //! | a costly email | all emails | it is shown as working; after a check has answered, one email probes it earlier |
 //! | an email that it dropped for its quota | all emails | midnight (UTC), since a probe could be lost too |
 //! | a test email that was lost | all emails | a test email is delivered |
+//! | a check's 5xx, while it accepts emails | no email | |
 
 use std::time::Duration;
 
@@ -83,13 +84,21 @@ impl Evidence {
         }
         let max_time = max_time.map_or(MAX_AVOIDANCE, |time| time.min(MAX_AVOIDANCE));
         let is_recent = |failure: &&Failure| now < failure.at + max_time;
-        if self.current_check_failure().filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
+        let failed_check = self.current_check_failure().filter(|check| !self.is_outweighed_by_emails(check));
+        if failed_check.filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
             return true;
         }
         let Some(failure) = self.current_outage(now).filter(is_recent) else { return false };
         let is_check_awaited = self.has_checks && !self.answered_after(failure.at);
         let is_probe_due = failure.at + self.min_outage(failure) * 3 / 4 <= now && !is_check_awaited;
         is_urgent || (failure.is_costly && !is_probe_due)
+    }
+
+    /// A free check reads another page than the one that takes emails. If that page has a server error while emails are
+    /// accepted, the next email shows whether they are affected too.
+    fn is_outweighed_by_emails(&self, check: &Failure) -> bool {
+        let is_server_error = check.cause.as_ref().is_some_and(|cause| cause.as_str().starts_with('5'));
+        self.is_check_free && is_server_error && self.accepted_since(check.at - ACCEPTING_WINDOW)
     }
 
     pub fn has_costly_outage(&self, now: OffsetDateTime) -> bool {

@@ -1,5 +1,6 @@
 //! Checks of providers and test emails, in whole services.
 
+mod accepting;
 mod commands;
 mod findings;
 mod full_test;
