@@ -26,7 +26,11 @@ use super::{AccountFinding, Evidence, Failure, FailureKind};
 const COSTLY_AFTER: Duration = Duration::from_secs(1);
 
 /// A provider that nothing has tested for this long gets any email as a probe. That happens if checks are off.
-const MAX_AVOIDANCE: Duration = Duration::from_secs(270);
+pub const MAX_AVOIDANCE: Duration = Duration::from_secs(270);
+
+/// A provider counts as accepting emails at a check if it accepted one at most this long before. It is the default
+/// interval of checks.
+const ACCEPTING_WINDOW: Duration = Duration::from_mins(5);
 
 /// Once a failure is old enough, a passed check ends it. So while hanging calls hold all of a provider's slots, its
 /// failure is recorded afresh this long before it reaches that age. Other processes need the time to read it.

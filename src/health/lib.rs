@@ -30,7 +30,7 @@ use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
 pub use availability::{Availability, MODE_RECHECK_DELAY, Rank, RankPurpose, Unavailable};
-pub use avoidance::FinishedCheck;
+pub use avoidance::{FinishedCheck, MAX_AVOIDANCE};
 pub use condition::{
     AccountFinding, Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin,
     ProviderProblem,

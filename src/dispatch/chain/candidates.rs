@@ -41,13 +41,14 @@ impl Chain {
         let is_excluded = self.excludes(provider, call);
         let excluded =
             || Unavailable::recheck_at(Instant::now() + MODE_RECHECK_DELAY, UnavailableReason::Misconfigured);
+        let best_rank = if self.yields_to_backup(provider, call) { Rank::Failing } else { Rank::Working };
         Candidate {
             name: provider.name().clone(),
             position,
             incapable: None,
             availability: Availability {
                 unavailable: is_excluded.then(excluded).or(health.unavailable),
-                rank: provider.rank(call, demoted.strength(provider.name())),
+                rank: provider.rank(call, demoted.strength(provider.name())).max(best_rank),
             },
             preference: Preference::Usual,
             turn: Turn::Open,
@@ -62,6 +63,13 @@ impl Chain {
             yields_until: health.yields_until,
             wait_end: None,
         }
+    }
+
+    /// Whether the call is urgent, the provider announces delays, and another is known to work without them.
+    fn yields_to_backup(&self, provider: &ManagedProvider, call: CallContext<'_>) -> bool {
+        call.is_urgent
+            && provider.announces_delays()
+            && self.providers().any(|other| !other.announces_delays() && other.health.is_proven_backup())
     }
 
     /// When a blocked or slow provider may get the message; `None` for any other provider.

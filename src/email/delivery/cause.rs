@@ -48,6 +48,8 @@ impl HealthCause {
     pub const CONNECTING_TOO_OFTEN: Self = Self::new("connecting too often");
     /// A gateway's 2xx answer counts as an acceptance, but its JSON is not that of `deploy/gateway/openapi.yaml`.
     pub const FOREIGN_ANSWER: Self = Self::new("answers with JSON of its own");
+    /// The provider has accepted an email, and says that it may deliver it late.
+    pub const DELAY_ANNOUNCED: Self = Self::new("announces delays");
     /// A call took longer than the setting `breaker.slow_call`.
     pub const SLOW: Self = Self::new("slow answers");
     /// Calls that hang hold all of the provider's slots in one process.

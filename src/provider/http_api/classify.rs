@@ -135,6 +135,10 @@ impl Classification {
         Self { scope, ..self }
     }
 
+    pub(crate) fn with_cause(self, cause: Option<HealthCause>) -> Self {
+        Self { cause, ..self }
+    }
+
     /// Overrides the provider signal that the class implies.
     pub(crate) fn with_signal(self, signal: ProviderSignal) -> Self {
         Self { signal: Some(signal), ..self }

@@ -97,7 +97,11 @@ impl Api for Postmark {
             None | Some(0) if is_success => {
                 // "Message OK, but will not deliver to these inactive addresses: …"
                 let inactive = if message.contains("inactive") { context.named_in(message) } else { Vec::new() };
+                // "Message accepted, but delivery may be delayed."
+                // (https://github.com/anymail/django-anymail/issues/392)
+                let delay = message.contains("delivery may be delayed").then_some(HealthCause::DELAY_ANNOUNCED);
                 Classification::accepted(fields::provider_id(&json["MessageID"]))
+                    .with_cause(delay)
                     .with_recipient_class(inactive, OutcomeClass::RecipientRejected)
             }
             None | Some(0) => return None,

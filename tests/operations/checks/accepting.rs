@@ -12,6 +12,7 @@ use postrider_proto::v1::{Priority, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, history},
+    problems::{listed, not_listed},
     setup::Setup,
 };
 use serde_json::{Value, json};
@@ -99,5 +100,25 @@ async fn a_slow_server_error_of_the_check_counts_while_no_email_is_accepted() {
     let app = vendor.serve("resend", &backup.url()).await;
     assert!(test(&app, "main", "", "").await.unwrap()[0].failed);
     assert_eq!(send(&app, Priority::Normal).await, BACKUP);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn urgent_emails_prefer_a_working_backup_while_postmark_announces_delays() {
+    let (vendor, backup) = (Vendor::start().await, gateway().await);
+    let app = vendor.serve("postmark", &backup.url()).await;
+    vendor.state.lock().1 = true;
+    assert_eq!(send(&app, Priority::Normal).await, MAIN);
+    assert_eq!(send(&app, Priority::High).await, MAIN, "the backup is not known to work");
+
+    test(&app, "backup", "", "").await.unwrap();
+    assert_eq!(send(&app, Priority::High).await, BACKUP);
+    assert_eq!(send(&app, Priority::Normal).await, MAIN);
+    listed(&app, "PROVIDER_SLOW", |problem| problem.detail.contains("may be delayed")).await;
+
+    vendor.state.lock().1 = false;
+    assert_eq!(send(&app, Priority::Normal).await, MAIN);
+    assert_eq!(send(&app, Priority::High).await, MAIN);
+    not_listed(&app, "PROVIDER_SLOW").await;
     app.finish().await;
 }

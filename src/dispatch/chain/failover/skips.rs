@@ -78,8 +78,11 @@ impl FailoverRound {
         for earlier in candidates[index..].iter().filter(|other| other.position < next.position) {
             let reason = match self.demoted.get(&earlier.name) {
                 Some(demotion) => describe(demotion),
-                None if earlier.availability.rank == Rank::Failing => "failing, so it is asked last".to_owned(),
-                None => continue,
+                None if earlier.availability.rank != Rank::Failing => continue,
+                None if self.providers[earlier.position].provider.announces_delays() => {
+                    "announces delays, so it is asked last".to_owned()
+                }
+                None => "failing, so it is asked last".to_owned(),
             };
             self.providers[earlier.position].has_failed |= next.availability.rank < earlier.availability.rank;
             let is_recorded = self.round.attempts.iter().any(|attempt| attempt.used_provider(&earlier.name))

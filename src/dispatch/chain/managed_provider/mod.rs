@@ -2,6 +2,7 @@
 //! layers around each call. `layers.rs` shows the whole stack. All chains that name the provider share one instance.
 
 pub(super) mod admission;
+mod announced_delays;
 mod blame;
 mod circuit_breaker;
 mod concurrency_limit;
@@ -44,6 +45,7 @@ use tower::ServiceExt;
 
 use self::{
     admission::{Admission, Permits},
+    announced_delays::AnnouncedDelays,
     foreign_answers::ForeignAnswers,
     health_tracker::{CallContext, HealthTracker, TrackerContext},
     layers::{Call, ProviderStack},
@@ -128,6 +130,7 @@ impl ProblemSource for ManagedProviders {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (name, provider) in self.providers.get().iter() {
+            problems.extend(provider.announced_delays.problem(name, now));
             problems.extend(provider.foreign_answers.problem(name, now));
             problems.extend(provider.health.large_takeover_share(now).map(|share| share.problem(name)));
         }
@@ -148,6 +151,7 @@ pub(super) struct ManagedProvider {
     pub(super) call_count: AtomicU64,
     refusal_log: ProviderRefusalLog,
     foreign_answers: ForeignAnswers,
+    announced_delays: AnnouncedDelays,
 }
 
 impl ManagedProvider {
@@ -161,6 +165,11 @@ impl ManagedProvider {
     /// Its rank for a call. `demotion` is the strongest one that covers the email.
     pub(super) fn rank(&self, call: CallContext<'_>, demotion: Option<DemotionStrength>) -> Rank {
         self.health.rank(call, self.admission.is_stuck(), demotion)
+    }
+
+    /// Whether it has lately said that it may deliver late.
+    pub(super) fn announces_delays(&self) -> bool {
+        self.announced_delays.are_recent(self.now())
     }
 
     /// Creates the successor of this provider for a reloaded adapter and settings, and retires this one.
@@ -196,6 +205,7 @@ impl ManagedProvider {
             call_count: AtomicU64::new(0),
             refusal_log: ProviderRefusalLog::new(),
             foreign_answers: ForeignAnswers::default(),
+            announced_delays: AnnouncedDelays::default(),
             adapter: provider,
         }
     }
@@ -240,6 +250,7 @@ impl ManagedProvider {
         telemetry::record_attempt(self.name(), &outcome, start.elapsed());
         self.refusal_log.record(self.name(), &message, &outcome);
         self.foreign_answers.record(message.id, &outcome, started_at);
+        self.announced_delays.record(&outcome, started_at);
         let attempt = Attempt {
             provider: Some(self.name().clone()),
             started_at,
