@@ -73,9 +73,9 @@ pub use policy::{ClientPolicy, Policy};
 pub use process::{LogFormat, Process, Role, Roles, Telemetry, Web};
 pub use profile::Profile;
 pub use providers::{
-    ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, Dkim, GraphAccount, HttpProvider, MailgunRegion, OAuth,
-    PROBE_INTERVAL, Provider, ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount, SmtpAuth, SmtpProvider,
-    SmtpTls, WhenBusy,
+    ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, CheckAllowance, Dkim, GraphAccount, HttpProvider,
+    MailgunRegion, OAuth, PROBE_INTERVAL, Provider, ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount,
+    SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
 pub use reader::{
     SettingsErrors,

@@ -105,6 +105,16 @@ impl EnumValue for WhenBusy {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Wait, "wait"), (Self::Next, "next")];
 }
 
+/// A limit of 100 requests that a provider's checks count against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CheckAllowance {
+    /// Brevo's, for reading the account (<https://developers.brevo.com/docs/api-limits>). A check makes up to three
+    /// requests.
+    Hourly,
+    /// That of Mailgun's free plan, for posting emails. A check posts an empty one, which may count.
+    Daily,
+}
+
 impl Provider {
     /// A provider of this kind, with default settings.
     pub fn new(kind: ProviderKind) -> Self {
@@ -157,6 +167,16 @@ impl Provider {
     /// checks are off. The kinds `smtp` and `http` do not get them.
     pub fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
+    }
+
+    /// The provider's limit on requests that its checks could use up.
+    pub fn check_allowance(&self) -> Option<CheckAllowance> {
+        let ProviderKind::Api(api) = &self.kind else { return None };
+        match api.service {
+            ApiService::Brevo => Some(CheckAllowance::Hourly),
+            ApiService::Mailgun { domain: Some(_), .. } => Some(CheckAllowance::Daily),
+            _ => None,
+        }
     }
 
     /// Whether the provider may accept and discard the emails that a check has found it unable to send. The others

@@ -118,7 +118,8 @@ impl ManagedProviders {
     }
 }
 
-/// A misconfigured account is checked this many times during the delay after a refused login (`account_rest`).
+/// A misconfigured account is checked this many times during the delay after a refused login (`account_rest`). An
+/// account that allows few requests is checked once.
 const CHECKS_PER_DELAY: u32 = 5;
 
 /// The shortest time between two account checks.
@@ -145,7 +146,8 @@ impl ManagedProviders {
 
 async fn check_account(provider: &ManagedProvider) {
     let health = &provider.health;
-    let delay = (provider.settings.login_delay() / CHECKS_PER_DELAY).max(MIN_CHECK_DELAY);
+    let checks_per_delay = if provider.settings.check_allowance().is_some() { 1 } else { CHECKS_PER_DELAY };
+    let delay = (provider.settings.login_delay() / checks_per_delay).max(MIN_CHECK_DELAY);
     loop {
         sleep(delay).await;
         // One of the processes that share the account checks it and tells the others.

@@ -1,12 +1,12 @@
 //! Decides when the next check and the next regular test email of a provider are due.
 //!
 //! By default, a provider is checked every minute after a failure, and 30 seconds after a stray one. A busy provider
-//! is checked only if that uses up no quota.
+//! is checked only if that uses up no quota. One that allows few requests is checked less often.
 
 use std::time::Duration;
 
-use postrider_config as config;
-use postrider_email::delivery::HealthCause;
+use postrider_config::{self as config, CheckAllowance};
+use postrider_email::delivery::{HealthCause, StepResult};
 use postrider_health::{Demotion, Evidence};
 use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
@@ -70,9 +70,11 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
     if record.next_check_at.is_some_and(|at| at > now) {
         return false;
     }
+    let is_allowed = !happened_within(evidence.checked_at(), min_gap(interval, provider, evidence), now);
     if !evidence.has_recent_failure() {
         let is_idle = !happened_within(evidence.accepted_at, interval, now);
-        return !happened_within(evidence.checked_at(), interval, now) && (is_idle || is_checked_while_busy(evidence));
+        let is_due = is_allowed && !happened_within(evidence.checked_at(), interval, now);
+        return is_due && (is_idle || is_checked_while_busy(evidence));
     }
     // The operator expects that the cause is gone, and a check can confirm that.
     if evidence.is_unchecked_since_clearing() {
@@ -86,7 +88,19 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
     let could_end_outage = evidence
         .outage_ends_from(now)
         .is_some_and(|from| from < now && evidence.checked_at().is_none_or(|checked_at| checked_at <= from));
-    could_end_outage || !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now)
+    could_end_outage || (is_allowed && !happened_within(evidence.checked_at(), interval / RETRY_DIVISOR, now))
+}
+
+/// The shortest time between two checks. At the default interval, they then use under half of the allowance.
+fn min_gap(interval: Duration, provider: &config::Provider, evidence: &Evidence) -> Duration {
+    let has_failed = matches!(evidence.check, Some((_, StepResult::Failed)));
+    match provider.check_allowance() {
+        None => Duration::ZERO,
+        Some(CheckAllowance::Hourly) => interval - interval / RETRY_DIVISOR,
+        // The provider has not taken the request. With a long gap, a brief outage would be shown for half an hour.
+        Some(CheckAllowance::Daily) if has_failed && evidence.finding_for_all().is_none() => Duration::ZERO,
+        Some(CheckAllowance::Daily) => interval.saturating_mul(6),
+    }
 }
 
 /// Accepted emails do not show the state of the account, so they do not replace a free check. But if the provider takes
@@ -115,7 +129,6 @@ pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, no
 #[cfg(test)]
 mod tests {
     use postrider_config::{HttpProvider, ProviderKind, SmtpProvider};
-    use postrider_email::delivery::StepResult;
     use postrider_health::{DemotionReason, DemotionScope, Failure, FailureKind};
     use time::macros::datetime;
 

@@ -1,6 +1,7 @@
 //! Checks of providers and test emails, in whole services.
 
 mod accepting;
+mod allowances;
 mod commands;
 mod findings;
 mod full_test;
