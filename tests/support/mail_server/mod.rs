@@ -73,6 +73,17 @@ pub struct Script {
 }
 
 impl Script {
+    /// Starts Dovecot with the emails of a folder, as `dovecot.sh` describes.
+    pub async fn dovecot(folder: &str, port: &ReservedPort) -> Self {
+        let script = Self::start("dovecot.sh", "target/peers/debian-mailbox", folder, port, port.address);
+        let deadline = Instant::now() + PATIENCE;
+        while TcpStream::connect(port.address).await.is_err() {
+            assert!(Instant::now() < deadline, "Dovecot does not start: {:?}", fs::read_to_string(&script.log));
+            sleep(Duration::from_millis(50)).await;
+        }
+        script
+    }
+
     fn start(name: &str, packages: &str, settings: &str, port: &ReservedPort, sink: SocketAddr) -> Self {
         assert!(rustix::process::geteuid().is_root(), "only root can run {name}");
         let log = NamedTempFile::new().expect("a file");

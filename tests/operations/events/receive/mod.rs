@@ -4,6 +4,7 @@ mod bounce_emails;
 mod by_machine;
 mod conformance;
 mod listener;
+mod mailbox;
 mod mapped;
 mod particulars;
 mod settings;
