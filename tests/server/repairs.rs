@@ -1,9 +1,10 @@
 //! Values from users' data get the same repairs on every way in, and the history names them.
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
-use postrider_proto::v1::Status;
+use postrider_proto::v1::{Attachment, Status};
 use postrider_test_support::{
     app::TestApp,
+    caller::email_to,
     json_caller::{JsonAnswer, client_builder},
     setup::Setup,
     smtp_client::SmtpClient,
@@ -50,6 +51,21 @@ async fn an_email_by_json_or_sql_is_repaired_and_sent() {
         }
         assert_eq!(mime.matches(&long).count(), 2, "{mime}");
     }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_pdf_in_base64_by_grpc_is_decoded_and_its_retry_is_recognized() {
+    let (app, relay) = start().await;
+    let mut request = email_to("ada@example.org");
+    request.idempotency_key = "invoice-7".into();
+    let file = Attachment { filename: "invoice.pdf".into(), content: "JVBERi0xLjcK".into(), ..Default::default() };
+    request.email.as_mut().unwrap().attachments = vec![file];
+    let id = app.send(request.clone()).await;
+    let (history, mime) = sent(&app, &relay, &id).await;
+    assert!(history.ends_with("[repaired: file decoded from base64]"), "{history}");
+    assert!(mime.contains("application/pdf") && mime.contains("\r\nJVBERi0xLjcK\r\n"), "{mime}");
+    assert_eq!(app.send(request).await, id);
     app.finish().await;
 }
 

@@ -72,6 +72,8 @@ pub enum Repair {
     TextAdded,
     /// The declared media type of a file was invalid, or was one that a file cannot have.
     FileType,
+    /// The content of a file was the base64 of the file.
+    FileDecoded,
     /// A tag was empty.
     TagLeftOut,
     /// The provider sends only under its own address.
@@ -113,6 +115,7 @@ impl Repair {
             Self::BrokenCharacter => "half of a character replaced",
             Self::TextAdded => "empty text added",
             Self::FileType => "file type detected from the content",
+            Self::FileDecoded => "file decoded from base64",
             Self::TagLeftOut => "empty tag left out",
             Self::SenderReplaced => "sender replaced by the provider's address",
         }

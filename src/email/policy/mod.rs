@@ -7,6 +7,7 @@ mod attachments;
 #[cfg(test)]
 mod by_machine;
 mod content;
+mod encoded_file;
 mod headers;
 mod mailboxes;
 mod media_type;
@@ -40,6 +41,7 @@ pub(crate) use self::{
 };
 pub use self::{
     content::is_metadata_entry,
+    encoded_file::decode_base64,
     headers::is_refused_header,
     mailboxes::DomainPatterns,
     mime_email::{MimeDraft, MimeRequest, own_headers},

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use percent_encoding::percent_decode_str;
 
-use super::{Draft, DraftAttachment, DraftHeader, attachments, detect_content_type, headers};
+use super::{Draft, DraftAttachment, DraftHeader, attachments, detect_content_type, encoded_file, headers};
 use crate::message::{
     Repair, Repairs, file_name, html_urls, is_content_id, is_control, on_one_line, removed_headers, valid_name,
 };
@@ -79,6 +79,10 @@ fn repair_file(file: &mut DraftAttachment, content_ids: &mut HashSet<String>, re
     if !file.content_type.is_empty() && attachments::parse_content_type(&file.content_type).is_err() {
         file.content_type.clear();
         repairs.insert(Repair::FileType);
+    }
+    if let Some(content) = encoded_file::decoded_content(file) {
+        file.content = content.into();
+        repairs.insert(Repair::FileDecoded);
     }
     if file.content.is_empty() {
         repairs.insert(Repair::EmptyFile);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use postrider_config as config;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
@@ -247,6 +248,55 @@ fn texts_from_the_data_of_users_are_repaired() {
     assert_eq!((email.to[0].name.as_deref(), email.subject.as_str()), (Some("Ann Lee"), "Invoice Bcc: b@c.example"));
     assert_eq!(email.text.as_deref(), Some("Cut \u{fffd}"));
     assert_eq!([&email.headers[0].value, &email.tags.concat(), &email.metadata["note"]], ["a b"; 3]);
+}
+
+fn with_file(filename: &str, declared: &str, content: impl Into<Bytes>) -> Draft {
+    let file = DraftAttachment { content_type: declared.into(), content: content.into(), ..file(filename, b"") };
+    Draft { attachments: vec![file], ..draft() }
+}
+
+#[test]
+fn a_file_that_was_given_as_base64_is_decoded_and_checked() {
+    let (pdf, jpeg) = (&b"%PDF-1.7\n\xfb\xff"[..], &b"\xff\xd8\xff\xe0\0\x10JFIF\0"[..]);
+    let calendar = &b"BEGIN:VCALENDAR\r\nEND:VCALENDAR\r\n"[..];
+    for (filename, declared, content, expected) in [
+        ("invoice.pdf", "application/pdf", pdf, "application/pdf"),
+        ("Invoice.PDF", "", pdf, "application/pdf"),
+        ("invoice.pdf", "application/octet-stream", pdf, "application/pdf"),
+        ("photo", "image/jpg", jpeg, "image/jpeg"),
+        ("photo.jpeg", "", jpeg, "image/jpeg"),
+        ("invite.ics", "", calendar, "text/calendar"),
+    ] {
+        let base64 = BASE64_STANDARD.encode(content);
+        let in_lines = format!("{}\r\n{}\r\n", &base64[..8], &base64[8..]);
+        let for_urls = base64.replace('+', "-").replace('/', "_").replace('=', "");
+        for given in [format!("data:{expected};base64,{base64}"), in_lines, for_urls, base64] {
+            let file = repaired(with_file(filename, declared, given), "file decoded from base64").attachments.remove(0);
+            assert_eq!((&*file.content, file.content_type.as_str()), (content, expected), "{filename}");
+        }
+    }
+
+    let only_text = config::Policy { attachment_types: Some(vec!["text/plain".into()]), ..Default::default() };
+    let refused = violations_under(&only_text, with_file("invoice.pdf", "", BASE64_STANDARD.encode(pdf)));
+    assert!(refused.concat().contains("is detected as application/pdf"), "{refused:?}");
+}
+
+#[test]
+fn base64_stays_unless_it_hides_the_stated_type() {
+    let pdf = BASE64_STANDARD.encode("%PDF-1.7\n");
+    for (filename, declared, content) in [
+        ("invoice.txt", "", pdf.clone()),
+        ("invoice.pdf.b64", "", pdf.clone()),
+        ("invoice.pdf", "text/plain", pdf.clone()),
+        ("logo.png", "image/png", pdf.clone()),
+        ("invoice.pdf", "", format!("{pdf}!")),
+        ("invoice.pdf", "", format!("%PDF-1.7 data:application/pdf;base64,{pdf}")),
+        ("invoice.pdf", "", BASE64_STANDARD.encode(b"MZ\x90\0\x03\0\0\0")),
+        ("rows.csv", "text/csv", BASE64_STANDARD.encode("a;b\n")),
+    ] {
+        let email = repaired(with_file(filename, declared, content.clone()), "");
+        assert_eq!(email.attachments[0].content, content, "{filename}");
+    }
 }
 
 #[test]

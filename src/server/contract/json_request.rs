@@ -6,17 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use base64::{
-    Engine, alphabet,
-    engine::{
-        DecodePaddingMode,
-        general_purpose::{GeneralPurpose, GeneralPurposeConfig},
-    },
-};
 use bytes::Bytes;
 use postrider_email::{
     message::TraceContext,
-    policy::{EmailRequest, Violations},
+    policy::{EmailRequest, Violations, decode_base64},
 };
 use postrider_monitoring::telemetry;
 use postrider_proto::v1;
@@ -399,29 +392,6 @@ fn remove_nulls(value: &mut Value) -> bool {
     has_nulls
 }
 
-/// Decodes base64 with or without line breaks and padding, in either alphabet (RFC 4648), also in a `data:` URL.
-pub(super) fn decode_base64(text: &str) -> Option<Vec<u8>> {
-    const ENGINE: GeneralPurpose = GeneralPurpose::new(
-        &alphabet::STANDARD,
-        GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
-    );
-    let text = text.split_once(";base64,").map_or(text, |(_, content)| content);
-    // Standard base64 without line breaks is decoded directly, without a cleaned copy.
-    if let Ok(content) = ENGINE.decode(text) {
-        return Some(content);
-    }
-    let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).map(to_standard_alphabet).collect();
-    ENGINE.decode(digits).ok()
-}
-
-fn to_standard_alphabet(byte: u8) -> u8 {
-    match byte {
-        b'-' => b'+',
-        b'_' => b'/',
-        byte => byte,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -464,16 +434,6 @@ mod tests {
         }
         for time in ["", "T18:00:00", "T18:00:00+1", "T18:00:00 CET", "T18:00:00+ää"] {
             assert!(timestamp("at", &format!("2026-12-24{time}")).is_err(), "{time}");
-        }
-    }
-
-    #[test]
-    fn base64_is_read_as_people_and_programs_write_it() {
-        for text in ["+/8A/w==", "+/8A\n/w==\n", "+/8A\r\n/w", "-_8A_w", "data:image/png;base64,+/8A/w=="] {
-            assert_eq!(decode_base64(text).as_deref(), Some(&b"\xfb\xff\0\xff"[..]), "{text:?}");
-        }
-        for text in ["a", "+/8A/w==x", "ä", "{}"] {
-            assert_eq!(decode_base64(text), None, "{text:?}");
         }
     }
 }

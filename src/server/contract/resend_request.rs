@@ -7,16 +7,15 @@ use std::collections::{BTreeMap, HashMap};
 
 use postrider_email::{
     eml,
-    policy::{EmailRequest, Violations, is_refused_header, own_headers, request::truncate_with_ellipsis},
+    policy::{
+        EmailRequest, Violations, decode_base64, is_refused_header, own_headers, request::truncate_with_ellipsis,
+    },
 };
 use postrider_proto::v1 as pb;
 use serde_json::value::RawValue;
 use time::Duration;
 
-use super::{
-    json_request::{decode_base64, timestamp},
-    json_text,
-};
+use super::{json_request::timestamp, json_text};
 
 /// How much of the name of a field or a header an error quotes.
 const QUOTED_NAME_BYTES: usize = 64;

@@ -308,6 +308,30 @@ const OLE_EXTENSIONS: [(&str, &str); 9] = [
     ("xlsx", XLSX),
 ];
 
+/// Extensions of common formats that have a signature, besides those of Office in [`OLE_EXTENSIONS`].
+const SIGNATURE_EXTENSIONS: [(&str, &str); 20] = [
+    ("bmp", "image/bmp"),
+    ("gif", "image/gif"),
+    ("gz", "application/gzip"),
+    ("heic", "image/heif"),
+    ("html", markup::HTML),
+    ("ics", "text/calendar"),
+    ("jpeg", "image/jpeg"),
+    ("jpg", "image/jpeg"),
+    ("ods", "application/vnd.oasis.opendocument.spreadsheet"),
+    ("odt", "application/vnd.oasis.opendocument.text"),
+    ("pdf", "application/pdf"),
+    ("pkpass", "application/vnd.apple.pkpass"),
+    ("png", "image/png"),
+    ("svg", "image/svg+xml"),
+    ("tif", "image/tiff"),
+    ("tiff", "image/tiff"),
+    ("vcf", "text/vcard"),
+    ("webp", "image/webp"),
+    ("xml", "application/xml"),
+    ("zip", archive::ZIP),
+];
+
 /// Program extensions that are also top-level domains, as in the file name `Invoice shop.example.com`. Such a name is
 /// allowed for a document (see `refused_extension`). `.pl` and `.sh` are domains too, but are not listed, because an
 /// interpreter would run a text file with those extensions.
@@ -371,6 +395,27 @@ pub(super) fn is_image(filename: &str, declared: &str) -> bool {
             extension(filename).as_deref(),
             Some("png" | "jpg" | "jpeg" | "gif" | "webp" | "svg" | "heic" | "tiff")
         )
+}
+
+/// The declared type of a file, or else the type of its extension, if content of that type is always recognized.
+pub(super) fn type_with_signature<'a>(filename: &str, declared: Option<&'a MediaType>) -> Option<&'a str> {
+    let declared = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
+    declared
+        .or_else(|| type_by_extension(&SIGNATURE_EXTENSIONS, filename))
+        .or_else(|| type_by_extension(&OLE_EXTENSIONS, filename))
+        .filter(|essence| is_recognizable(essence))
+}
+
+/// Whether the content is recognized as a file of this type.
+pub(super) fn has_signature(content: &[u8], essence: &str) -> bool {
+    let detected @ Detected::Known(_) = detect(content) else { return false };
+    let detected = resolve_type(detected, "", Some(essence), &AllowedTypes::all());
+    detected == essence || opens_in_same_program(essence, detected)
+}
+
+/// Whether the content is text without the signature of any format.
+pub(super) fn is_plain_text(content: &[u8]) -> bool {
+    detect(content) == Detected::Text
 }
 
 /// The type of unrecognized binary content.
