@@ -94,6 +94,7 @@ async fn headers_and_media_types_are_normalized() {
     let references: Vec<String> = (0..70).map(|n| format!("<{n}@mail.example.com>")).collect();
     let request = json!({ "email": {
         "from": { "address": " shop@example.com\u{a0}", "name": null }, "to": [{ "address": "ada@example.org" }], "text": "t",
+        "html": "<img src=\"cid:a@b\">",
         "headers": [
             { "name": "List-Unsubscribe", "value": "<https://example.com/u>,  <mailto:u@example.com>\r\n" },
             { "name": "List-Unsubscribe-Post", "value": "List-Unsubscribe=One-Click " },

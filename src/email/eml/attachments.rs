@@ -7,7 +7,10 @@ use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, PartTyp
 
 use super::{Source, declared_charset, decoded_content, images};
 use crate::{
-    message::{MediaType, default_name, file_name},
+    message::{
+        MediaType, default_name, file_name,
+        html_urls::{is_shown, shown_ids},
+    },
     policy::DraftAttachment,
 };
 
@@ -22,7 +25,7 @@ pub(super) fn read(source: &Source, message: &Message<'_>, html: &mut String) ->
         return Vec::new();
     }
     let rewritten_ids = images::refer_by_id(html, message);
-    let shown_ids = images::shown_ids(html);
+    let shown_ids = shown_ids(html);
     let left_out = parts_left_out(message);
 
     let mut attachments = Vec::new();
@@ -62,13 +65,6 @@ fn essence(part: &MessagePart<'_>) -> Option<String> {
 
 fn is_alternative_format(part: &MessagePart<'_>) -> bool {
     essence(part).is_some_and(|essence| ALTERNATIVE_FORMATS.contains(&essence.as_str()))
-}
-
-/// Whether the HTML refers to this Content-ID. An entry of `shown_ids` that comes from CSS, as in `url(cid:logo)`, has
-/// a `)` after the ID.
-fn is_shown(content_id: &str, shown_ids: &[String]) -> bool {
-    let mut suffixes = shown_ids.iter().filter_map(|shown| shown.strip_prefix(content_id));
-    suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with(')'))
 }
 
 fn attachment(source: &Source, message: &Message<'_>, part: &MessagePart<'_>, shown_ids: &[String]) -> DraftAttachment {

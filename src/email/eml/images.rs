@@ -7,13 +7,7 @@ use mail_parser::{Message, MessagePartId, MimeHeaders as _};
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use crate::message::{
-    html_urls::{MAX_REFERENCES, refer_to_ids, unescaped},
-    is_content_id,
-};
-
-/// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
-const MAX_REFERENCE_BYTES: usize = 512;
+use crate::message::{html_urls::refer_to_ids, is_content_id};
 
 /// Rewrites image URLs in the HTML as valid `cid:` URLs, and returns the Content-ID of each part that they refer to.
 /// Two kinds of URL are rewritten: the Content-Location of a part, as in saved web pages, and a `cid:` URL whose
@@ -59,19 +53,6 @@ fn base_url(message: &Message<'_>) -> Url {
     let parts = message.html_body.iter().chain([&0]).filter_map(|part| message.part(*part));
     let mut locations = parts.filter_map(|part| Url::parse(part.content_location()?).ok());
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
-}
-
-/// The Content-IDs that HTML refers to by `cid:` URLs, each in two forms: percent-decoded, and as written.
-pub(super) fn shown_ids(html: &str) -> Vec<String> {
-    let html = unescaped(html);
-    let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
-    let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
-        let rest = html.get(at + 4..)?;
-        let rest = &rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)];
-        let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"'<>".contains(c)).unwrap_or(rest.len())];
-        Some([percent_decode_str(id).decode_utf8_lossy().into_owned(), id.to_owned()])
-    });
-    ids.flatten().collect()
 }
 
 #[cfg(test)]

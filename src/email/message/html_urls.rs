@@ -3,10 +3,34 @@
 use std::ops::Range;
 
 use html5gum::{Token, Tokenizer};
+use percent_encoding::percent_decode_str;
 
 /// The maximum number of image references that are read, since each is compared with all parts. An image that is first
 /// referenced after this limit becomes an ordinary attachment.
 pub(crate) const MAX_REFERENCES: usize = 10_000;
+
+/// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
+const MAX_REFERENCE_BYTES: usize = 512;
+
+/// What follows each `cid:` in HTML, in two forms: decoded, and as written. [`is_shown`] finds a Content-ID in it.
+pub(crate) fn shown_ids(html: &str) -> Vec<String> {
+    let html = unescaped(html);
+    let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
+    let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
+        let rest = html.get(at + 4..)?;
+        let rest = &rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)];
+        let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"<>".contains(c)).unwrap_or(rest.len())];
+        Some([percent_decode_str(&decoded_url(id)).decode_utf8_lossy().into_owned(), id.to_owned()])
+    });
+    ids.flatten().collect()
+}
+
+/// Whether the HTML refers to this Content-ID. An entry of `shown_ids` can go on after the ID, as in `url(cid:logo)`,
+/// since an ID may itself contain the characters that end it there.
+pub(crate) fn is_shown(content_id: &str, shown_ids: &[String]) -> bool {
+    let mut suffixes = shown_ids.iter().filter_map(|shown| shown.strip_prefix(content_id));
+    suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with([')', '\'', '/', '#', '?']))
+}
 
 /// Replaces the URL of each image by a `cid:` URL, if `content_id` returns an ID for it.
 pub(crate) fn refer_to_ids(html: &mut String, mut content_id: impl FnMut(&str) -> Option<String>) {

@@ -56,6 +56,8 @@ pub enum Repair {
     ImageAttached,
     /// The content ID of an image had characters that a header cannot carry.
     ContentId,
+    /// A file had a content ID that neither the HTML nor a calendar refers to.
+    UnusedContentId,
     /// A display name exceeded a limit.
     NameCut,
     /// Reply-To had too many addresses, or one that the provider does not support.
@@ -107,6 +109,7 @@ impl Repair {
             Self::FileZipped => "file put into a ZIP archive",
             Self::ImageAttached => "inline image attached",
             Self::ContentId => "content ID replaced",
+            Self::UnusedContentId => "unused content ID removed",
             Self::NameCut => "display name cut",
             Self::ReplyTo => "Reply-To addresses left out",
             Self::CcAsTo => "Cc sent as To",

@@ -7,7 +7,10 @@ use std::collections::{HashMap, HashSet};
 
 use percent_encoding::percent_decode_str;
 
-use super::{Draft, DraftAttachment, DraftHeader, attachments, detect_content_type, encoded_file, headers};
+use super::{
+    Draft, DraftAttachment, DraftHeader, attachments, detect_content_type, encoded_file, headers,
+    media_type::has_signature,
+};
 use crate::message::{
     Repair, Repairs, file_name, html_urls, is_content_id, is_control, on_one_line, removed_headers, valid_name,
 };
@@ -19,7 +22,7 @@ pub const BROKEN_CHARACTER: char = '\u{ffff}';
 const MAX_LINE_BYTES: usize = 4 * headers::MAX_HEADER_BYTES;
 
 /// Repairs the email, and returns the texts for its history.
-pub(super) fn repair(draft: &mut Draft) -> Vec<String> {
+pub(super) fn repair(draft: &mut Draft, max_attachments: usize) -> Vec<String> {
     let mut repairs = Repairs::new();
     let Draft { from, to, cc, bcc, reply_to, subject, text, html, attachments, headers, tags, metadata, .. } = draft;
 
@@ -41,8 +44,12 @@ pub(super) fn repair(draft: &mut Draft) -> Vec<String> {
 
     replace_invalid_ids(attachments, html, &mut repairs);
     let mut content_ids = HashSet::new();
-    for file in attachments {
+    for file in attachments.iter_mut() {
         repair_file(file, &mut content_ids, &mut repairs);
+    }
+    // Each file is compared with each reference, so a list that will be refused is skipped.
+    if !content_ids.is_empty() && attachments.len() <= max_attachments {
+        remove_unused_ids(attachments, html, &mut repairs);
     }
     let removed = repair_headers(headers, &mut repairs);
 
@@ -128,6 +135,31 @@ fn replace_invalid_ids(files: &mut [DraftAttachment], html: &mut String, repairs
         repairs.insert(Repair::ContentId);
         Some(files[index].content_id.clone())
     });
+}
+
+/// Makes a file an ordinary attachment if neither the HTML nor a calendar refers to it. Some mail clients hide an inline
+/// file that the HTML does not show. Letter case is ignored, since a missed reference would break an image.
+fn remove_unused_ids(files: &mut [DraftAttachment], html: &str, repairs: &mut Repairs) {
+    let mut text = html.to_owned();
+    for calendar in files.iter().filter_map(|file| unfolded_calendar(&file.content)) {
+        text.extend(["\n", &calendar]);
+    }
+    text.make_ascii_lowercase();
+    let shown_ids = html_urls::shown_ids(&text);
+
+    // An empty image keeps its ID, since it would be refused as an attachment.
+    for file in files.iter_mut().filter(|file| !file.content_id.is_empty() && !file.content.trim_ascii().is_empty()) {
+        if !html_urls::is_shown(&file.content_id.to_ascii_lowercase(), &shown_ids) {
+            file.content_id.clear();
+            repairs.insert(Repair::UnusedContentId);
+        }
+    }
+}
+
+/// The text of a calendar with its folded lines joined (RFC 5545, section 3.1); `None` for another file.
+fn unfolded_calendar(content: &[u8]) -> Option<String> {
+    has_signature(content, "text/calendar")
+        .then(|| String::from_utf8_lossy(content).replace('\r', "").replace("\n ", "").replace("\n\t", ""))
 }
 
 /// Returns the headers that it has removed. A list that is too long stays as it is, and is refused.

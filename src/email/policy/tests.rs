@@ -80,7 +80,7 @@ fn a_valid_email_is_accepted_unchanged() {
         bcc: vec![mailbox("bcc@example.com")],
         reply_to: vec![mailbox("ann@example.com"), mailbox("ann@example.com")],
         subject: "я".repeat(998),
-        html: "<p>".into(),
+        html: "<img src='cid:logo(1)@shop'>".into(),
         attachments: vec![file("счёт.pdf", b"%PDF-1.7\n"), image("logo(1)@shop"), file("rows.csv", b"a;b")],
         headers: vec![header("List-Unsubscribe", "<https://shop.example/u>"), header("X-Note", "привет")],
         tags: vec!["t".repeat(64); 10],
@@ -93,7 +93,7 @@ fn a_valid_email_is_accepted_unchanged() {
     assert_eq!(email.from.name.as_deref(), Some("Müller & Söhne"));
     assert_eq!(email.recipient_count(), 4);
     assert_eq!(email.to[1].name, None);
-    assert_eq!((email.text.as_deref(), email.html.as_deref()), (Some("Hello"), Some("<p>")));
+    assert_eq!((email.text.as_deref(), email.html.as_deref()), (Some("Hello"), Some("<img src='cid:logo(1)@shop'>")));
     let types: Vec<_> = email.attachments.iter().map(|a| a.content_type.as_str()).collect();
     assert_eq!(types, ["application/pdf", "image/gif", "text/csv"]);
     let ids: Vec<_> = email.attachments.iter().map(|a| a.content_id.as_deref()).collect();
@@ -312,7 +312,8 @@ fn files_from_the_data_of_users_are_repaired() {
         assert_eq!(one(typed, "file type detected from the content").content_type, "application/pdf");
     }
     assert_eq!(one(image("a b"), "inline image attached").content_id, None);
-    let twice = repaired(Draft { attachments: vec![image("<a>"), image("a")], ..draft() }, "inline image attached");
+    let twice = Draft { html: "<img src=cid:a>".into(), attachments: vec![image("<a>"), image("a")], ..draft() };
+    let twice = repaired(twice, "inline image attached");
     assert_eq!(twice.attachments.iter().map(|file| file.content_id.as_deref()).collect::<Vec<_>>(), [Some("a"), None]);
     let only_a_file = Draft { text: String::new(), attachments: vec![file("a.pdf", b"%PDF-1.7")], ..draft() };
     assert_eq!(repaired(only_a_file, "empty text added").text.as_deref(), Some("\n"));
@@ -323,6 +324,41 @@ fn files_from_the_data_of_users_are_repaired() {
             assert_eq!(violations_of(Draft { attachments: vec![file(name, content)], ..draft() }).len(), 1, "{name}");
         }
     }
+}
+
+#[test]
+fn a_content_id_that_nothing_uses_is_removed() {
+    for html in ["", "<p>invoice</p>", "<img src=\"cid:invoice2\">"] {
+        let pdf = DraftAttachment { content_id: "invoice".into(), ..file("invoice.pdf", b"%PDF-1.7") };
+        let input = Draft { html: html.into(), attachments: vec![pdf, image("logo")], ..draft() };
+        let email = repaired(input, "unused content ID removed");
+        assert!(email.attachments.iter().all(|file| file.content_id.is_none()), "{html}");
+    }
+}
+
+#[test]
+fn a_content_id_stays_if_the_html_or_a_calendar_uses_it() {
+    for (id, html) in [
+        ("logo", "<img src='CID:Logo'>"),
+        ("logo", "<img src=cid:logo alt=x>"),
+        ("logo", "<img src=cid:logo/>"),
+        ("logo", "<p style=\"background: url(cid:logo);\">"),
+        ("logo", "<a href=\"cid:logo#page=2\">"),
+        ("a@b", "<img src=\"cid:a%40b\">"),
+        ("a+b=", "<img src=\"cid:a&#x2B;b&#61;\">"),
+        ("o'neil.gif", "<img src=\"cid:o'neil.gif\">"),
+    ] {
+        let email = repaired(Draft { html: html.into(), attachments: vec![image(id)], ..draft() }, "");
+        assert_eq!(email.attachments[0].content_id.as_deref(), Some(id), "{html}");
+    }
+
+    let calendar = file("a.ics", b"BEGIN:VCALENDAR\r\nATTACH;FMTTYPE=image/gif:CID:ma\r\n p@shop\r\nEND:VCALENDAR\r\n");
+    let email = repaired(Draft { html: "<p>".into(), attachments: vec![image("map@shop"), calendar], ..draft() }, "");
+    assert_eq!(email.attachments[0].content_id.as_deref(), Some("map@shop"));
+
+    // Without its ID, it would be refused.
+    let empty = DraftAttachment { content: Bytes::new(), ..image("logo") };
+    repaired(Draft { html: "<p>".into(), attachments: vec![empty], ..draft() }, "line end added to an empty file");
 }
 
 #[test]

@@ -12,7 +12,8 @@ const resend = new Resend();
 
 /** @param {{number: string}} props */
 function Invoice({ number }) {
-  return createElement(Html, null, createElement(Button, { href: "https://example.com/pay" }, `Pay invoice ${number}`));
+  const button = createElement(Button, { href: "https://example.com/pay" }, `Pay invoice ${number}`);
+  return createElement(Html, null, button, createElement("img", { src: "cid:logo" }));
 }
 
 /** @param {{data: any, error: unknown}} answer */

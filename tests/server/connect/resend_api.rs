@@ -327,7 +327,7 @@ async fn what_resends_libraries_write_is_accepted() {
                 "Content-Transfer-Encoding": "7bit", "Message-ID": "<1@shop>", "X-Entity-Ref-ID": 4711,
                 "Reply-To": "Help <help@example.com>",
             },
-            "tags": {"name": "order", "value": 4711},
+            "tags": {"name": "order", "value": 4711}, "html": "<a href=\"cid:a\">Invoice</a>",
             "attachments": [
                 {"filename": "invite.ics", "content": calendar},
                 {"filename": false, "content": "JVBERi0xLjc=", "contentType": "application/pdf", "contentId": "a"},
