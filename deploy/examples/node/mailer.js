@@ -47,10 +47,10 @@ export class Mailer {
   }
 
   /**
-   * @param {{ number: string, recipient: string, pdf?: Buffer }} invoice
+   * @param {{ number: string, recipient: string, pdf?: Buffer, sendAt?: Date }} invoice
    * @returns {Promise<string>} the message ID
    */
-  async sendInvoice({ number, recipient, pdf }) {
+  async sendInvoice({ number, recipient, pdf, sendAt }) {
     const link = `https://shop.example/invoices/${encodeURIComponent(number)}`;
     const email = {
       from: { address: "billing@shop.example", name: "Shop" },
@@ -61,8 +61,10 @@ export class Mailer {
       documentType: "INVOICE",
       attachments: pdf ? [{ filename: `${number}.pdf`, content: pdf }] : [],
     };
+    // proto-loader would send a Date as an empty time, and the email would leave immediately.
+    const time = sendAt && { seconds: Math.floor(sendAt.getTime() / 1000) };
     // With the recipient in the key, an invoice can be sent again to a corrected address.
-    return this.#send({ idempotencyKey: `invoice-${number}:${recipient}`, email });
+    return this.#send({ idempotencyKey: `invoice-${number}:${recipient}`, email, sendAt: time });
   }
 
   /**
@@ -81,7 +83,7 @@ export class Mailer {
 
   /**
    * The idempotency key makes retries safe.
-   * @param {{ idempotencyKey: string, email: object }} request
+   * @param {{ idempotencyKey: string, email: object, sendAt?: { seconds: number } }} request
    * @returns {Promise<string>} the message ID
    */
   async #send(request) {

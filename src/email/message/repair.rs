@@ -80,6 +80,8 @@ pub enum Repair {
     TagLeftOut,
     /// The provider sends only under its own address.
     SenderReplaced,
+    /// The `send_at` of the request was a timestamp without a value.
+    EmptySendAt,
 }
 
 impl Repair {
@@ -121,6 +123,7 @@ impl Repair {
             Self::FileDecoded => "file decoded from base64",
             Self::TagLeftOut => "empty tag left out",
             Self::SenderReplaced => "sender replaced by the provider's address",
+            Self::EmptySendAt => "empty send_at ignored",
         }
     }
 }

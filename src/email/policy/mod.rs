@@ -50,7 +50,7 @@ pub use self::{
         Draft, DraftAttachment, DraftHeader, DraftMailbox, DraftPart, EmailRequest, PartRole, Violation, Violations,
     },
 };
-use crate::message::{ClientId, Email, EmailAddress, Origin};
+use crate::message::{ClientId, Email, EmailAddress, Origin, Repair};
 
 /// The setting that allows more types of attachments.
 const EXTRA_TYPES_SETTING: &str = "policy.extra_attachment_types";
@@ -180,10 +180,14 @@ impl Policy {
         };
         request.check(now, &mut violations);
         violations.append(std::mem::take(&mut request.unreadable));
-        match email {
-            Some(email) if violations.is_empty() => Ok(email),
-            _ => Err(violations),
+        let Some(mut email) = email.filter(|_| violations.is_empty()) else {
+            return Err(violations);
+        };
+        // This is not refused, since some callers mean "not set".
+        if request.send_at == Some(request::EMPTY_TIME) {
+            email.repairs.push(Repair::EmptySendAt.as_str().to_owned());
         }
+        Ok(email)
     }
 
     /// Repairs, parses and checks an email. Returns all violations in the order of the fields, each with its path in the
