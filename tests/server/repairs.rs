@@ -85,6 +85,40 @@ async fn json_that_was_cut_inside_an_emoji_is_sent() {
 }
 
 #[tokio::test]
+async fn an_empty_list_is_empty_metadata_and_no_other_list_is() {
+    let (app, relay) = start().await;
+    let with = |metadata| {
+        let (from, to) = (json!({"address": "shop@example.com"}), json!([{"address": "ada@example.org"}]));
+        json!({"email": {"from": from, "to": to, "text": "Hello", "metadata": metadata}}).to_string()
+    };
+    let refused = post(&app, "/postrider.v1.EmailService/SendEmail", with(json!(["a"]))).await;
+    assert!(refused.body["message"].as_str().unwrap().ends_with("email.metadata: is not a map"), "{refused:?}");
+    let accepted = post(&app, "/postrider.v1.EmailService/SendEmail", with(json!([]))).await;
+    sent(&app, &relay, accepted.ok()["messageId"].as_str().unwrap()).await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_time_without_a_zone_is_refused_for_that_reason() {
+    let (app, _relay) = start().await;
+    for (time, expected) in [
+        ("2026-12-24T18:00:00", "has no time zone"),
+        ("2026-12-24 18:00:00.123456", "has no time zone"),
+        ("2026-12-24T18:00", "has no time zone"),
+        ("2026-12-24T18:00+01", "is not a time like"),
+        ("2026-13-24T18:00:00", "is not a time like"),
+    ] {
+        let resend = json!({"from": "shop@example.com", "to": "ada@example.org", "text": "a", "scheduled_at": time});
+        for (path, request) in [("/postrider.v1.EmailService/SendEmail", json!({"sendAt": time})), ("/emails", resend)]
+        {
+            let answer = post(&app, path, request.to_string()).await;
+            assert!(answer.body["message"].as_str().unwrap().contains(&format!("_at: {expected}")), "{answer:?}");
+        }
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn an_email_by_smtp_keeps_its_long_addresses_and_names_its_removed_instructions() {
     let (app, relay) = start().await;
     let mut client = SmtpClient::connect(app.submission_address()).await;

@@ -199,6 +199,17 @@ pub(super) fn unreadable_request() -> Status {
     invalid("the request is invalid: it is not a valid protobuf message of the contract", Vec::new(), 1)
 }
 
+/// The error for a request that prost could not decode. It names the field of a text that is not UTF-8, without the
+/// positions in lists. prost's errors have no codes, so this reads their text, which has the innermost field first.
+pub(super) fn decoding_failed(error: &str) -> Status {
+    let fields = error
+        .strip_prefix("failed to decode Protobuf message: ")
+        .and_then(|rest| rest.strip_suffix(": invalid string value: data is not UTF-8 encoded"));
+    let Some(fields) = fields else { return unreadable_request() };
+    let path: Vec<&str> = fields.rsplit(": ").filter_map(|field| field.rsplit('.').next()).collect();
+    invalid_field(&path.join("."), "is not UTF-8; it may have been cut inside a character, such as an emoji")
+}
+
 fn invalid(message: &str, fields: Vec<FieldViolation>, count: usize) -> Status {
     let details = ErrorDetails::with_bad_request(fields);
     INVALID_REQUEST.with_details(message, details, Some(("violations", count.to_string())))

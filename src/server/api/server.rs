@@ -239,7 +239,7 @@ fn add_error_details(max_request_bytes: usize) -> impl Fn(Response<Body>) -> Res
         let Some(refusal) = refusal else { return response };
         match refusal.code() {
             Code::OutOfRange | Code::ResourceExhausted => errors::request_too_large(max_request_bytes).into_http(),
-            Code::Internal => errors::unreadable_request().into_http(),
+            Code::Internal => errors::decoding_failed(refusal.message()).into_http(),
             Code::Unimplemented if refusal.message().is_empty() => errors::call_not_implemented().into_http(),
             _ => response,
         }

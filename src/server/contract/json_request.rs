@@ -3,6 +3,7 @@
 
 use std::{
     collections::HashMap,
+    fmt,
     path::{Path, PathBuf},
 };
 
@@ -14,7 +15,10 @@ use postrider_email::{
 use postrider_monitoring::telemetry;
 use postrider_proto::v1;
 use prost_types::Timestamp;
-use serde::Deserialize;
+use serde::{
+    Deserialize, Deserializer,
+    de::{self, IgnoredAny, MapAccess, SeqAccess, Unexpected, Visitor, value::MapAccessDeserializer},
+};
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
@@ -118,9 +122,17 @@ fn excerpt(text: &str) -> &str {
 /// Parses an RFC 3339 timestamp. Its zone may also be `+0100`, `+01` or `UTC`, and may follow a space.
 pub fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
     let time = OffsetDateTime::parse(&with_standard_zone(excerpt(text)), &Rfc3339).map_err(|_| {
-        JsonError::invalid_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
+        let cause = missing_zone(text).unwrap_or("is not a time like 2026-12-24T18:00:00Z");
+        JsonError::invalid_value(field, &format!("{:?}", excerpt(text)), cause)
     })?;
     Ok(Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or(0) })
+}
+
+/// The description of the fault, if the text is a local time, with or without seconds.
+pub(super) fn missing_zone(text: &str) -> Option<&'static str> {
+    let is_time_with = |ending: &str| OffsetDateTime::parse(&format!("{}{ending}", excerpt(text)), &Rfc3339).is_ok();
+    (is_time_with("Z") || is_time_with(":00Z"))
+        .then_some("has no time zone; write it like 2026-12-24T18:00:00+01:00, or 2026-12-24T18:00:00Z for UTC")
 }
 
 fn with_standard_zone(time: &str) -> String {
@@ -205,6 +217,7 @@ struct Email {
     attachments: Vec<Attachment>,
     headers: Vec<Header>,
     tags: Vec<String>,
+    #[serde(deserialize_with = "read_metadata")]
     metadata: HashMap<String, String>,
     #[serde(alias = "documentType")]
     document_type: String,
@@ -235,6 +248,32 @@ struct Attachment {
 struct Header {
     name: String,
     value: String,
+}
+
+/// Reads a map, or the empty list that PHP writes for an empty map.
+fn read_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<HashMap<String, String>, D::Error> {
+    deserializer.deserialize_any(MetadataVisitor)
+}
+
+struct MetadataVisitor;
+
+impl<'de> Visitor<'de> for MetadataVisitor {
+    type Value = HashMap<String, String>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
+        HashMap::deserialize(MapAccessDeserializer::new(map))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
+        match list.next_element::<IgnoredAny>()? {
+            None => Ok(HashMap::new()),
+            Some(_) => Err(de::Error::invalid_type(Unexpected::Seq, &self)),
+        }
+    }
 }
 
 impl JsonRequest {

@@ -15,7 +15,10 @@ use postrider_proto::v1 as pb;
 use serde_json::value::RawValue;
 use time::Duration;
 
-use super::{json_request::timestamp, json_text};
+use super::{
+    json_request::{missing_zone, timestamp},
+    json_text,
+};
 
 /// How much of the name of a field or a header an error quotes.
 const QUOTED_NAME_BYTES: usize = 64;
@@ -202,7 +205,8 @@ impl Reader {
         let time = timestamp(field, &text).ok();
         self.delay = delay(&text);
         if time.is_none() && self.delay.is_none() {
-            self.violations.add(field, "is not a time like 2026-12-24T18:00:00Z, or a delay like \"in 5 min\"");
+            let other_fault = "is not a time like 2026-12-24T18:00:00Z, or a delay like \"in 5 min\"";
+            self.violations.add(field, missing_zone(&text).unwrap_or(other_fault));
         }
         time
     }

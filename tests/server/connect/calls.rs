@@ -142,6 +142,7 @@ async fn a_request_is_read_as_the_sql_function_reads_it() {
         ("/sendAt", json!("2020-01-01T01:00:00.123456+01:00")),
         ("/email/reply_to", json!([{"address": "help@example.com", "name": null}])),
         ("/email/metadata", json!({"order": "4711", "coupon": null})),
+        ("/email/metadata", json!([])),
         ("/email/attachments", pdf("JVBERi0x\nLjc")),
         ("/email/attachments", pdf("JVBERi0xLjcK-_8=")),
     ];

@@ -91,6 +91,7 @@ async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value()
         ("email.body", json!("secret")),
         ("email.subject", json!("s".repeat(999))),
         ("email.metadata", json!({"order": 4711})),
+        ("email.metadata", json!(["secret"])),
         ("email.headers.0.name", json!("X: y")),
         ("email.attachments.0.content", json!("\\x25504446")),
         ("email.attachments.0.content", json!("")),
