@@ -15,7 +15,7 @@ use postrider_primitives::{
     sha256,
 };
 use rustls::{
-    ServerConfig,
+    InvalidMessage, ServerConfig,
     crypto::ring,
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     sign::SingleCertAndKey,
@@ -105,6 +105,17 @@ impl Tls {
             }
         }
     }
+}
+
+/// Whether these bytes begin a record of a TLS handshake: its type, and the major version (RFC 8446, section 5.1).
+pub fn begins_with_tls(bytes: &[u8]) -> bool {
+    bytes.starts_with(&[22, 3])
+}
+
+/// Whether [`Tls::accept`] has failed because the client's bytes are not TLS.
+pub fn is_plain_text_error(error: &io::Error) -> bool {
+    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
+    matches!(cause, Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)))
 }
 
 /// Reports the expiry of the certificates in use. If a renewed certificate cannot be loaded, the previous one stays in

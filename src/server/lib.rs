@@ -12,3 +12,4 @@ mod refusal;
 pub mod sql_intake;
 pub mod submission;
 pub mod web;
+mod wrong_protocol;

@@ -17,3 +17,4 @@ mod sql_intake;
 mod submission;
 mod tracking;
 mod web;
+mod wrong_protocol;

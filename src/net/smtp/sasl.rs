@@ -75,7 +75,7 @@ async fn read_response(stream: &mut SmtpStream, challenge: &str, initial: Option
             match stream.line().await? {
                 Ok(line) => line,
                 // A line that is too long stays in the stream, and ends the session at the next command.
-                Err(LineError::Malformed | LineError::TooLong) => return Ok(None),
+                Err(LineError::Malformed | LineError::TooLong | LineError::Tls) => return Ok(None),
             }
         }
     };

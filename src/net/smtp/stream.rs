@@ -15,6 +15,7 @@ use std::{
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 
 use super::{Syntax, data::DataDecoder};
+use crate::begins_with_tls;
 
 /// The longest command line including its CRLF, in octets. RFC 5321, section 4.5.3.1.4, requires 512 plus what
 /// extensions add; AUTH (RFC 4954, section 4) requires 12,288.
@@ -52,6 +53,9 @@ pub enum LineError {
     /// The line is over the limit. Its end has not been read, so the session cannot continue.
     #[error("the line is too long")]
     TooLong,
+    /// It is the beginning of a TLS handshake. That has no line end, so the session cannot continue.
+    #[error("expected a command, not a TLS handshake")]
+    Tls,
 }
 
 impl SmtpStream {
@@ -116,6 +120,9 @@ impl SmtpStream {
         loop {
             let unread = &self.input[self.start..];
             let unread = &unread[..unread.len().min(MAX_COMMAND_BYTES)];
+            if begins_with_tls(unread) {
+                return Ok(Err(LineError::Tls));
+            }
             let mut line_feeds = memchr::memchr_iter(b'\n', &unread[searched..]).map(|offset| searched + offset);
             if let Some(lf) = line_feeds.find(|&lf| self.syntax == Syntax::Lenient || unread[..lf].ends_with(b"\r")) {
                 self.start += lf + 1;

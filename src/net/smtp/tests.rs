@@ -66,7 +66,7 @@ fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
         let line = match line {
             Ok(line) => line,
             Err(LineError::Malformed) => continue,
-            Err(LineError::TooLong) => break,
+            Err(LineError::TooLong | LineError::Tls) => break,
         };
         let Command { verb, arguments } = Command::parse(&line);
         all.push(match verb {

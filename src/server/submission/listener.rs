@@ -14,6 +14,7 @@ use super::{
     SubmissionServer, reply,
     session::{Encryption, Session, SessionConnection},
 };
+use crate::wrong_protocol::WrongProtocolLog;
 
 /// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
 const MAX_REFUSED_HANDSHAKES: usize = 32;
@@ -132,7 +133,12 @@ impl Sessions {
     /// Accepts connections on a port, if it is open. Never returns.
     async fn accept_all(&self, port: Option<Port>, encryption: Encryption) {
         let Some(port) = port else { return pending().await };
-        self.connections.accept_all(port.socket, &SmtpPort { sessions: self, encryption }).await;
+        let wrong_protocol = Arc::new(WrongProtocolLog::new(match encryption {
+            Encryption::Tls => "SMTP over implicit TLS",
+            Encryption::None if self.server.tls.is_some() => "SMTP with STARTTLS",
+            Encryption::None => "SMTP without TLS",
+        }));
+        self.connections.accept_all(port.socket, &SmtpPort { sessions: self, encryption, wrong_protocol }).await;
     }
 
     async fn reload_certificates(&self) {
@@ -160,6 +166,7 @@ impl Sessions {
 struct SmtpPort<'a> {
     sessions: &'a Sessions,
     encryption: Encryption,
+    wrong_protocol: Arc<WrongProtocolLog>,
 }
 
 impl SmtpPort<'_> {
@@ -167,8 +174,14 @@ impl SmtpPort<'_> {
         // Each session gets child tokens, so that sessions do not contend for the lock of a shared token.
         let stop = self.sessions.stop.child_token();
         let stop_timed_out = self.sessions.stop_timed_out.child_token();
-        let connection =
-            SessionConnection { address, encryption: self.encryption, unauthenticated, stop, stop_timed_out };
+        let connection = SessionConnection {
+            address,
+            encryption: self.encryption,
+            wrong_protocol: self.wrong_protocol.clone(),
+            unauthenticated,
+            stop,
+            stop_timed_out,
+        };
         Session::new(self.sessions.server.clone(), stream, connection)
     }
 }

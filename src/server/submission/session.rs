@@ -23,7 +23,10 @@ use super::{
     transaction::{ReceivedEmail, Transaction},
     wait::{SessionEnd, Timer},
 };
-use crate::refusal::{Refusal, reason};
+use crate::{
+    refusal::{Refusal, reason},
+    wrong_protocol::{Received, WrongProtocolLog},
+};
 
 /// A session is closed after this many refused logins.
 const MAX_FAILED_LOGINS: u8 = 5;
@@ -44,6 +47,7 @@ pub(super) struct SessionConnection {
     /// front need not pass it on.
     pub(super) address: SocketAddr,
     pub(super) encryption: Encryption,
+    pub(super) wrong_protocol: Arc<WrongProtocolLog>,
     /// Until the client logs in, the connection may be evicted (closed) to make room for a new connection.
     pub(super) unauthenticated: Arc<UnauthenticatedConnection>,
     /// Canceled when the process stops.
@@ -142,8 +146,23 @@ impl Session {
     async fn handshake_if_implicit_tls(&mut self) -> Result<(), SessionEnd> {
         match self.connection.encryption {
             Encryption::None => Ok(()),
-            Encryption::Tls => self.handshake().await,
+            Encryption::Tls => self.handshake().await.inspect_err(|end| self.log_failed_handshake(end)),
         }
+    }
+
+    fn log_failed_handshake(&self, end: &SessionEnd) {
+        let received = match end {
+            SessionEnd::Broken(error) => Received::from_handshake_error(error),
+            SessionEnd::TimedOut(_) => Some(Received::Nothing),
+            SessionEnd::Replied | SessionEnd::Stopping | SessionEnd::Full => None,
+        };
+        if let Some(received) = received {
+            self.log_wrong_protocol(received);
+        }
+    }
+
+    fn log_wrong_protocol(&self, received: Received) {
+        self.connection.wrong_protocol.record(self.connection.address, received);
     }
 
     async fn run(&mut self) -> SessionEnd {
@@ -269,6 +288,10 @@ impl Session {
             Ok(line) => line,
             Err(error @ LineError::Malformed) => return Err(ErrorReply::invalid("500 5.5.2", error).into()),
             Err(error @ LineError::TooLong) => return self.refuse_and_end(&ErrorReply::invalid("500 5.5.2", error)),
+            Err(error @ LineError::Tls) => {
+                self.log_wrong_protocol(Received::Tls);
+                return self.refuse_and_end(&ErrorReply::invalid("500 5.5.2", error));
+            }
         };
         let Command { verb, arguments } = Command::parse(&line);
         match verb {
@@ -303,6 +326,7 @@ impl Session {
             }
             // A malicious web page can make a browser send an HTTP request with SMTP commands in its body.
             Verb::Http => {
+                self.log_wrong_protocol(Received::Http);
                 return self.refuse_and_end(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP"));
             }
             Verb::Unknown => return Err(ErrorReply::invalid("500 5.5.1", "unknown command").into()),

@@ -81,7 +81,7 @@ impl Session {
                     self.stream.reply(format_args!("500 5.5.2 {error}"));
                     match error {
                         LineError::Malformed => continue,
-                        LineError::TooLong => return Ok(false),
+                        LineError::TooLong | LineError::Tls => return Ok(false),
                     }
                 }
             };

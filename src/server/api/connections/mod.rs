@@ -28,6 +28,7 @@ use tonic::body::Body;
 use tower::Service;
 
 use self::{connection::Connection, peer::Peer, stream::Version};
+use crate::wrong_protocol::{Received, WrongProtocolLog};
 
 /// The ALPN protocol IDs.
 const HTTP2: &str = "h2";
@@ -54,6 +55,7 @@ struct Handshake {
     tls: Option<Arc<Tls>>,
     settings: config::Settings,
     stopping: CancellationToken,
+    wrong_protocol: WrongProtocolLog,
 }
 
 impl Listener {
@@ -70,7 +72,9 @@ impl Listener {
         if let Some(tls) = &tls {
             problems.add(tls.clone());
         }
-        let handshake = Handshake { tls, settings: settings.clone(), stopping };
+        let expected = if tls.is_some() { "gRPC or HTTP over TLS" } else { "gRPC or HTTP without TLS" };
+        let wrong_protocol = WrongProtocolLog::new(expected);
+        let handshake = Handshake { tls, settings: settings.clone(), stopping, wrong_protocol };
         Ok(Self { socket, handshake: Arc::new(handshake) })
     }
 
@@ -104,7 +108,12 @@ where
         Box::pin(async move {
             match evicted.run_until_cancelled(handshake.accept(connection, service)).await {
                 Some(Ok(())) => {}
-                Some(Err(error)) => log::debug!(%address, %error, "a connection was closed: the handshake failed"),
+                Some(Err(error)) => {
+                    if let Some(received) = Received::from_handshake_error(&error) {
+                        handshake.wrong_protocol.record(address, received);
+                    }
+                    log::debug!(%address, %error, "a connection was closed: the handshake failed");
+                }
                 None => log::debug!(%address, "an unauthenticated connection was closed to make room for others"),
             }
         })
@@ -153,7 +162,8 @@ impl Handshake {
         };
         let peer = Peer::new(address, certificate_names, unauthenticated);
         let connection = Connection::new(service, peer, &self.settings.server, self.stopping.clone());
-        connection.serve(stream, version, &self.settings).await;
+        let log_wrong_protocol = |received| self.wrong_protocol.record(address, received);
+        connection.serve(stream, version, &self.settings, log_wrong_protocol).await;
         Ok(())
     }
 

@@ -5,6 +5,7 @@ use std::{convert::Infallible, sync::Arc};
 use bytes::Bytes;
 use http::{Request, Response};
 use postrider_config as config;
+use postrider_net::begins_with_tls;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     time::{Instant, timeout_at},
@@ -18,6 +19,7 @@ use super::{
     http1, http2,
     stream::{TrackedStream, Version, read_version},
 };
+use crate::wrong_protocol::Received;
 
 impl<S> Connection<S>
 where
@@ -31,6 +33,7 @@ where
         mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         negotiated: Option<Version>,
         settings: &config::Settings,
+        log_wrong_protocol: impl FnOnce(Received),
     ) {
         let handshake_deadline = Instant::now() + settings.server.handshake_timeout;
         let (version, first_bytes) = match negotiated {
@@ -38,12 +41,16 @@ where
             None => tokio::select! {
                 read = timeout_at(handshake_deadline, read_version(&mut stream)) => match read {
                     Ok(Ok(version_and_bytes)) => version_and_bytes,
-                    // The client is silent or gone, like a TCP health check that only connects.
-                    _ => return,
+                    // The client is gone, like a TCP health check that only connects.
+                    Ok(Err(_)) => return,
+                    Err(_) => return log_wrong_protocol(Received::Nothing),
                 },
                 () = self.stopped_for(QUIET_PERIOD) => return,
             },
         };
+        if begins_with_tls(&first_bytes) {
+            log_wrong_protocol(Received::Tls);
+        }
         let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());
         match version {
             Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_deadline)).await,
