@@ -49,7 +49,7 @@ pub use form::{ConversionCache, missing_for_all_providers};
 pub use http_api::{HttpApiProvider, Removal};
 pub use login_gate::LoginGate;
 pub use panic_guard::{AdapterPanicked, guarded_check, guarded_send};
-pub use suppression_lists::ProviderLists;
+pub use suppression_lists::{ListSelection, ProviderLists};
 
 use std::{sync::Arc, time::Duration};
 
@@ -89,9 +89,9 @@ pub trait Provider: Send + Sync {
         None
     }
 
-    /// Removes an address from the suppression lists that the provider keeps itself; `None` if it keeps none.
-    /// `sender_domain` is for a provider that has lists for each sending domain.
-    fn unsuppress(&self, _address: &EmailAddress, _sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
+    /// Removes an address from the suppression lists that the provider keeps itself; `None` if none of them is
+    /// selected.
+    fn unsuppress(&self, _address: &EmailAddress, _lists: &ListSelection) -> Option<BoxFuture<'_, Removal>> {
         None
     }
 

@@ -9,7 +9,7 @@ use postrider_email::{
     message::EmailAddress,
 };
 
-use super::{Capabilities, LoginGate, Provider, Removal, SendRequest};
+use super::{Capabilities, ListSelection, LoginGate, Provider, Removal, SendRequest};
 
 pub(super) struct QuotedCredential {
     pub(super) adapter: Arc<dyn Provider>,
@@ -65,8 +65,8 @@ impl Provider for QuotedCredential {
         self.adapter.login_gate()
     }
 
-    fn unsuppress(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
-        self.adapter.unsuppress(address, sender_domain)
+    fn unsuppress(&self, address: &EmailAddress, lists: &ListSelection) -> Option<BoxFuture<'_, Removal>> {
+        self.adapter.unsuppress(address, lists)
     }
 
     fn retire(&self) {

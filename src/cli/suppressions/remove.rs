@@ -52,7 +52,8 @@ pub(super) struct Remove {
     local_only: bool,
     /// With filters or --file, change the providers' lists too.
     ///
-    /// This applies to the entries that a provider has reported. After an interruption, run the command again.
+    /// This applies to the entries that a provider has reported, and to the lists for their reason. After an
+    /// interruption, run the command again.
     #[arg(long, conflicts_with_all = ["local_only", "imported_from", "import_id"])]
     at_providers: bool,
     /// The sending domain at Mailgun, if the settings have none.
@@ -71,8 +72,8 @@ struct RemovedEntries {
     removed: u64,
     counts: BTreeMap<(String, &'static str), u64>,
     entries: Vec<NamedEntry>,
-    /// The addresses of the entries that a provider has reported, and so may have on its own list.
-    reported: BTreeSet<String>,
+    /// The entries that a provider has reported, and so may have on its own list, by address.
+    reported: BTreeMap<String, Vec<v1::Suppression>>,
 }
 
 impl Remove {
@@ -94,6 +95,7 @@ impl Remove {
             client: self.filter.for_client.clone().unwrap_or_default(),
             local_only: self.local_only,
             sender_domain: self.sender_domain.clone().unwrap_or_default(),
+            ..Default::default()
         };
         let mut client = service.connect_as_operator().await?;
         let answer = client.remove_suppression(service.request(request)).await?.into_inner();
@@ -250,13 +252,14 @@ async fn call_all_pages(
             }
             for entry in page.suppressions {
                 *matched.counts.entry((entry.client.clone(), reason_name(&entry))).or_default() += 1;
-                if !entry.provider.is_empty() {
-                    matched.reported.insert(entry.address.clone());
-                }
-                if let Some(domain) = sender_domain
-                    && matched.reported.contains(&entry.address)
-                {
-                    Box::pin(provider_lists::remove_or_warn(&entry.address, domain, service, client)).await?;
+                if let Some(domain) = sender_domain {
+                    let reported = matched.reported.entry(entry.address.clone()).or_default();
+                    if !entry.provider.is_empty() {
+                        reported.push(entry.clone());
+                    }
+                    for report in reported.iter() {
+                        Box::pin(provider_lists::remove_or_warn(report, domain, service, client)).await?;
+                    }
                 }
                 matched.entries.push(NamedEntry { address: entry.address, client: Some(entry.client) });
             }

@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_monitoring::telemetry::log;
 use postrider_primitives::plural::counted;
-use postrider_provider::Removal;
+use postrider_provider::{ListSelection, Removal};
 use postrider_store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter};
 
 use super::{
@@ -29,8 +29,8 @@ pub struct AddressRemoval {
     pub client: Option<ClientId>,
     /// Whether to leave the providers' own suppression lists unchanged.
     pub local_only: bool,
-    /// Selects the list at providers that keep a separate suppression list for each sender domain.
-    pub sender_domain: Option<String>,
+    /// Which of those lists to change otherwise.
+    pub lists: ListSelection,
 }
 
 /// The result of removing an address from the suppression list.
@@ -127,10 +127,12 @@ impl Operator {
     /// Removes an address from Postrider's suppression list. If it has no entry left, also removes it from the
     /// providers' own lists.
     pub async fn unsuppress_address(&self, actor: &Actor, request: AddressRemoval) -> Result<RemovedAddress, Error> {
-        let AddressRemoval { address, client, local_only, sender_domain } = request;
+        let AddressRemoval { address, client, local_only, lists } = request;
         let mut target = target::suppression(&address, client.as_ref());
         if local_only {
             target.description += ", not at providers";
+        } else if let Some(reason) = lists.reason {
+            target.description += &format!(", at providers only reason {}", reason.as_str());
         }
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
@@ -143,7 +145,7 @@ impl Operator {
             let providers = if local_only || has_other_entries {
                 Vec::new()
             } else {
-                self.provider_lists.get().remove(&address, sender_domain.as_deref()).await
+                self.provider_lists.get().remove(&address, &lists).await
             };
             Ok::<_, Error>(RemovedAddress { count: removed, has_other_entries, providers })
         };

@@ -176,7 +176,7 @@ impl Api for Brevo {
     }
 
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
-        Some(Ok(vec![self.0.delete(&["v3", "smtp", "blockedContacts"], address)]))
+        Some(Ok(vec![(None, self.0.delete(&["v3", "smtp", "blockedContacts"], address))]))
     }
 }
 

@@ -41,7 +41,9 @@ pub(super) use self::{
     removal::RemovalRequests,
     request_context::{List, RequestContext},
 };
-use super::{Capabilities, MissingCapability, Provider, SendRequest, check::CheckFinding, form::with_repairs};
+use super::{
+    Capabilities, ListSelection, MissingCapability, Provider, SendRequest, check::CheckFinding, form::with_repairs,
+};
 
 /// Why one of [`Api::further_check_requests`] has brought no JSON.
 pub(super) enum FurtherRequestError {
@@ -352,9 +354,16 @@ impl Provider for HttpApiProvider {
         self.api.check_request().method == Method::GET
     }
 
-    fn unsuppress(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
-        let sender_domain = self.capabilities.sender.as_ref().map(EmailAddress::domain).or(sender_domain);
-        Some(Box::pin(self.remove_from_lists(self.api.removal_requests(address, sender_domain)?)))
+    fn unsuppress(&self, address: &EmailAddress, lists: &ListSelection) -> Option<BoxFuture<'_, Removal>> {
+        let own_domain = self.capabilities.sender.as_ref().map(EmailAddress::domain);
+        let mut requests = self.api.removal_requests(address, own_domain.or(lists.sender_domain.as_deref()))?;
+        if let Ok(requests) = &mut requests {
+            requests.retain(|(holds, _)| lists.includes(self.name(), *holds));
+            if requests.is_empty() {
+                return None;
+            }
+        }
+        Some(Box::pin(self.remove_from_lists(requests)))
     }
 }
 

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use postrider_email::message::EmailAddress;
+use postrider_email::{delivery::SuppressionReason, message::EmailAddress};
 use postrider_net::outbound::{ApiResponse, Request, RequestFailure};
 use tokio::time::{Instant, timeout_at};
 
@@ -25,8 +25,9 @@ pub enum Removal {
     Failed(String),
 }
 
-/// One request for each of the provider's suppression lists, or the reason why the requests cannot be built.
-pub(crate) type RemovalRequests = Result<Vec<Request>, &'static str>;
+/// One request for each of the provider's suppression lists, or the reason why the requests cannot be built. Each
+/// comes with the reason of its list's entries, which is `None` if the list mixes reasons.
+pub(crate) type RemovalRequests = Result<Vec<(Option<SuppressionReason>, Request)>, &'static str>;
 
 impl Removal {
     pub(crate) fn by_status(response: &ApiResponse) -> Self {
@@ -57,7 +58,7 @@ impl ApiEndpoint {
 impl HttpApiProvider {
     pub(super) async fn remove_from_lists(&self, requests: RemovalRequests) -> Removal {
         let results = match requests {
-            Ok(requests) => join_all(requests.into_iter().map(|request| self.remove_from_list(request))).await,
+            Ok(requests) => join_all(requests.into_iter().map(|(_, request)| self.remove_from_list(request))).await,
             Err(reason) => return Removal::Failed(reason.to_owned()),
         };
         results.into_iter().max().unwrap_or(Removal::NotListed)

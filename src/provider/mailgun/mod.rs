@@ -17,7 +17,10 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use http::header::CONTENT_TYPE;
 use postrider_config::{ApiProvider, MailgunRegion};
 use postrider_email::{
-    delivery::{DomainCoverage, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult},
+    delivery::{
+        DomainCoverage, HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, SenderDomains, StepResult,
+        SuppressionReason,
+    },
     message::{EmailAddress, Requirement},
 };
 use postrider_net::outbound::{
@@ -211,8 +214,14 @@ impl Api for Mailgun {
         let Some(domain) = self.domain.as_deref().or(sender_domain) else {
             return Some(Err("Mailgun has lists for each sending domain; set sender_domain (--sender-domain)"));
         };
-        let lists = ["bounces", "complaints", "unsubscribes"];
-        Some(Ok(lists.map(|list| self.endpoint.delete(&["v3", domain, list], address)).into()))
+        let lists = [
+            (SuppressionReason::Bounce, "bounces"),
+            (SuppressionReason::Complaint, "complaints"),
+            (SuppressionReason::Unsubscribe, "unsubscribes"),
+        ];
+        Some(Ok(lists
+            .map(|(reason, list)| (Some(reason), self.endpoint.delete(&["v3", domain, list], address)))
+            .into()))
     }
 }
 

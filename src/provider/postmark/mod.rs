@@ -129,7 +129,7 @@ impl Api for Postmark {
         let stream = self.message_stream.as_deref().unwrap_or("outbound");
         let json = json!({"Suppressions": [{"EmailAddress": address.as_str()}]});
         let body = RequestBody::new(vec![Piece::Plain(json.to_string().into())]);
-        Some(Ok(vec![self.endpoint.post(&["message-streams", stream, "suppressions", "delete"], body)]))
+        Some(Ok(vec![(None, self.endpoint.post(&["message-streams", stream, "suppressions", "delete"], body))]))
     }
 
     /// Postmark answers a refusal with 200 too (<https://postmarkapp.com/developer/api/suppressions-api>).

@@ -138,7 +138,7 @@ impl Api for Resend {
     }
 
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
-        Some(Ok(vec![self.0.delete(&["suppressions"], address)]))
+        Some(Ok(vec![(None, self.0.delete(&["suppressions"], address))]))
     }
 }
 

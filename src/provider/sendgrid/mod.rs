@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider_config::{ApiProvider, SendgridRegion};
 use postrider_email::{
-    delivery::{HealthCause, OutcomeClass, StepResult},
+    delivery::{HealthCause, OutcomeClass, StepResult, SuppressionReason},
     message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
 };
 use postrider_net::outbound::{
@@ -156,14 +156,14 @@ impl Api for Sendgrid {
     }
 
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
-        let lists: [&[&str]; 5] = [
-            &["v3", "suppression", "bounces"],
-            &["v3", "suppression", "blocks"],
-            &["v3", "suppression", "invalid_emails"],
-            &["v3", "suppression", "spam_reports"],
-            &["v3", "asm", "suppressions", "global"],
+        let lists: [(SuppressionReason, &[&str]); 5] = [
+            (SuppressionReason::Bounce, &["v3", "suppression", "bounces"]),
+            (SuppressionReason::Bounce, &["v3", "suppression", "blocks"]),
+            (SuppressionReason::Bounce, &["v3", "suppression", "invalid_emails"]),
+            (SuppressionReason::Complaint, &["v3", "suppression", "spam_reports"]),
+            (SuppressionReason::Unsubscribe, &["v3", "asm", "suppressions", "global"]),
         ];
-        Some(Ok(lists.map(|list| self.0.delete(list, address)).into()))
+        Some(Ok(lists.map(|(reason, list)| (Some(reason), self.0.delete(list, address))).into()))
     }
 }
 

@@ -307,7 +307,7 @@ impl Api for Ses {
     }
 
     fn removal_requests(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
-        Some(Ok(vec![self.endpoint.delete(&["v2", "email", "suppression", "addresses"], address)]))
+        Some(Ok(vec![(None, self.endpoint.delete(&["v2", "email", "suppression", "addresses"], address))]))
     }
 }
 

@@ -6,7 +6,7 @@ use postrider_operations::{
     suppression_csv::{DateOrder, ImportOptions},
 };
 use postrider_proto::v1 as pb;
-use postrider_provider::Removal;
+use postrider_provider::{ListSelection, Removal};
 use postrider_store::SuppressionFilter;
 use prost_types::Timestamp;
 use time::OffsetDateTime;
@@ -42,7 +42,11 @@ pub(super) fn read_address_removal(request: pb::RemoveSuppressionRequest) -> Res
     Ok(AddressRemoval {
         address: input::address("address", &request.address).or_status()?,
         client: input::client("client", &request.client).or_status()?,
-        sender_domain: input::domain("sender_domain", &request.sender_domain).or_status()?,
+        lists: ListSelection {
+            sender_domain: input::domain("sender_domain", &request.sender_domain).or_status()?,
+            reason: read_reason("provider_list_reason", request.provider_list_reason)?,
+            reported_by: (!request.reported_by.is_empty()).then(|| ProviderName::new(&request.reported_by)),
+        },
         local_only: request.local_only,
     })
 }

@@ -228,7 +228,7 @@ pub(crate) async fn remove(context: &PageContext) -> Result<PageReply, PageError
         address: input::address("address", parameters.get("address"))?,
         client: input::client("client", parameters.get("client"))?,
         local_only: !parameters.has("at_providers"),
-        sender_domain: None,
+        lists: Default::default(),
     };
     let removed = context.operator().unsuppress_address(&context.session.actor(), request).await?;
     let warnings = removal_warnings(&removed);

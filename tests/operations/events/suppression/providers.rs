@@ -113,3 +113,37 @@ async fn removing_many_entries_changes_the_list_of_a_provider_only_on_request() 
     assert_eq!(entries(&app).await.len(), 1);
     app.finish().await;
 }
+
+#[tokio::test]
+async fn undoing_an_entry_leaves_the_address_on_lists_for_other_reasons() {
+    let deleted = answer(200, r#"{"Suppressions":[{"Status":"Deleted","Message":null}]}"#);
+    let (mut peers, app) = with_providers(KINDS.map(|_| deleted.clone())).await;
+    let bounces = ["mailgun bounces", "sendgrid blocks", "sendgrid bounces", "sendgrid invalid_emails"];
+    let complaints = ["mailgun complaints", "sendgrid spam_reports"];
+    for (reason, reporter, expected) in [
+        ("BOUNCE", "sendgrid", bounces.to_vec()),
+        ("BOUNCE", "gateway", bounces.to_vec()),
+        // Brevo has one list for all reasons.
+        ("BOUNCE", "brevo", [&["brevo blockedContacts"][..], &bounces].concat()),
+        ("COMPLAINT", "mailgun", complaints.to_vec()),
+    ] {
+        let row = format!("('{GONE}', '', '{reason}', '{reporter}', now())");
+        let insert = format!("insert into suppression (address, client, reason, provider, created_at) values {row}");
+        app.database.execute(&insert).await;
+        let options = format!("--reason {} --since 3h --sender-domain shop.example", reason.to_lowercase());
+        let removed = run(command(app.url(), &format!("suppressions remove {options} --at-providers"))).await;
+        assert_eq!(removed.expect_success(), "entries removed: 1\n");
+
+        let mut lists = Vec::new();
+        for (kind, peer) in KINDS.into_iter().zip(&mut peers) {
+            for _ in expected.iter().filter(|list| list.starts_with(kind)) {
+                let line = peer.request().await.line;
+                lists.push(format!("{kind} {}", line.rsplit('/').nth(2).unwrap()));
+            }
+            assert!(peer.is_quiet(), "{kind} got more requests for a {reason} from {reporter}");
+        }
+        lists.sort();
+        assert_eq!(lists, expected, "{reason} from {reporter}");
+    }
+    app.finish().await;
+}
