@@ -243,13 +243,11 @@ fn with_one_key(address: &str, subject: &str, text: &str) -> SendEmailRequest {
     request
 }
 
-/// Sends eight emails with this text, each with a key of its own. Returns whether each was accepted, except the one by
-/// SQL.
-async fn send_on_every_way(system: &System, text: &str) -> Vec<bool> {
-    let request = |key: &str| SendEmailRequest {
-        idempotency_key: key.into(),
-        ..with_one_key("ada@Example.org", "Invoice 4711", text)
-    };
+/// Sends eight emails with this subject and text, each with a key of its own. Returns whether each was accepted, except
+/// the one by SQL.
+async fn send_on_every_way(system: &System, subject: &str, text: &str) -> Vec<bool> {
+    let request =
+        |key: &str| SendEmailRequest { idempotency_key: key.into(), ..with_one_key("ada@Example.org", subject, text) };
     let mut accepted = vec![
         system.service.try_send(request("grpc")).await.is_ok(),
         system.service.try_send(SendEmailRequest { sensitive: true, ..request("sensitive") }).await.is_ok(),
@@ -258,8 +256,9 @@ async fn send_on_every_way(system: &System, text: &str) -> Vec<bool> {
 
     let http = JsonCaller::new(system.service.url().trim_start_matches("http://").parse().unwrap());
     let mut in_json = email();
+    in_json["email"]["subject"] = subject.into();
     in_json["email"]["text"] = text.into();
-    let for_resend = json!({"from": FROM, "to": "Ada <ada@example.org>", "subject": "Invoice", "text": text});
+    let for_resend = json!({"from": FROM, "to": "Ada <ada@example.org>", "subject": subject, "text": text});
     for post in [
         http.post("EmailService/SendEmail").header("idempotency-key", "http").json(&in_json),
         http.client.post(format!("{}/emails", http.url)).header("idempotency-key", "resend").json(&for_resend),
@@ -268,7 +267,7 @@ async fn send_on_every_way(system: &System, text: &str) -> Vec<bool> {
     }
 
     for header in ["X-Postrider-Idempotency-Key: smtp\r\n", "Resend-Idempotency-Key: relay\r\n"] {
-        let data = mime("ada", "Invoice", header).replace(BODY, text);
+        let data = mime("ada", subject, header).replace(BODY, text);
         let reply = system.smtp().await.try_send(FROM, &["ada@example.org", "archive@example.com"], data).await;
         accepted.push(reply.starts_with("250 "));
     }
@@ -281,10 +280,10 @@ async fn send_on_every_way(system: &System, text: &str) -> Vec<bool> {
 #[tokio::test]
 async fn a_retry_with_other_content_is_listed_as_accepted_earlier_and_is_no_problem() {
     let system = System::start().await;
-    assert_eq!(Box::pin(send_on_every_way(&system, "Rendered at noon")).await, [true; 7]);
+    assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 4711", "Rendered at noon")).await, [true; 7]);
     until("the request by SQL is read", || async { system.database.count("message").await == 8 }).await;
     for text in ["Rendered again", "Rendered once more"] {
-        assert_eq!(Box::pin(send_on_every_way(&system, text)).await, [false; 7]);
+        assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 4711", text)).await, [false; 7]);
     }
     system.stored(16).await;
 
@@ -302,6 +301,26 @@ async fn a_retry_with_other_content_is_listed_as_accepted_earlier_and_is_no_prob
     system.refuse(invalid("bob@example.org", "Invoice")).await;
     listed(&system.service, "RECENT_REFUSALS", |problem| problem.summary.starts_with("An email of client")).await;
     assert!(problems(&system.service).await.iter().all(|problem| problem.code != "EMAILS_REFUSED"));
+    system.service.finish().await;
+}
+
+#[tokio::test]
+async fn a_sensitive_email_whose_subject_has_other_digits_is_not_taken_for_a_retry() {
+    let system = System::start().await;
+    assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 10234", BODY)).await, [true; 7]);
+    until("the request by SQL is read", || async { system.database.count("message").await == 8 }).await;
+    let retries = async || system.list(&[]).await.iter().filter(|refusal| !refusal["accepted_as"].is_null()).count();
+
+    assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 10234", "Rendered again")).await, [false; 7]);
+    system.stored(8).await;
+    assert_eq!(retries().await, 8);
+
+    assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 10235", BODY)).await, [false; 7]);
+    system.stored(16).await;
+    assert_eq!(retries().await, 8);
+    listed(&system.service, "RECENT_REFUSALS", |problem| problem.summary.starts_with("7 emails")).await;
+    let with_digits = "refused_email where idempotency_key = 'sensitive' and refused_email::text like '%nvoice 1023%'";
+    assert_eq!(system.database.count(with_digits).await, 0);
     system.service.finish().await;
 }
 

@@ -88,8 +88,8 @@ impl RefusedEmails {
         self.unwritten.added.notified().await;
     }
 
-    /// Writes the queued refusals, with two SQL statements for each client and reason. If the call fails or is dropped,
-    /// the next one writes the rest.
+    /// Writes the queued refusals, with two SQL statements for each client and reason, and more if a sensitive email
+    /// has reused a key. If the call fails or is dropped, the next one writes the rest.
     pub async fn write(&self) -> Result<(), StoreError> {
         let mut unconfirmed = self.unwritten.unconfirmed.lock().await;
         self.write_queue(&mut unconfirmed).await?;
@@ -101,8 +101,10 @@ impl RefusedEmails {
     }
 
     async fn write_queue(&self, queue: &mut Queue) -> Result<(), StoreError> {
-        while let Some(key) = queue.groups.keys().next().cloned() {
-            let rows = queue.groups[&key].rows();
+        while let Some((key, group)) = queue.groups.iter_mut().next() {
+            let key = key.clone();
+            Box::pin(self.note_other_digits(&key.0, group)).await?;
+            let rows = group.rows();
             match self.insert(&rows).await {
                 // The encoding of the database lacks a character.
                 Err(error) if error.is_refusal() => self.insert(&rows.replace(|c: char| !c.is_ascii(), "?")).await?,

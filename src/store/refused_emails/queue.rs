@@ -63,6 +63,10 @@ impl Queue {
 }
 
 impl Group {
+    pub(super) fn refusals_mut(&mut self) -> impl Iterator<Item = &mut NewRefusal> {
+        self.refusals.iter_mut().map(|(_, _, refusal)| refusal)
+    }
+
     /// Returns the rows for `insert.sql`.
     pub(super) fn rows(&self) -> String {
         let rows = self.refusals.iter().map(|(id, refused_at, refusal)| row(*id, *refused_at, refusal));

@@ -1,14 +1,17 @@
 //! Tells whether a request with a reused idempotency key was a retry of an accepted email, or another email.
 //!
 //! A retry often differs in its content, such as a PDF that was rendered again. So only the recipients and the subject
-//! are compared. The codes in the subject of a sensitive email are masked on both sides, since a refusal keeps none.
+//! are compared.
+//!
+//! A stored refusal keeps no codes of a sensitive email's subject, nor a hash with which they could be guessed. So its
+//! digits are compared before it is stored, and its detail says if they differ.
 
 use std::collections::{BTreeSet, HashMap};
 
-use postrider_email::message::mask_codes;
+use postrider_email::message::{ClientId, mask_codes};
 use uuid::Uuid;
 
-use super::{EmailSummary, RefusedEmail, RefusedEmails};
+use super::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails, queue::Group};
 use crate::{
     StoreError,
     database::BY_INDEX,
@@ -16,23 +19,78 @@ use crate::{
     outbox::texts::{self, MessageTexts},
 };
 
+const KEY_REUSED: &str = "IDEMPOTENCY_KEY_REUSED";
+
+/// Ends the detail of a refusal whose subject differs from the message's in its masked digits. It is stored data.
+const OTHER_DIGITS: &str = " (the hidden digits of the subject differ)";
+
 impl RefusedEmail {
     /// Whether it was refused because an earlier request has its idempotency key.
     pub fn is_key_reused(&self) -> bool {
-        self.reason == "IDEMPOTENCY_KEY_REUSED"
+        self.reason == KEY_REUSED
     }
 
     fn is_retry_of(&self, message: &MessageTexts) -> bool {
         let Some(subject) = &message.subject else { return false };
-        // The intake repairs the white space of an accepted subject.
-        let is_same = |subject: &str| subject.split_whitespace().eq(self.subject.split_whitespace());
         // The digits of the message may be shown again, while those of the refusal are gone.
-        (is_same(subject) || is_same(&mask_codes(subject)))
+        (is_same_subject(subject, &self.subject) || is_same_subject(&mask_codes(subject), &self.subject))
+            && !self.detail.ends_with(OTHER_DIGITS)
             && address_set(&message.recipients) == address_set(&self.recipients)
     }
 }
 
+impl NewRefusal {
+    fn has_digits_to_compare(&self) -> bool {
+        self.reason == KEY_REUSED
+            && self.email.visible_subject() != self.email.subject
+            && !self.detail.ends_with(OTHER_DIGITS)
+    }
+
+    fn has_other_digits_than(&self, message: &MessageTexts) -> bool {
+        let Some(subject) = message.unmasked_subject.as_ref().or(message.subject.as_ref()) else { return false };
+        is_same_subject(&mask_codes(subject), &self.email.visible_subject())
+            && !is_same_subject(subject, &self.email.subject)
+    }
+}
+
 impl RefusedEmails {
+    /// Adds [`OTHER_DIGITS`] to the refusals of a client that need it. Runs no SQL unless a reused key came with a
+    /// subject that is masked.
+    pub(super) async fn note_other_digits(&self, client: &ClientId, group: &mut Group) -> Result<(), StoreError> {
+        let refusals: Vec<_> = group.refusals_mut().filter(|refusal| refusal.has_digits_to_compare()).collect();
+        if refusals.is_empty() {
+            return Ok(());
+        }
+        let keys: Vec<String> = refusals.iter().map(|refusal| refusal.email.idempotency_key.clone()).collect();
+        let pool = &self.database.general_pool;
+        let statement = || async {
+            let mut tx = pool.begin(BY_INDEX).await?;
+            let owners = sqlx::query!(
+                "
+                select key, message_id
+                from idempotency
+                where client = $1
+                    and key = any ($2)
+                ",
+                client.as_str(),
+                &keys
+            );
+            let owners = owners.fetch_all(&mut tx).await?;
+            let messages = texts::read(&mut tx, owners.iter().map(|owner| owner.message_id).collect()).await?;
+            tx.commit().await.map(|()| (owners, messages))
+        };
+        let (owners, messages) = pool.with_retries("store_refusals", statement).await?;
+        let owners: HashMap<String, Uuid> = owners.into_iter().map(|owner| (owner.key, owner.message_id)).collect();
+        let messages: HashMap<Uuid, MessageTexts> = messages.into_iter().map(|message| (message.id, message)).collect();
+        for refusal in refusals {
+            let message = owners.get(&refusal.email.idempotency_key).and_then(|id| messages.get(id));
+            if message.is_some_and(|message| refusal.has_other_digits_than(message)) {
+                refusal.detail += OTHER_DIGITS;
+            }
+        }
+        Ok(())
+    }
+
     /// Clears `accepted_as` where the message of a reused key is another email, or was canceled or has expired.
     /// Runs no SQL if no key was reused.
     pub(super) async fn unlink_other_emails(&self, refusals: &mut [RefusedEmail]) -> Result<(), StoreError> {
@@ -76,6 +134,11 @@ impl RefusedEmails {
         }
         Ok(())
     }
+}
+
+/// Ignores white space, which the intake repairs in an accepted subject.
+fn is_same_subject(one: &str, other: &str) -> bool {
+    one.split_whitespace().eq(other.split_whitespace())
 }
 
 /// As many addresses as a refusal keeps, regardless of their order and case.

@@ -176,6 +176,7 @@ mod tests {
             labels: vec!["order-77".into(), "#rush".into()],
             values: Vec::new(),
             subject: Some("Your invoice 4711 (100%)".into()),
+            unmasked_subject: None,
         }
     }
 

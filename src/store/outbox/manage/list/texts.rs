@@ -40,6 +40,8 @@ pub(crate) struct MessageTexts {
     pub values: Vec<String>,
     /// `None` if the content is gone. The codes in the subject of a sensitive email are masked.
     pub subject: Option<String>,
+    /// The subject with its codes, if `subject` masks them. It must be neither shown nor searched.
+    pub unmasked_subject: Option<String>,
 }
 
 struct TextsRow {
@@ -131,7 +133,8 @@ impl TextsRow {
             None => address,
         }));
         let is_sensitive = head.sensitive || self.has_sensitive_body;
-        let subject = if is_sensitive && !has_lapsed { mask_codes(&head.subject) } else { head.subject };
+        let unmasked_subject = (is_sensitive && !has_lapsed).then(|| head.subject.clone());
+        let subject = unmasked_subject.as_deref().map_or(head.subject, mask_codes);
         MessageTexts {
             id: self.id,
             recipients: self.recipients,
@@ -139,6 +142,7 @@ impl TextsRow {
             labels: self.labels.into_iter().chain(self.idempotency_key).chain([self.correlation_id]).collect(),
             values,
             subject: (!self.prefix.is_empty()).then_some(subject),
+            unmasked_subject,
         }
     }
 }
