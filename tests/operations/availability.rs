@@ -126,3 +126,26 @@ async fn a_relay_is_shown_as_failing_while_its_call_still_hangs() {
     assert_eq!(database.count("outbox where status = 'IN_PROCESS'").await, 1);
     process.kill().await;
 }
+
+#[tokio::test]
+async fn an_email_whose_sender_every_provider_refuses_says_so() {
+    let (database, (primary, backup, setup)) = (Database::new().await, relays().await);
+    for relay in [&primary, &backup] {
+        relay.set_fault("status:mail:550 5.7.1 Sender address is not verified".parse().unwrap()).unwrap();
+    }
+    let process = Process::start(&database, &setup).await;
+    // The first email is refused, and the second is held back without an attempt.
+    for request in emails("waiting", 2) {
+        let id = process.send(request).await;
+        let blocked = process
+            .wait(&id, |status| {
+                !status.waiting_for.is_empty()
+                    && status.next_attempt_at.is_none()
+                    && status.status() != Status::InProcess
+            })
+            .await;
+        let reasons: Vec<&str> = blocked.waiting_for.split("; ").collect();
+        assert!(reasons.len() == 2 && reasons.iter().all(|reason| reason.contains("sender")), "{reasons:?}");
+    }
+    process.finish().await;
+}

@@ -4,7 +4,7 @@
 //! reason therefore names both the provider's answer and its limits. After a kill, it stays so until the lease expires.
 
 use postrider_email::{
-    delivery::{self, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+    delivery::{self, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Status},
     message::Priority,
 };
 use postrider_health::{registry::ProviderRegistry, skip_text};
@@ -154,7 +154,7 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
         match registry.unavailable_text(provider, now).or_else(|| current_skip_text(message, provider, now)) {
             Some(reason) => reasons.push(reason),
             None if waits_for_better => {}
-            None => return None,
+            None => reasons.push(blocking_attempt_text(message, provider)?),
         }
     }
     if reasons.is_empty() { None } else { Some(reasons.join("; ")) }
@@ -183,9 +183,26 @@ fn current_skip_text(message: &MessageStatus, provider: &ProviderName, now: Offs
         return Some(skip_text(skip));
     }
 
-    // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
-    let is_blocked = message.due_at.is_none() && message.content_fault.is_none();
-    is_blocked.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() }))
+    // A message stays blocked even after the end time of the skip has passed.
+    is_blocked(message).then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() }))
+}
+
+/// Describes the last attempt of a blocked message at a provider that was not skipped, and may take other messages.
+fn blocking_attempt_text(message: &MessageStatus, provider: &ProviderName) -> Option<String> {
+    if !is_blocked(message) {
+        return None;
+    }
+    let attempt =
+        message.events.iter().rfind(|entry| entry.class.is_some() && entry.provider.as_ref() == Some(provider))?;
+    Some(match attempt.scope {
+        Some(OutcomeScope::SenderDomain) => format!("provider {provider} refuses its sender address"),
+        _ => format!("provider {provider} did not accept it at the last attempt"),
+    })
+}
+
+/// Whether a queued message waits for a provider, and so has no due time.
+fn is_blocked(message: &MessageStatus) -> bool {
+    message.due_at.is_none() && message.content_fault.is_none()
 }
 
 fn skips_text(message: &MessageStatus) -> String {
@@ -196,7 +213,7 @@ fn skips_text(message: &MessageStatus) -> String {
 pub(super) mod tests {
     use postrider_email::message::{ClientId, EmailAddress, MessageId};
     use postrider_health::{OpenCircuit, ProviderHealth, registry::ProviderState};
-    use postrider_store::Metadata;
+    use postrider_store::{ContentFault, HistoryEntry, HistoryKind, Metadata};
     use time::macros::datetime;
 
     use super::*;
@@ -306,6 +323,79 @@ pub(super) mod tests {
         let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };
         let text = "provider primary: misconfigured for sender domain shop.example";
         assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), text);
+    }
+
+    fn refused_by_primary(scope: OutcomeScope, due_at: Option<OffsetDateTime>) -> MessageStatus {
+        let attempt = HistoryEntry {
+            kind: HistoryKind::Attempt,
+            at: NOW,
+            duration: None,
+            round: Some(1),
+            provider: Some(ProviderName::new("primary")),
+            class: Some(OutcomeClass::Misconfigured),
+            scope: Some(scope),
+            code: None,
+            detail: None,
+            provider_message_id: None,
+            verdicts: Vec::new(),
+            skipped: Vec::new(),
+        };
+        MessageStatus { events: vec![attempt], due_at, ..message(Status::RequiredResend, NOW, None) }
+    }
+
+    #[test]
+    fn a_refusal_is_named_while_it_blocks_the_message() {
+        for (scope, due_at, expected) in [
+            (OutcomeScope::SenderDomain, None, "provider primary refuses its sender address"),
+            (OutcomeScope::Account, None, "provider primary did not accept it at the last attempt"),
+            (OutcomeScope::SenderDomain, Some(NOW), DUE),
+            (OutcomeScope::Provider, Some(LATER), "round 2 at 2026-12-01T12:05:01Z"),
+        ] {
+            assert_eq!(pending_reason(&refused_by_primary(scope, due_at), &registry(None), NOW).unwrap(), expected);
+        }
+
+        let with_new_backup = registry(None);
+        with_new_backup.set_chain("default", ["primary", "backup"].map(ProviderName::new).to_vec());
+        let blocked = refused_by_primary(OutcomeScope::SenderDomain, None);
+        assert_eq!(pending_reason(&blocked, &with_new_backup, NOW).unwrap(), DUE);
+    }
+
+    #[test]
+    fn every_reason_for_which_a_provider_blocks_a_message_is_named() {
+        use postrider_health::UnavailableReason::*;
+        let for_sender = MisconfiguredForSenderDomain("shop.example".into());
+        for (reason, expected) in [
+            (CircuitOpen, "circuit of provider primary is open"),
+            (BeingProbed, "provider primary is being probed"),
+            (AskedToWait, "provider primary is in cooldown (Retry-After)"),
+            (Throttled, "provider primary is in cooldown after throttling"),
+            (QuotaUsedUp, "quota of provider primary is used up"),
+            (Misconfigured, "provider primary: misconfigured"),
+            (for_sender, "provider primary: misconfigured for sender domain shop.example"),
+            (TurnedOff, "provider primary is turned off by an operator"),
+            (Draining, "provider primary is being drained for an operator"),
+            (ConcurrencyLimit, "provider primary: concurrency limit"),
+            (RateLimit, "provider primary: rate limit"),
+            (DailyLimit, "provider primary: at its daily limit"),
+            (DailyBulkLimit, &*format!("provider primary: {DailyBulkLimit}")),
+            (DailyReserve, &*format!("provider primary: {DailyReserve}")),
+        ] {
+            let skipped = vec![skip("primary", &reason.to_string(), SkipEnd::Unknown)];
+            let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };
+            assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn unreadable_content_is_named_and_no_provider_is_blamed() {
+        for fault in
+            [ContentFault::StoreUnavailable, ContentFault::Missing, ContentFault::NoMemory, ContentFault::Other]
+        {
+            let message =
+                MessageStatus { content_fault: Some(fault), ..refused_by_primary(OutcomeScope::Account, None) };
+            let expected = format!("its content, which could not be read{}", fault.cause_text());
+            assert_eq!(pending_reason(&message, &registry(None), NOW).unwrap(), expected);
+        }
     }
 
     #[test]
