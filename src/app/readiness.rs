@@ -228,6 +228,7 @@ fn state_for_error(error: &StoreError) -> DatabaseState {
         Some(FaultKind::OutOfConnections) => DatabaseState::OutOfConnections,
         Some(FaultKind::ReadOnly) => DatabaseState::ReadOnly,
         Some(FaultKind::DiskFull) => DatabaseState::DiskFull,
+        Some(FaultKind::LoginRefused) => DatabaseState::LoginRefused,
         _ => DatabaseState::Refuses,
     }
 }

@@ -21,13 +21,15 @@ pub enum DatabaseState {
     ReadOnly,
     /// Its disk is full.
     DiskFull,
+    /// It refuses our role or its password.
+    LoginRefused,
     /// It refuses for another reason, such as a missing privilege. The log has the error.
     Refuses,
 }
 
 impl DatabaseState {
     /// The unhealthy states, one for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` and `Locked`
-    /// are left out, because they have the same value as `Unreachable`.
+    /// are left out, because they have the same value as `Unreachable`, and `LoginRefused` has that of `Refuses`.
     pub const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
@@ -37,7 +39,7 @@ impl DatabaseState {
             Self::Unreachable | Self::OutOfConnections | Self::Locked => "AWAY",
             Self::ReadOnly => "READ_ONLY",
             Self::DiskFull => "DISK_FULL",
-            Self::Refuses => "REFUSES",
+            Self::LoginRefused | Self::Refuses => "REFUSES",
         }
     }
 
@@ -56,6 +58,7 @@ impl fmt::Display for DatabaseState {
             Self::Locked => "a table of the database is locked",
             Self::ReadOnly => "the database is read-only",
             Self::DiskFull => "the database's disk is full",
+            Self::LoginRefused => "the database refuses our login",
             Self::Refuses => "the database refuses to store an email",
         })
     }

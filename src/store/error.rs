@@ -34,7 +34,9 @@ pub enum FaultKind {
     DiskFull,
     /// There is no partition for messages that are accepted today.
     NoTableForDay,
-    /// It refuses access, or lacks the database, the schema, a table or a permission.
+    /// It refuses our role or its password.
+    LoginRefused,
+    /// It lacks the database, the schema, a table or a permission.
     NotSetUp,
     /// Anything else; only the reason says what.
     Other,
@@ -211,7 +213,8 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
         _ if code == UNTRANSLATABLE_CHARACTER => StoreError::Unencodable,
         // A value that does not fit, or violates a constraint.
         "22" | "23" => StoreError::Refused(text),
-        // Credentials, permissions, a missing table, a damaged server: the email is not at fault.
+        "28" => StoreError::NotSetUp(DatabaseFault::new(FaultKind::LoginRefused, text)),
+        // Permissions, a missing table, a damaged server: the email is not at fault.
         _ => StoreError::NotSetUp(DatabaseFault::new(FaultKind::NotSetUp, text)),
     }
 }
@@ -270,6 +273,12 @@ pub(crate) const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 /// The SQLSTATE of a connection that the client could not establish.
 pub(crate) const CANNOT_CONNECT: &str = "08001";
 
+/// The SQLSTATE of an error for which the server has no other.
+const INTERNAL_ERROR: &str = "XX000";
+
+/// The SQLSTATE of a value that a setting does not take.
+pub(crate) const INVALID_PARAMETER_VALUE: &str = "22023";
+
 /// The SQLSTATE of a server that takes no writes.
 pub(crate) const READ_ONLY: &str = "25006";
 
@@ -295,7 +304,8 @@ impl ConnectError {
             sqlx::Error::Database(answer) => {
                 let code = answer.code().unwrap_or_default().into_owned();
                 let reason = format!("{} (SQLSTATE {code})", answer.message());
-                (code.into(), reason)
+                // The proxies of Neon and Supabase give this code while they cannot reach the server.
+                (if code == INTERNAL_ERROR { CANNOT_CONNECT.into() } else { code.into() }, reason)
             }
             // A configuration error, such as a missing certificate file, maps to SQLSTATE `config_file_error`.
             sqlx::Error::Configuration(_) => ("F0000".into(), error.to_string()),
@@ -389,7 +399,10 @@ mod tests {
             (answered("57014"), Some(FaultKind::TimedOut)),
             (answered("55P03"), Some(FaultKind::TimedOut)),
             (answered("40001"), Some(FaultKind::Other)),
-            (answered("28P01"), Some(FaultKind::NotSetUp)),
+            (answered("28P01"), Some(FaultKind::LoginRefused)),
+            (answered("28000"), Some(FaultKind::LoginRefused)),
+            // Only a login that gets this code is an outage.
+            (answered("XX000"), Some(FaultKind::NotSetUp)),
             (answered("42P01"), Some(FaultKind::NotSetUp)),
             // No partition for the row.
             (answered("23514"), Some(FaultKind::NoTableForDay)),

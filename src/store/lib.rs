@@ -117,7 +117,7 @@ impl Store {
     #[doc(hidden)]
     pub fn unconnected(url: &str) -> Self {
         let servers = Servers::parse(&url.into(), None, "postrider").expect("tests pass a valid URL");
-        Self::new(Database::new(&config::Database::default(), &servers, config::Pooling::Session))
+        Self::new(Database::new(&config::Database::default(), &servers, config::Pooling::Session, &[]))
     }
 
     fn new(database: Database) -> Self {

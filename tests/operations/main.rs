@@ -9,6 +9,7 @@ mod alerts;
 mod availability;
 mod checks;
 mod cluster_problems;
+mod database_proxy;
 mod events;
 mod further_recipients;
 mod problem_texts;

@@ -15,8 +15,12 @@ use tokio::time::Instant;
 use tracing::{Dispatch, instrument::WithSubscriber as _};
 
 use super::{
-    Database, LONG_TIMEOUT, Plans, Runner, Servers, blockers::Blockers, close_connection, quoted,
-    requirements::ServerFacts, transaction, within,
+    Database, LONG_TIMEOUT, Plans, Runner, Servers,
+    blockers::Blockers,
+    close_connection, quoted,
+    requirements::ServerFacts,
+    transaction::{self, OptionalSettings},
+    within,
 };
 use crate::{DatabaseFault, FaultKind, StoreError, error::has_code};
 
@@ -52,7 +56,7 @@ impl Database {
         let server = ServerFacts::read(&mut first.connection, &settings.schema).await?;
         server.check()?;
         let detected = if server.is_direct { Pooling::Session } else { Pooling::Transaction };
-        let database = Self::new(settings, servers, settings.pooling.unwrap_or(detected));
+        let database = Self::new(settings, servers, settings.pooling.unwrap_or(detected), server.optional_settings);
         let setup_sql = database.general_pool.session_setup_sql.clone();
         sqlx::raw_sql(AssertSqlSafe(setup_sql)).execute(&mut first.connection).await?;
         database.general_pool.pool.add(first);
@@ -61,7 +65,12 @@ impl Database {
     }
 
     /// Creates the pools without connecting.
-    pub(crate) fn new(settings: &config::Database, servers: &Arc<Servers>, pooling: Pooling) -> Self {
+    pub(crate) fn new(
+        settings: &config::Database,
+        servers: &Arc<Servers>,
+        pooling: Pooling,
+        optional: OptionalSettings,
+    ) -> Self {
         // Half of the connections are reserved for frequent statements, so that heavy read traffic cannot delay them.
         let general_size = (settings.max_connections / 2).max(1);
         let hot_path_size = settings.max_connections.div_ceil(2);
@@ -71,8 +80,8 @@ impl Database {
             // so no plan could be cached.
             Pooling::Transaction => Plans::PerCall,
         };
-        let mut general_pool = Runner::new(settings, servers, pooling, general_size, Plans::PerCall);
-        let mut hot_path_pool = Runner::new(settings, servers, pooling, hot_path_size, hot_path_plans);
+        let mut general_pool = Runner::new(settings, servers, pooling, optional, general_size, Plans::PerCall);
+        let mut hot_path_pool = Runner::new(settings, servers, pooling, optional, hot_path_size, hot_path_plans);
         general_pool.pool.pair_with(&mut hot_path_pool.pool);
         // Sending needs the general pool too, for retries and failovers, so scans must not fill it.
         let slow_query_pool = general_pool.with_statement_timeout(LONG_TIMEOUT).with_share(general_size.div_ceil(2));

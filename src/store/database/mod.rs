@@ -41,7 +41,7 @@ pub(super) use self::{
 };
 use self::{
     pool::{ConnectionPool, QueryResults, Statement, no_answer},
-    transaction::{BEGIN, session_settings_sql, transaction_settings_sql},
+    transaction::{BEGIN, OptionalSettings, session_settings_sql, transaction_settings_sql},
 };
 pub use self::{requirements::IS_DIRECT, servers::Servers};
 use super::{
@@ -100,12 +100,13 @@ impl Runner {
         settings: &config::Database,
         servers: &Arc<Servers>,
         pooling: Pooling,
+        optional: OptionalSettings,
         connections: u32,
         plans: Plans,
     ) -> Self {
         let (session_setup_sql, transaction_setup_sql) = match pooling {
-            Pooling::Session => (session_settings_sql(settings, plans), String::new()),
-            Pooling::Transaction => (String::new(), transaction_settings_sql(settings, plans)),
+            Pooling::Session => (session_settings_sql(settings, optional, plans), String::new()),
+            Pooling::Transaction => (String::new(), transaction_settings_sql(settings, optional, plans)),
         };
         let session_setup_sql: Arc<str> = session_setup_sql.into();
         Self {

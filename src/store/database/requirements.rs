@@ -4,10 +4,13 @@ use postrider_email::delivery::{CheckStep, StepResult};
 use postrider_monitoring::telemetry::log;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 
-use super::Database;
+use super::{
+    Database,
+    transaction::{CONNECTION_CHECK, OptionalSettings},
+};
 use crate::{
     DatabaseFault, FaultKind, StoreError,
-    error::{UNTRANSLATABLE_CHARACTER, has_code},
+    error::{INVALID_PARAMETER_VALUE, UNTRANSLATABLE_CHARACTER, has_code},
 };
 
 const OLDEST_VERSION: i32 = 15;
@@ -23,6 +26,7 @@ pub const IS_DIRECT: &str = "exists (select from pg_catalog.pg_settings \
 /// What the first connection finds out.
 pub(super) struct ServerFacts {
     pub(super) is_direct: bool,
+    pub(super) optional_settings: OptionalSettings,
     version: i32,
     encoding: String,
     has_outbox: bool,
@@ -51,6 +55,7 @@ impl ServerFacts {
         let takes_statements = encoding == "UTF8" || takes_statements(connection).await?;
         Ok(Self {
             is_direct: row.try_get(0)?,
+            optional_settings: optional_settings(connection).await?,
             version: row.try_get(1)?,
             encoding,
             has_outbox: row.try_get(3)?,
@@ -88,6 +93,17 @@ async fn takes_statements(connection: &mut PgConnection) -> sqlx::Result<bool> {
     match sqlx::raw_sql("select '…'").execute(connection).await {
         Err(error) if has_code(&error, &[UNTRANSLATABLE_CHARACTER]) => Ok(false),
         result => result.map(|_| true),
+    }
+}
+
+/// Tries the settings that some servers refuse. The statements of one query form a transaction, with which the setting
+/// ends.
+async fn optional_settings(connection: &mut PgConnection) -> sqlx::Result<OptionalSettings> {
+    let (name, value) = CONNECTION_CHECK;
+    match sqlx::raw_sql(AssertSqlSafe(format!("set local {name} = {value}; select"))).execute(connection).await {
+        Ok(_) => Ok(&[CONNECTION_CHECK]),
+        Err(error) if has_code(&error, &[INVALID_PARAMETER_VALUE]) => Ok(&[]),
+        Err(error) => Err(error),
     }
 }
 

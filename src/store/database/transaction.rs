@@ -118,7 +118,7 @@ impl Plans {
 }
 
 /// The other settings of every session and transaction.
-const SETTINGS: [(&str, &str); 5] = [
+const SETTINGS: [(&str, &str); 4] = [
     // With stale statistics, Postgres would find the first of many rows by a bitmap scan and a sort of them all. And
     // JIT compilation does not pay for statements that take a millisecond.
     ("enable_bitmapscan", "off"),
@@ -128,9 +128,14 @@ const SETTINGS: [(&str, &str); 5] = [
     // A client that vanishes within a transaction must not keep its rows locked against the processes that take over
     // its work.
     ("idle_in_transaction_session_timeout", "'10s'"),
-    // End a statement on the server when its connection was abandoned, so that it does not keep waiting for a lock.
-    ("client_connection_check_interval", "'1s'"),
 ];
+
+/// Ends a statement on the server when its connection was abandoned, so that it does not keep waiting for a lock.
+/// PostgreSQL for Windows refuses this setting.
+pub(super) const CONNECTION_CHECK: (&str, &str) = ("client_connection_check_interval", "'1s'");
+
+/// The settings that this server takes, of those that some servers refuse.
+pub(crate) type OptionalSettings = &'static [(&'static str, &'static str)];
 
 /// The statements are written for this isolation level, whatever the server's default. Setting the session's default is
 /// not enough, because that does not affect a transaction that is already running. So `BEGIN` names the level too.
@@ -147,13 +152,17 @@ pub(super) const BEGIN: &str = "begin isolation level read committed;";
 const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), (select 4096))) = 0;";
 
 /// The settings that a session begins with, each statement ended by a semicolon.
-pub(super) fn session_settings_sql(settings: &config::Database, plans: Plans) -> String {
-    set_statements("set", settings, &[plans.settings(), &[SESSION_ISOLATION_LEVEL]].concat()) + KEEP_MEMORY
+pub(super) fn session_settings_sql(settings: &config::Database, optional: OptionalSettings, plans: Plans) -> String {
+    set_statements("set", settings, &[optional, plans.settings(), &[SESSION_ISOLATION_LEVEL]].concat()) + KEEP_MEMORY
 }
 
 /// The settings that each transaction begins with behind a pooler in transaction mode.
-pub(super) fn transaction_settings_sql(settings: &config::Database, plans: Plans) -> String {
-    set_statements("set local", settings, plans.settings())
+pub(super) fn transaction_settings_sql(
+    settings: &config::Database,
+    optional: OptionalSettings,
+    plans: Plans,
+) -> String {
+    set_statements("set local", settings, &[optional, plans.settings()].concat())
 }
 
 fn set_statements(set: &str, settings: &config::Database, more: &[(&str, &str)]) -> String {

@@ -16,7 +16,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
-use crate::day::ids_since;
+use crate::{database::BY_INDEX, day::ids_since};
 
 /// Which entries to list. All conditions must hold.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -190,8 +190,9 @@ impl SuppressionList {
         // The filter has two lower and two upper time bounds. The narrower bound of each pair applies.
         let since = filter.since.into_iter().chain(filter.added_since).max();
         let before = filter.before.into_iter().chain(filter.added_before).min();
-        let statement = || {
-            sqlx::query_file_scalar!(
+        let statement = || async {
+            let mut tx = self.database.general_pool.begin(BY_INDEX).await?;
+            let count = sqlx::query_file_scalar!(
                 "suppressions/remove.sql",
                 &column(entries, |entry| &entry.address) as _,
                 &column(entries, |entry| entry.client.as_ref().map_or("", ClientId::as_str)) as _,
@@ -201,7 +202,9 @@ impl SuppressionList {
                 before,
                 filter.import_id.is_some()
             )
-            .fetch_one(&self.database.general_pool)
+            .fetch_one(&mut tx)
+            .await?;
+            tx.commit().await.map(|()| count)
         };
         Ok(self.database.general_pool.with_retries("suppression", statement).await?.unsigned_abs())
     }
@@ -268,8 +271,10 @@ impl SuppressionList {
         after: &SuppressionCursor,
         limit: usize,
     ) -> Result<Vec<SuppressionEntry>, StoreError> {
-        let statement = || {
-            sqlx::query_as!(
+        let statement = || async {
+            // Right after an import, Postgres expects few of its entries, and would read the whole list for each page.
+            let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
+            let rows = sqlx::query_as!(
                 EntryRow,
                 r#"
                 select address, client, reason::text as "reason!", created_at, provider, message_id, code, detail
@@ -304,7 +309,9 @@ impl SuppressionList {
                 filter.addresses.as_deref(),
                 filter.owner.as_deref()
             )
-            .fetch_all(&self.database.slow_query_pool)
+            .fetch_all(&mut tx)
+            .await?;
+            tx.commit().await.map(|()| rows)
         };
         let rows = self.database.slow_query_pool.with_retries("suppression", statement).await?;
         Ok(rows.into_iter().map(EntryRow::into_entry).collect())

@@ -38,6 +38,10 @@ pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
              or point database.url at the primary."
         }
         DatabaseState::DiskFull => "Give the database more disk space.",
+        DatabaseState::LoginRefused => {
+            "Correct the user name and password in database.url, and restart Postrider. With database.url_file, it is \
+             enough to correct that file. The log has the database's error."
+        }
         DatabaseState::Refuses => "Look for the database's error in the log.",
         DatabaseState::Healthy | DatabaseState::Unreachable => {
             "Check that PostgreSQL and any synchronous standby are running, and that this host can reach the database. \

@@ -2,8 +2,11 @@
 
 use postrider_config::{ComplaintScope, Suppression};
 use postrider_email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
-use postrider_store::EventRecorder;
-use postrider_test_support::program::{CommandOutput, postrider, run_with_input};
+use postrider_store::{EventRecorder, SuppressionCursor, SuppressionFilter};
+use postrider_test_support::{
+    postgres::Database,
+    program::{CommandOutput, postrider, run_with_input},
+};
 use time::{Duration, OffsetDateTime};
 
 use super::*;
@@ -174,4 +177,30 @@ async fn a_complaint_outlasts_a_delivery_and_the_undoing_of_an_import() {
     let reasons: Vec<_> = entries(&app).await.iter().map(pb::Suppression::reason).collect();
     assert_eq!(reasons, [pb::SuppressionReason::Complaint; 2]);
     app.finish().await;
+}
+
+#[tokio::test]
+async fn undoing_a_page_of_an_import_does_not_read_the_rest_of_the_list() {
+    // Right after an import, the table's statistics are missing or out of date.
+    for statistics in ["", "analyze suppression"] {
+        let database = Database::new().await;
+        let import = format!(
+            "alter table suppression set (autovacuum_enabled = false);
+            insert into suppression (address, client, reason, created_at, import_id)
+            select md5(n::text) || '@example.org', '', 'BOUNCE', now(), 'wrong'
+            from generate_series(1, 20000) as n;
+            {statistics}"
+        );
+        database.execute(&import).await;
+        let list = &database.store.suppressions;
+        let filter = SuppressionFilter { import_id: Some("wrong".into()), ..Default::default() };
+        let page = list.list(&filter, &SuppressionCursor::default(), 1_000).await.unwrap();
+        assert_eq!(list.remove_entries(&page, &filter).await.unwrap(), 1_000);
+        database.store.close().await;
+        database.sessions_ended().await;
+
+        let read = "select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relname = 'suppression'";
+        let read: i64 = database.scalar(read).await;
+        assert!((1_000..10_000).contains(&read), "{read} rows were read; {statistics}");
+    }
 }
