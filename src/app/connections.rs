@@ -1,14 +1,19 @@
 //! Tests the database, the content store and the providers of the settings, without starting a process or changing the
 //! database.
 
-use futures_util::future::join_all;
+use std::sync::OnceLock;
+
+use futures_util::future::{BoxFuture, join_all};
 use postrider_config::{self as config, Settings};
 use postrider_email::{
-    delivery::{CheckStep, StepResult, TestAddresses},
+    delivery::{Check, CheckStep, Outcome, ProviderName, StepResult, TestAddresses},
     message::Message,
 };
-use postrider_operations::checks::{test_message, test_unrecorded};
-use postrider_provider::registry;
+use postrider_operations::{
+    checks::{test_message, test_unrecorded},
+    operator::check_advice,
+};
+use postrider_provider::{Capabilities, Provider, SendRequest, registry};
 use postrider_store::{Store, StoreError, content_store::ContentStore};
 use time::OffsetDateTime;
 
@@ -21,6 +26,8 @@ pub struct ConnectionTests {
     pub content_store: Vec<CheckStep>,
     /// The name and the steps of each provider.
     pub providers: Vec<(String, Vec<CheckStep>)>,
+    /// What to do about each provider whose check has failed.
+    pub advice: Vec<String>,
 }
 
 /// Tests the database and the content store, then all providers concurrently. Given a sender and a recipient, it also
@@ -46,8 +53,9 @@ pub async fn test_connections(settings: &Settings, email: Option<(String, String
         .providers
         .iter()
         .map(|(name, provider)| test_provider(settings, name, provider, addresses.as_ref(), is_suppressed));
-    let providers = join_all(tests).await;
-    Ok(ConnectionTests { database, content_store, providers })
+    let (providers, advice): (Vec<_>, Vec<_>) = join_all(tests).await.into_iter().unzip();
+    let providers = settings.providers.keys().cloned().zip(providers).collect();
+    Ok(ConnectionTests { database, content_store, providers, advice: advice.into_iter().flatten().collect() })
 }
 
 /// Returns `None` if no test email was requested.
@@ -72,24 +80,56 @@ async fn is_suppressed(store: &Store, message: &Message) -> Option<bool> {
     }
 }
 
-/// Returns the provider's name and the results of its test. No test email is sent if `is_suppressed` is `None`, which
-/// means that the suppression list could not be read.
+/// Returns the steps of a provider's test, and advice if its check has failed. No test email is sent if `is_suppressed`
+/// is `None`, which means that the suppression list could not be read.
 async fn test_provider(
     settings: &Settings,
     name: &str,
     provider: &config::Provider,
     addresses: Option<&TestAddresses>,
     is_suppressed: Option<bool>,
-) -> (String, Vec<CheckStep>) {
+) -> (Vec<CheckStep>, Option<String>) {
     let email = build_test_message(settings, name, addresses).ok().flatten().filter(|_| is_suppressed.is_some());
+    let check = OnceLock::new();
     let mut steps = match registry::build(name, provider) {
-        Ok(adapter) => test_unrecorded(&*adapter, settings, email, is_suppressed == Some(true)).await,
+        Ok(adapter) => {
+            let adapter = CheckRecorder { adapter: &*adapter, check: &check };
+            test_unrecorded(&adapter, settings, email, is_suppressed == Some(true)).await
+        }
         Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
     };
     if addresses.is_some() && is_suppressed.is_none() {
         steps.push(CheckStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
     }
-    (name.to_owned(), steps)
+    (steps, check.get().and_then(|check| check_advice(name, provider, check)))
+}
+
+/// Keeps the result of an adapter's check, whose cause the steps of a test leave out.
+struct CheckRecorder<'a> {
+    adapter: &'a dyn Provider,
+    check: &'a OnceLock<Check>,
+}
+
+impl Provider for CheckRecorder<'_> {
+    fn name(&self) -> &ProviderName {
+        self.adapter.name()
+    }
+
+    fn capabilities(&self) -> &Capabilities {
+        self.adapter.capabilities()
+    }
+
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
+        self.adapter.send(request)
+    }
+
+    fn check(&self) -> BoxFuture<'_, Check> {
+        Box::pin(async {
+            let check = self.adapter.check().await;
+            self.check.get_or_init(|| check.clone());
+            check
+        })
+    }
 }
 
 /// Returns a warning if the periodic test email cannot be sent because its addresses are invalid or not allowed.

@@ -28,7 +28,8 @@ pub(super) struct CheckConfig {
     file: ConfigFile,
     /// Also test the database, the content store and each provider.
     ///
-    /// The steps are printed to standard error. Exits with 1 if one fails. The database is not changed.
+    /// The steps are printed to standard error. Exits with 1 if one fails. The database is not changed, so run
+    /// `postrider migrate` first.
     #[arg(long)]
     connect: bool,
     #[command(flatten)]
@@ -62,6 +63,7 @@ impl CheckConfig {
 
     async fn test_connections(&self, settings: &Settings) -> Result<ExitStatus, CommandError> {
         let tests = app::test_connections(settings, self.email.addresses()).await.map_err(CommandError::Usage)?;
+        let advice = tests.advice;
         let providers = tests.providers.into_iter().map(|(name, steps)| (format!("provider {name}"), steps));
         let stores = [("database".to_owned(), tests.database), ("content store".to_owned(), tests.content_store)];
         let tests: Vec<_> = stores.into_iter().chain(providers).collect();
@@ -73,6 +75,9 @@ impl CheckConfig {
             }
         }
         output::print_stderr(table(["TESTED", "STEP", "RESULT", "DETAIL"], rows).trim_end())?;
+        for line in &advice {
+            output::print_stderr(line)?;
+        }
 
         let failed = tests.iter().filter(|(_, steps)| steps.iter().any(|step| step.result == StepResult::Failed));
         exit_status_of_tests(failed.map(|(name, _)| name.as_str()))

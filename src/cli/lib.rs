@@ -158,7 +158,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
 const FIRST_STEPS: &str = "  \
   To try it, run `postrider dev` and open the inbox that it names. No email leaves this machine.
   To send real email, write postrider.toml as docs/production.md shows. Then run
-  `postrider check-config --connect` and `postrider serve --migrate`.
+  `postrider migrate`, `postrider check-config --connect` and `postrider serve`.
   If something is wrong, `postrider problems` says what to do.";
 
 /// Builds the template for `--help`, with the commands in [`GROUPS`]. clap alone lists them all under one heading.

@@ -46,7 +46,7 @@ pub use deliveries::{Deliveries, DeliveryFigure};
 pub use error::Error;
 pub use messages::{FilterText, MessageContent};
 pub use modes::LaneName;
-pub use problems::database_problem;
+pub use problems::{check_advice, database_problem};
 pub use provider_tests::ProviderTest;
 pub use provider_views::{ProviderLabel, ProviderView};
 pub use providers::ProviderSummary;

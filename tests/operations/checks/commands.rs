@@ -1,8 +1,12 @@
 //! `postrider providers test`, and `postrider check-config --connect`.
 
 use postrider_config::KeyHash;
-use postrider_devtools::sandbox::smtp::SmtpServer;
-use postrider_test_support::program::{Program, Workspace, run};
+use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls};
+use postrider_test_support::{
+    certificates::TestCa,
+    port::ReservedPort,
+    program::{Program, Workspace, postrider, run},
+};
 use serde_json::Value;
 
 use super::{FROM, PASSWORD, TO, relay};
@@ -86,4 +90,61 @@ async fn check_config_tests_the_database_and_the_providers_and_changes_nothing()
     assert_eq!(away.code, 1);
     assert_lines(&away.err, &["database connection failed", "provider good login passed"]);
     assert_eq!(run(connect(&["--from", "nobody", "--to", TO])).await.code, 2);
+}
+
+#[tokio::test]
+async fn the_first_steps_of_the_help_pass_on_an_empty_database() {
+    let relay = relay().await;
+    let workspace = Workspace::new(&settings(&relay).replace("wrong-passw0rd", PASSWORD)).await;
+    let help = run(postrider(["--help"])).await.out;
+    let (_, steps) = help.split_once("To send real email").unwrap();
+    let steps = steps.split('`').skip(1).step_by(2).take_while(|step| !step.starts_with("postrider serve"));
+    let steps: Vec<&str> = steps.collect();
+    assert!(steps.contains(&"postrider check-config --connect"), "{steps:?}");
+    for step in steps {
+        let mut command = workspace.postrider(step.split(' ').skip(1));
+        command.env("POSTRIDER_DATABASE__SCHEMA", "empty");
+        run(command).await.expect_success();
+    }
+}
+
+async fn relay_with_tls(implicit: bool) -> SmtpServer {
+    let pair = TestCa::new().issue("localhost");
+    let tls = Some(SmtpTls { certificate_pem: pair.certificate, key_pem: pair.key, implicit });
+    let credentials = Some(SmtpCredentials { username: "shop".into(), password: PASSWORD.into() });
+    SmtpServer::start(SmtpOptions { tls, credentials, ..SmtpOptions::default() }).await.unwrap()
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn check_config_names_the_server_and_the_remedy_of_each_failure() {
+    let plain = relay().await;
+    let starttls = relay_with_tls(false).await;
+    let implicit = relay_with_tls(true).await;
+    let closed = ReservedPort::any();
+    let cases = [
+        ("good", plain.address().port(), "none", PASSWORD, None),
+        ("password", plain.address().port(), "none", "wrong-passw0rd", Some("`providers.password.password`")),
+        ("port", closed.number(), "none", PASSWORD, Some("`providers.port.port`")),
+        ("silent", implicit.address().port(), "starttls", PASSWORD, Some("`providers.silent.tls` to \"implicit\"")),
+        ("plain", plain.address().port(), "implicit", PASSWORD, Some("`providers.plain.tls` to \"starttls\"")),
+        ("issuer", starttls.address().port(), "starttls", PASSWORD, Some("`providers.issuer.ca_file`")),
+        ("login", starttls.address().port(), "none", PASSWORD, Some("`providers.login.tls` to \"starttls\"")),
+    ];
+    let mut settings = format!("[chains]\ndefault = {:?}\n", cases.map(|case| case.0));
+    for (name, port, tls, password, _) in cases {
+        settings += &format!(
+            "[providers.{name}]\nkind = 'smtp'\nhost = '127.0.0.1'\nport = {port}\ntls = '{tls}'\n\
+             username = 'shop'\npassword = '{password}'\n"
+        );
+    }
+    let workspace = Workspace::new(&settings).await;
+    let tested = run(workspace.postrider(["check-config", "--connect"])).await;
+    assert_eq!(tested.code, 1, "{}", tested.err);
+    for (name, port, _, _, remedy) in cases {
+        let advice = tested.err.lines().find(|line| line.contains(&format!("Provider {name} (127.0.0.1:{port}) ")));
+        assert_eq!(advice.is_some(), remedy.is_some(), "{name}\n{}", tested.err);
+        assert!(advice.unwrap_or_default().contains(remedy.unwrap_or_default()), "{name}\n{}", tested.err);
+    }
+    assert!(!tested.err.contains("passw0rd"), "{}", tested.err);
 }

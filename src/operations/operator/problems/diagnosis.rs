@@ -1,12 +1,26 @@
 //! Says why a provider is not fully available, and what to do about it.
 
 use postrider_config::{self as config, ProviderKind, SmtpTls};
-use postrider_email::delivery::HealthCause;
+use postrider_email::delivery::{Check, HealthCause};
 use postrider_health::{ProblemOrigin, UnavailableReason};
 use postrider_provider::CHECK_TIMEOUT;
 
 use super::{RELOAD, some_names};
 use crate::operator::{ProviderLabel, ProviderView};
+
+/// The cause if an SMTP session offers no way to log in that may be used.
+const NO_SMTP_LOGIN: &str = "auth";
+
+/// Names the server, the cause and the remedy if a provider's check has failed, for `check-config`.
+pub fn check_advice(name: &str, settings: &config::Provider, check: &Check) -> Option<String> {
+    let Diagnosis { cause, action, .. } = Diagnosis::of_check(name, settings, check)?;
+    // The URL of another kind may hold a secret.
+    let server = smtp(Some(settings)).map(|smtp| {
+        let port = smtp.port.unwrap_or(if smtp.tls == SmtpTls::Implicit { 465 } else { 587 });
+        format!(" ({}:{port})", smtp.host)
+    });
+    Some(format!("Provider {name}{} {cause}. {action}", server.unwrap_or_default()))
+}
 
 /// The cause of a provider's problem, and its remedy.
 pub(super) struct Diagnosis {
@@ -71,10 +85,21 @@ impl Diagnosis {
     }
 
     fn of_fault(view: &ProviderView, cause: &HealthCause, settings: Option<&config::Provider>) -> Self {
-        let name = &view.provider.name;
+        let provider = &view.provider;
+        if let Some(diagnosis) = Self::of_cause(&provider.name, &provider.kind, cause, settings) {
+            diagnosis
+        } else if provider.finding == Some(HealthCause::SANDBOX) {
+            Self::sandbox()
+        } else {
+            Self::of_other_fault(view, cause, settings)
+        }
+    }
+
+    /// `None` if the remedy depends on more than the cause.
+    fn of_cause(name: &str, kind: &str, cause: &HealthCause, settings: Option<&config::Provider>) -> Option<Self> {
         // A gateway's own code follows the status, and takes the place of our cause.
-        if *cause == HealthCause::CREDENTIALS_REFUSED || cause.as_str().split(' ').next() == Some("401") {
-            let (credential, setting) = credential(&view.provider.kind, settings);
+        Some(if *cause == HealthCause::CREDENTIALS_REFUSED || cause.as_str().split(' ').next() == Some("401") {
+            let (credential, setting) = credential(kind, settings);
             Self::new(format!("refuses our {credential}"), format!("Correct `providers.{name}{setting}`, {RELOAD}."))
         } else if *cause == HealthCause::SENDER_NOT_VERIFIED {
             Self::new("has not verified our sender domain", "Verify the domain at the provider.")
@@ -86,19 +111,46 @@ impl Diagnosis {
             Self::new("does not let our IP address send", "Allow the IP address of Postrider at the provider.")
         } else if *cause == HealthCause::QUOTA_USED_UP {
             Self::quota_used_up()
-        } else if *cause == HealthCause::NO_TLS && view.provider.kind != "smtp" {
+        } else if *cause == HealthCause::NO_TLS && kind != "smtp" {
             Self::new("answers without TLS on this port", format!("Correct `providers.{name}.url`, {RELOAD}."))
         } else if let Some(diagnosis) = Self::of_tls(name, cause) {
             diagnosis
         } else if *cause == HealthCause::ALL_INVALID {
             let action = format!("Correct what its reply names, in the emails or in `providers.{name}`.");
             Self { without_fallback: "wait or fail", ..Self::new("rejects every email as invalid", action) }
-        } else if view.provider.finding == Some(HealthCause::SANDBOX) || *cause == HealthCause::ACCOUNT_IN_SANDBOX {
-            let cause = "has our account in a sandbox, which delivers to few addresses or none";
-            Self { without_fallback: "may be lost", ..Self::new(cause, "Switch to a live account at the provider.") }
+        } else if [HealthCause::SANDBOX, HealthCause::ACCOUNT_IN_SANDBOX].contains(cause) {
+            Self::sandbox()
+        } else if cause.as_str() == NO_SMTP_LOGIN && smtp(settings).is_some_and(|smtp| smtp.tls == SmtpTls::None) {
+            Self::new("takes no login without TLS", format!("Set `providers.{name}.tls` to \"starttls\", {RELOAD}."))
         } else {
-            Self::of_other_fault(view, cause, settings)
+            return None;
+        })
+    }
+
+    fn of_check(name: &str, settings: &config::Provider, check: &Check) -> Option<Self> {
+        let step = check.failure()?;
+        let cause = &check.cause.clone().unwrap_or(HealthCause::UNKNOWN);
+        if let Some(diagnosis) = Self::of_cause(name, settings.kind.as_str(), cause, Some(settings)) {
+            return Some(diagnosis);
         }
+        Some(if *cause == HealthCause::NO_GREETING {
+            Self::no_greeting(name, Some(settings))
+        } else if step.name != "connection" {
+            Self::new(
+                "has failed its check",
+                format!("Correct what its reply names in `providers.{name}`, or at the provider."),
+            )
+        } else if smtp(Some(settings)).is_some() {
+            let action = format!(
+                "Check `providers.{name}.host` and `providers.{name}.port`, and that no firewall blocks that port."
+            );
+            Self::new("cannot be reached", action)
+        } else {
+            Self::new(
+                "cannot be reached",
+                format!("Check `providers.{name}.url` if it is set, and this machine's network."),
+            )
+        })
     }
 
     fn of_tls(name: &str, cause: &HealthCause) -> Option<Self> {
@@ -138,20 +190,8 @@ impl Diagnosis {
     fn of_other_fault(view: &ProviderView, cause: &HealthCause, settings: Option<&config::Provider>) -> Self {
         let name = &view.provider.name;
         let has_worked = view.provider.assessment.worked_at.is_some();
-        let kind = settings.map(|settings| &settings.kind);
-        let has_implicit_tls = matches!(kind, Some(ProviderKind::Smtp(smtp)) if smtp.tls == SmtpTls::Implicit);
         if *cause == HealthCause::NO_GREETING && !has_worked {
-            let mut action = format!(
-                "If its greeting is late on purpose, have that delay turned off for Postrider. A check waits {} s, \
-                 whatever the settings are: `providers.{name}.command_timeout` applies only to emails.",
-                CHECK_TIMEOUT.as_secs()
-            );
-            if !has_implicit_tls {
-                action += &format!(
-                    " If it expects TLS from the start, set `providers.{name}.tls` to \"implicit\", {RELOAD}."
-                );
-            }
-            return Self::new("sends no greeting in time", action);
+            return Self::no_greeting(name, settings);
         }
         let cause = if cause.is_reply_code() {
             "answers with an error".to_owned()
@@ -177,8 +217,33 @@ impl Diagnosis {
         }
     }
 
+    fn no_greeting(name: &str, settings: Option<&config::Provider>) -> Self {
+        let mut action = format!(
+            "If its greeting is late on purpose, have that delay turned off for Postrider. A check waits {} s, \
+             whatever the settings are: `providers.{name}.command_timeout` applies only to emails.",
+            CHECK_TIMEOUT.as_secs()
+        );
+        if smtp(settings).is_none_or(|smtp| smtp.tls != SmtpTls::Implicit) {
+            action +=
+                &format!(" If it expects TLS from the start, set `providers.{name}.tls` to \"implicit\", {RELOAD}.");
+        }
+        Self::new("sends no greeting in time", action)
+    }
+
+    fn sandbox() -> Self {
+        let cause = "has our account in a sandbox, which delivers to few addresses or none";
+        Self { without_fallback: "may be lost", ..Self::new(cause, "Switch to a live account at the provider.") }
+    }
+
     fn quota_used_up() -> Self {
         Self::new("says that our quota is used up", "Raise the quota at the provider, or wait until it is renewed.")
+    }
+}
+
+fn smtp(settings: Option<&config::Provider>) -> Option<&config::SmtpProvider> {
+    match &settings?.kind {
+        ProviderKind::Smtp(smtp) => Some(smtp),
+        _ => None,
     }
 }
 

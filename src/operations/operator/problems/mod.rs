@@ -44,6 +44,7 @@ use tokio::time::timeout;
 
 use super::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect};
 pub(super) use demotions::DemotionSearches;
+pub use diagnosis::check_advice;
 pub use process::database_problem;
 
 /// The database counts as unavailable if it does not answer the first query in this time.
