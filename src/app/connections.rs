@@ -1,19 +1,17 @@
 //! Tests the database, the content store and the providers of the settings, without starting a process or changing the
 //! database.
 
-use std::sync::OnceLock;
-
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::join_all;
 use postrider_config::{self as config, Settings};
 use postrider_email::{
-    delivery::{Check, CheckStep, Outcome, ProviderName, StepResult, TestAddresses},
+    delivery::{CheckStep, StepResult, TestAddresses},
     message::Message,
 };
 use postrider_operations::{
     checks::{test_message, test_unrecorded},
     operator::check_advice,
 };
-use postrider_provider::{Capabilities, Provider, SendRequest, registry};
+use postrider_provider::registry;
 use postrider_store::{Store, StoreError, content_store::ContentStore};
 use time::OffsetDateTime;
 
@@ -90,46 +88,18 @@ async fn test_provider(
     is_suppressed: Option<bool>,
 ) -> (Vec<CheckStep>, Option<String>) {
     let email = build_test_message(settings, name, addresses).ok().flatten().filter(|_| is_suppressed.is_some());
-    let check = OnceLock::new();
-    let mut steps = match registry::build(name, provider) {
+    let (mut steps, advice) = match registry::build(name, provider) {
         Ok(adapter) => {
-            let adapter = CheckRecorder { adapter: &*adapter, check: &check };
-            test_unrecorded(&adapter, settings, email, is_suppressed == Some(true)).await
+            let (check, email_step) = test_unrecorded(&*adapter, settings, email, is_suppressed == Some(true)).await;
+            let advice = check_advice(name, provider, &check);
+            (check.steps.into_iter().chain(email_step).collect(), advice)
         }
-        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
+        Err(error) => (vec![CheckStep::new("settings", StepResult::Failed, error.to_string())], None),
     };
     if addresses.is_some() && is_suppressed.is_none() {
         steps.push(CheckStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
     }
-    (steps, check.get().and_then(|check| check_advice(name, provider, check)))
-}
-
-/// Keeps the result of an adapter's check, whose cause the steps of a test leave out.
-struct CheckRecorder<'a> {
-    adapter: &'a dyn Provider,
-    check: &'a OnceLock<Check>,
-}
-
-impl Provider for CheckRecorder<'_> {
-    fn name(&self) -> &ProviderName {
-        self.adapter.name()
-    }
-
-    fn capabilities(&self) -> &Capabilities {
-        self.adapter.capabilities()
-    }
-
-    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
-        self.adapter.send(request)
-    }
-
-    fn check(&self) -> BoxFuture<'_, Check> {
-        Box::pin(async {
-            let check = self.adapter.check().await;
-            self.check.get_or_init(|| check.clone());
-            check
-        })
-    }
+    (steps, advice)
 }
 
 /// Returns a warning if the periodic test email cannot be sent because its addresses are invalid or not allowed.

@@ -95,17 +95,18 @@ pub(super) fn internal_message(settings: &Settings, draft: Draft, now: OffsetDat
 
 /// Checks a provider, and sends it the test email if there is one. `is_suppressed` says that the recipient is on the
 /// suppression list. Records nothing. `postrider check-config --connect` uses this, since it must not change the
-/// database.
+/// database. Returns the check and the step of the email.
 pub async fn test_unrecorded(
     adapter: &dyn Provider,
     settings: &Settings,
     email: Option<Message>,
     is_suppressed: bool,
-) -> Vec<CheckStep> {
+) -> (Check, Option<CheckStep>) {
     let deadline = Instant::now() + TEST_TIMEOUT;
-    let mut steps = check(adapter, settings).await.steps;
+    let check = check(adapter, settings).await;
+    let mut email_step = None;
     if let Some(message) = email {
-        steps.push(match no_time_for_email_step(deadline) {
+        email_step = Some(match no_time_for_email_step(deadline) {
             Some(step) => step,
             None => {
                 let sender = DirectSender::uncounted(adapter);
@@ -113,7 +114,7 @@ pub async fn test_unrecorded(
             }
         });
     }
-    steps
+    (check, email_step)
 }
 
 /// Returns a failed step if the check took so long that no time is left for the test email. After any other failed
