@@ -211,8 +211,10 @@ impl Evidence {
     /// Why checks say that the account cannot send from a sender at `domain`. `is_sender` compares that sender with an
     /// address in lowercase.
     pub fn finding_for(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> Option<HealthCause> {
+        let is_of_this_account = self.account_changed_at.is_none_or(|at| self.answered_after(at));
+        let senders = self.senders.as_ref().filter(|_| is_of_this_account);
         let is_lacking = self.lacking_domains.iter().any(|lacking| lacking == domain)
-            || self.senders.as_ref().is_some_and(|senders| !senders.cover(domain, is_sender));
+            || senders.is_some_and(|senders| !senders.cover(domain, is_sender));
         self.finding_for_all().or(is_lacking.then_some(HealthCause::SENDER_NOT_VERIFIED))
     }
 

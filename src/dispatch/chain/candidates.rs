@@ -67,9 +67,12 @@ impl Chain {
 
     /// Whether the call is urgent, the provider announces delays, and another is known to work without them.
     fn yields_to_backup(&self, provider: &ManagedProvider, call: CallContext<'_>) -> bool {
+        let is_usable = |other: &ManagedProvider| other.health.is_on() && !self.excludes(other, call);
         call.is_urgent
             && provider.announces_delays()
-            && self.providers().any(|other| !other.announces_delays() && other.health.is_proven_backup())
+            && self
+                .providers()
+                .any(|other| !other.announces_delays() && other.health.is_proven_backup() && is_usable(other))
     }
 
     /// When a blocked or slow provider may get the message; `None` for any other provider.

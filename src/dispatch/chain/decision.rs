@@ -326,9 +326,11 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
     let rate_wait_end = candidate.rate_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
     let until = rate_wait_end.map_or(until, |end| end.min(until));
     let mut providers = vec![(index, patience)];
-    // An email that would wait here to the end keeps its turn at the busy ones, which may be free sooner.
+    // An email that would wait here to the end keeps its turn at the busy ones that work, which may be free sooner.
     if until == situation.deadline && !has_demotions(candidates) {
-        let for_busy = queue_for_busy(candidates, busy, until, situation);
+        let is_working = |other: &usize| candidates[*other].availability.rank == Rank::Working;
+        let working: Vec<usize> = busy.iter().copied().filter(is_working).collect();
+        let for_busy = queue_for_busy(candidates, &working, until, situation);
         providers.extend(for_busy.into_iter().flat_map(|queue| queue.providers));
     }
     Step::Try(Queue {

@@ -544,31 +544,26 @@ pub(super) fn being_probed(now: Instant) -> Unavailable {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::chain) struct Sender<'a> {
     pub(in crate::chain) domain: &'a str,
-    /// A short hash of the address; `None` stands for all addresses of the domain.
+    /// A short hash of the address in lowercase; `None` stands for all addresses of the domain.
     pub(in crate::chain) hash: Option<u32>,
-    /// Of a blocked message, only the domain and the hash are known.
-    address: Option<&'a EmailAddress>,
 }
 
 impl<'a> Sender<'a> {
     pub(in crate::chain) fn new(address: &'a EmailAddress) -> Self {
-        Self { domain: address.domain(), hash: Some(short_hash(address.as_str())), address: Some(address) }
+        Self::from_hash(address.domain(), Some(short_hash(&address.as_str().to_ascii_lowercase())))
     }
 
     pub(in crate::chain) fn from_hash(domain: &'a str, hash: Option<u32>) -> Self {
-        Self { domain, hash, address: None }
+        Self { domain, hash }
     }
 
     pub(super) fn whole_domain(domain: &'a str) -> Self {
         Self::from_hash(domain, None)
     }
 
-    /// Whether it is this address. Case is ignored, unless only the hash is known.
-    pub(super) fn is(self, other: &str) -> bool {
-        match self.address {
-            Some(address) => address.as_str().eq_ignore_ascii_case(other),
-            None => self.hash == Some(short_hash(other)),
-        }
+    /// Whether it is this address, which is in lowercase.
+    pub(super) fn is(self, address: &str) -> bool {
+        self.hash == Some(short_hash(address))
     }
 }
 

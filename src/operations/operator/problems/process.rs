@@ -40,7 +40,7 @@ pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
         DatabaseState::DiskFull => "Give the database more disk space.",
         DatabaseState::LoginRefused => {
             "Correct the user name and password in database.url, and restart Postrider. With database.url_file, it is \
-             enough to correct that file. The log has the database's error."
+             enough to correct that file. If both are right, check pg_hba.conf. The log has the database's error."
         }
         DatabaseState::Refuses => "Look for the database's error in the log.",
         DatabaseState::Healthy | DatabaseState::Unreachable => {
