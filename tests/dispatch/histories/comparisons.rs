@@ -10,7 +10,7 @@ use postrider_email::delivery::OutcomeClass;
 use super::{
     history::{Account, Email, Fault, History, MINUTE, SECOND},
     print_if_alone,
-    promises::{Finding, RECOVERY, Report, impairments, require},
+    promises::{CONCURRENCY, Finding, RECOVERY, Report, impairments, require},
     provider::Call,
     world,
 };
@@ -75,10 +75,10 @@ struct Way {
 fn ways(title: &str, history: &History) -> Vec<Way> {
     let run = world::run_without_jitter(history);
     print_if_alone(title, history, &run);
+    let allowance = wait_for_slot(&run.calls);
     let emails = history.emails.iter().enumerate();
-    let mut ways: Vec<Way> = emails
-        .map(|(index, email)| Way { index, email: *email, calls: Vec::new(), allowance: Duration::ZERO })
-        .collect();
+    let mut ways: Vec<Way> =
+        emails.map(|(index, email)| Way { index, email: *email, calls: Vec::new(), allowance }).collect();
     for call in run.calls {
         let way = &mut ways[call.email];
         if call.provider > 0 {
@@ -87,6 +87,15 @@ fn ways(title: &str, history: &History) -> Vec<Way> {
         way.calls.push(call);
     }
     ways
+}
+
+/// If a burst fills all slots of a backup, its further emails wait for one attempt of the others: for a slot, or to be
+/// claimed.
+fn wait_for_slot(calls: &[Call]) -> Duration {
+    let at_backups: Vec<&Call> = calls.iter().filter(|call| call.provider > 0).collect();
+    let open_at = |at: Duration| at_backups.iter().filter(|call| (call.start..call.end).contains(&at)).count();
+    let filling = at_backups.iter().filter(|call| open_at(call.start) >= CONCURRENCY);
+    filling.map(|call| call.end - call.start).max().unwrap_or_default()
 }
 
 impl Way {
