@@ -50,6 +50,8 @@ struct Fault {
     /// How many emails each customer gets.
     received: usize,
     problems: &'static [&'static str],
+    /// Whether a warning says that the backup has taken the invoices over.
+    are_taken_over: bool,
     /// The state of the invoice on the customer's page.
     badge: &'static str,
     /// The commands after which each customer has the invoice, once the provider works again.
@@ -64,6 +66,7 @@ const DELIVERED: Fault = Fault {
     are_canceled: false,
     received: 1,
     problems: &[],
+    are_taken_over: false,
     badge: "Delivered",
     remedy: &[],
 };
@@ -73,6 +76,8 @@ const REJECTED: Fault =
 
 const FAILED_OVER: Fault =
     Fault { backup: Some(Kind::Postmark), problems: &["NO_SECOND_PROVIDER", "PROVIDER_FAILING"], ..DELIVERED };
+
+const TAKEN_OVER: Fault = Fault { backup: Some(Kind::Postmark), are_taken_over: true, ..DELIVERED };
 
 /// Makes a test of each fault.
 macro_rules! faults {
@@ -96,8 +101,8 @@ faults! {
         refusal: Some(Refusal { reply: "550 Invalid recipient: <ADDRESS>", gateway: None }),
         ..FAILED_OVER
     },
-    the_first_provider_refuses_the_customers: Fault { refusal: Some(ACCESS_DENIED), ..FAILED_OVER },
-    the_first_provider_defers_the_customers: Fault { refusal: Some(GREYLISTED), ..FAILED_OVER },
+    the_first_provider_refuses_the_customers: Fault { refusal: Some(ACCESS_DENIED), ..TAKEN_OVER },
+    the_first_provider_defers_the_customers: Fault { refusal: Some(GREYLISTED), ..TAKEN_OVER },
     the_only_provider_refuses_the_customers: Fault {
         refusal: Some(ACCESS_DENIED),
         problems: &["MESSAGES_FAILED"],
@@ -173,6 +178,10 @@ async fn check_result(shop: &Shop, fault: &Fault, further: Further, id: &str, ru
     assert_eq!(received(shop), [fault.received; INVOICES], "{run}");
     // The problems of a provider appear once its statistics are written.
     until(run, || async { shop.problem_codes().await.len() >= fault.problems.len() }).await;
+    if fault.are_taken_over {
+        listed(&shop.app, "MANY_ATTEMPTS_FAILED", |problem| problem.detail.starts_with("A backup has sent 25 of"))
+            .await;
+    }
     let mut codes = shop.problem_codes().await;
     codes.sort_unstable();
     assert_eq!(codes, fault.problems, "{run}");

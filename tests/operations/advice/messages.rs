@@ -52,6 +52,7 @@ pub async fn expired_messages_are_listed(code: &str) {
     let system = System::start().await;
     system.send("sent", 1, Status::SuccessSent).await;
     set_fault(&system.primary, "defer:*");
+    set_fault(&system.backup, "defer:*");
     let ids = system.send("late", 2, Status::RequiredResend).await;
     system.app.database.execute("update pending set expire_at = now(), due_at = now()").await;
     system.app.wait_for_all(&ids, Status::Expired).await;

@@ -244,7 +244,9 @@ pub async fn emails_that_failed_over_are_listed(code: &str) {
     ids.extend(system.send("failed", 1, Status::FailedNotRetryable).await);
     set_fault(&system.primary, "none");
     system.send("sent", 1, Status::SuccessSent).await;
-    let [list] = system.advice(code).await;
+    let [end_warning] = commands(&listed(&system.app, code, |problem| problem.detail.starts_with("A backup")).await);
+    system.run(&end_warning).await.expect_success();
+    let [list] = commands(&listed(&system.app, code, |problem| !problem.detail.starts_with("A backup")).await);
     system.assert_lists(&list, &ids).await;
     assert!(system.run(&format!("postrider show {}", ids[0])).await.out.contains("mail system full"));
 

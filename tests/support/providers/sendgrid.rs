@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider_config::ApiService;
-use rcgen::{KeyPair, PublicKeyData as _, SigningKey as _};
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256, PublicKeyData as _, SigningKey as _};
 use serde_json::{Value, json};
 
 use super::{JSON, Way, api, subject::Subject};
@@ -60,7 +60,8 @@ fn event(report: &Report<'_>) -> Value {
     merge(merge(event, &details), &report.sent.custom)
 }
 
-static ECDSA_KEYS: LazyLock<[KeyPair; 2]> = LazyLock::new(|| [(); 2].map(|()| KeyPair::generate().unwrap()));
+static ECDSA_KEYS: LazyLock<[KeyPair; 2]> =
+    LazyLock::new(|| [(); 2].map(|()| KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap()));
 
 fn post(signing: &Signing<'_>) -> Post {
     let (at, all) = (signing.at, signing.all());
