@@ -8,7 +8,7 @@ use std::{
 use postrider_proto::v1::{GetStatusResponse, ProviderMode, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{Caller, PATIENCE, email_to, history, until},
+    caller::{Caller, PATIENCE, email_to, until},
     events::{
         Sent,
         undelivered::{count_reads, wait_until_read},
@@ -16,7 +16,6 @@ use postrider_test_support::{
     postgres::Database,
     process::Process,
     setup::Setup,
-    smtp_peer::{Action, Script},
     statements::StatementCounter,
 };
 use tokio::time::sleep;
@@ -190,17 +189,12 @@ async fn providers_that_both_bounce_an_address_take_turns() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn an_email_stays_with_a_provider_that_deferred_it_or_whose_backup_is_not_shown_as_working() {
-    let greylisting = Script::default().on("RCPT", Action::Say("450 4.2.0 Greylisted".to_owned()));
-    let scripts = vec![Script::default(), greylisting, Script::default(), Script::default()];
-    let primary = Provider::start("primary".to_owned(), "smtp", 0).await.with_sessions(scripts).await;
+async fn an_email_stays_with_a_provider_whose_backup_is_not_shown_as_working() {
+    let primary = Provider::start("primary".to_owned(), "smtp", 0).await;
     let (mut site, database) = (Site::with_primary(primary).await, Database::new().await);
-    let setup = site.setup().set("checks.interval", "0s").set("retry.pause", "1h");
-    let process = Process::start(&database, &setup.set("providers.primary.messages_per_connection", 1)).await;
+    let process = Process::start(&database, &site.setup().set("checks.interval", "0s")).await;
 
     let (_, first) = site.expect(&process, ADA, PRIMARY).await;
-    let deferred = process.send(code_to(ADA)).await;
-    process.wait_for(&deferred, Status::RequiredResend).await;
     site.report(process.events_address().await, PRIMARY, &first, &Event::bounce(BANNED_IP)).await;
     wait_until_read(&process).await;
     // Without checks, nothing has shown yet that the backup works.
@@ -214,11 +208,6 @@ async fn an_email_stays_with_a_provider_that_deferred_it_or_whose_backup_is_not_
         }
     }
     site.expect(&process, ADA, BACKUP).await;
-
-    database.end_retry_delays().await;
-    let status = process.wait_for(&deferred, Status::SuccessSent).await;
-    assert_eq!(history(&status), ["1 ATTEMPT primary DEFERRED", "2 ATTEMPT primary ACCEPTED"]);
-    assert_eq!(route_of(&status).skipped, "");
     process.finish().await;
 }
 

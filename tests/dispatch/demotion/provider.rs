@@ -87,11 +87,6 @@ impl Provider {
         }
     }
 
-    /// Gives its SMTP server a script for each session.
-    pub async fn with_sessions(self, scripts: Vec<Script>) -> Self {
-        Self { relay: SmtpPeer::start(scripts).await, ..self }
-    }
-
     /// Adds it to the settings.
     pub fn configure(&self, setup: Setup) -> Setup {
         let setup = match self.kind {

@@ -59,7 +59,7 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
 async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
     let system = System::start().await;
     let mut ids = system.refused("shop", emails("first", 2)).await;
-    system.set_fault("defer:*");
+    system.defer_all();
     ids.push(system.app.send_as("shop", email_to("third@example.net")).await);
     system.reach(&ids[2..], Status::RequiredResend).await;
     let browser = system.browser(Scripts::Off, "").await;

@@ -125,6 +125,12 @@ impl System {
         self.primary.set_fault(fault.parse().unwrap()).unwrap();
     }
 
+    /// Lets both providers defer every recipient, so that an email waits for its next round.
+    fn defer_all(&self) {
+        self.set_fault("defer:*");
+        self.backup.switch().switch_to("defer:*").unwrap();
+    }
+
     /// Sends emails whose recipients the first provider rejects, and returns their IDs. A retry of them succeeds.
     async fn failed(&self, client: &'static str, requests: impl IntoIterator<Item = SendEmailRequest>) -> Vec<String> {
         self.failed_by("reject:*", client, requests).await

@@ -38,7 +38,7 @@ async fn failed_messages_are_grouped_by_client_across_lanes_and_their_provider_i
     until(warning, || async { visitor.get("").await.text().contains(warning) }).await;
 
     // The smallest group comes first if a retry is likely to help it.
-    system.set_fault("defer:*");
+    system.defer_all();
     let late = [system.app.send_as("late", email_to("late@example.net")).await];
     system.reach(&late, Status::RequiredResend).await;
     system.app.database.execute("update pending set give_up_at = now(), due_at = now() where failed_at is null").await;
@@ -199,7 +199,7 @@ async fn many_bounces_are_reported_with_their_client_and_reason() {
 async fn expired_messages_are_reported_and_listed() {
     let system = System::start().await;
     system.sent(email_to("sent@example.net")).await;
-    system.set_fault("defer:*");
+    system.defer_all();
     let expire_at = Some((SystemTime::now() + Duration::from_secs(86_400)).into());
     let ids = [system.app.send(SendEmailRequest { expire_at, ..email_to("late@example.net") }).await];
     system.reach(&ids, Status::RequiredResend).await;
@@ -379,7 +379,7 @@ async fn unknown_outcomes_need_attention_for_three_days_if_they_can_be_retried()
 #[tokio::test]
 async fn a_deferred_message_delays_its_lane_only_after_an_hour() {
     let system = System::start().await;
-    system.set_fault("defer:*");
+    system.defer_all();
     system.reach(&[system.app.send(email_to("a@example.net")).await], Status::RequiredResend).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     for (minutes, is_delayed) in [(20, false), (70, true)] {
