@@ -68,8 +68,8 @@ async fn a_released_message_is_due_immediately_and_unchanged() {
 
     let again = claim(&db.outbox, 10).await.remove(0);
     assert!(again.state.untried);
-    let deferred = settlement(&again, 1, vec![attempt("secondary", &[OutcomeClass::Deferred])]);
-    assert_eq!(db.outbox.settle(&[deferred]).await.unwrap(), [SettleResult::Done]);
+    let unknown = settlement(&again, 1, vec![attempt("secondary", &[OutcomeClass::OutcomeUnknown])]);
+    assert_eq!(db.outbox.settle(&[unknown]).await.unwrap(), [SettleResult::Done]);
     let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((third.provider.as_str(), third.try_first, third.state.rounds), ("secondary", true, 1));

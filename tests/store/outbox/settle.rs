@@ -94,7 +94,7 @@ async fn each_recipient_has_its_own_outcome() {
     let_delays_pass(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((again.open.as_deref(), again.state.accepted_before), (Some(&[RecipientIndex(2)][..]), true));
-    assert_eq!((again.provider.as_str(), again.try_first), ("primary", true));
+    assert_eq!((again.provider.as_str(), again.try_first), ("primary", false), "a deferral decides no order");
     let mut second = attempt("primary", &[OutcomeClass::RecipientRejected]);
     second.outcome.verdicts[0].0 = RecipientIndex(2);
     db.outbox.settle(&[settlement(&again, 3, vec![second.clone()])]).await.unwrap();
