@@ -239,9 +239,10 @@ async fn a_postfix_that_throttles_after_the_data_is_paced() {
     let (postfix, address) = postfix_with("end_of_data", &policy);
     let app = service(&[address]).await;
     let statuses = app.wait_for_all(&app.send_all(emails("reader", 100)).await, Status::SuccessSent).await;
-    // Without a pace, most attempts are throttled, and the relay is left out for a while after every few.
-    let attempts: usize = statuses.iter().map(|status| status.events.len()).sum();
-    assert!(attempts < 170, "{attempts}");
+    // First attempts are not paced until a throttled email has been accepted, so each may be throttled. Without a pace,
+    // most later ones are too, and the relay is left out for a while after every few.
+    let throttled_retries: usize = statuses.iter().map(|status| status.events.len().saturating_sub(2)).sum();
+    assert!(throttled_retries < 50, "{throttled_retries}");
     let mut skips = statuses.iter().flat_map(|status| &status.events).flat_map(|event| &event.skipped);
     assert_eq!(skips.find(|skip| skip.reason.contains("cooldown")), None);
     assert_eq!(postfix.delivered(100).await.len(), 100);
