@@ -14,8 +14,8 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use postrider_chain::ManagedProviders;
 use postrider_config::Reloadable;
-use postrider_dispatch::chain::ManagedProviders;
 use postrider_email::delivery::ProviderName;
 use postrider_health::LimitShare;
 use postrider_monitoring::{

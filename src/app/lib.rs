@@ -30,8 +30,9 @@ use std::{
 };
 
 use futures_util::{FutureExt as _, future::BoxFuture};
+use postrider_chain::UnknownProvider;
 use postrider_config::{CertificateError, Role, Settings, SettingsSource};
-use postrider_dispatch::{chain::UnknownProvider, dispatcher::MIN_FINAL_WRITE_TIME};
+use postrider_dispatch::MIN_FINAL_WRITE_TIME;
 use postrider_email::delivery::ProviderName;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::Intake;

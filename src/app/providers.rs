@@ -2,8 +2,8 @@
 //!
 //! Each provider is built once, so that the chains that name it share its circuit breaker and its limits.
 
+use postrider_chain::{ConfiguredProvider, ManagedProviders};
 use postrider_config::{ApiProvider, ApiService, Changes, ProviderKind, Settings};
-use postrider_dispatch::chain::{ConfiguredProvider, ManagedProviders};
 use postrider_email::{
     delivery::{EventCause, ProviderName},
     message::Clock,

@@ -3,8 +3,8 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
+use postrider_chain::{ChainCapacity, Chains};
 use postrider_config::Reloadable;
-use postrider_dispatch::chain::{ChainCapacity, Chains};
 use postrider_email::message::Clock;
 use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::{

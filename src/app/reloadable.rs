@@ -5,8 +5,8 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_chain::{Chains, ConfiguredProvider, ManagedProviders};
 use postrider_config::{Changes, Fingerprint, Reloadable, Role, Settings};
-use postrider_dispatch::chain::{Chains, ConfiguredProvider, ManagedProviders};
 use postrider_email::policy::Policies;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::IntakeRules;

@@ -8,7 +8,7 @@ use futures_util::{
     future::{BoxFuture, join},
 };
 use postrider_config::{Role, Settings};
-use postrider_dispatch::dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials};
+use postrider_dispatch::{Dispatcher, ExpressPath, ExpressReceiver, Trials};
 use postrider_email::delivery::RetryPolicy;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::Intake;

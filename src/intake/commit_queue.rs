@@ -8,7 +8,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use postrider_dispatch::dispatcher::ExpressPath;
+use postrider_dispatch::ExpressPath;
 use postrider_email::message::MessageId;
 use postrider_primitives::byte_budget::{ByteBudget, ReservedBytes};
 use postrider_store::{

@@ -5,7 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use postrider_dispatch::dispatcher::{ExpressPath, ExpressSlot};
+use postrider_dispatch::{ExpressPath, ExpressSlot};
 use postrider_email::{
     delivery::{DeliveryState, ProviderName, SuppressedRecipients},
     message::{MessageId, UnknownOutcome},

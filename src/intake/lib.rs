@@ -25,7 +25,7 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use futures_util::{TryFutureExt as _, future::join_all};
 use postrider_config::{ClientScope, Reloadable, Settings};
-use postrider_dispatch::dispatcher::ExpressPath;
+use postrider_dispatch::ExpressPath;
 use postrider_email::{
     delivery::Status,
     eml,

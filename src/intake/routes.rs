@@ -6,8 +6,8 @@ use std::{
     sync::Arc,
 };
 
+use postrider_chain::Chain;
 use postrider_config::{self as config, DEFAULT_CHAIN};
-use postrider_dispatch::chain::Chain;
 use postrider_email::{
     delivery::ProviderName,
     message::{ClientId, Email, Priority},
@@ -111,7 +111,7 @@ impl Route {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use postrider_dispatch::chain::ManagedProviders;
+    use postrider_chain::ManagedProviders;
     use postrider_email::message::{Clock, EmailAddress, Mailbox};
     use postrider_health::registry::ProviderRegistry;
     use postrider_provider::registry;

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use postrider_chain::Chains;
 use postrider_config::{ClientScope, Settings};
-use postrider_dispatch::chain::Chains;
 use postrider_email::{message::ClientId, policy::Policies};
 
 use super::{quotas::Quotas, routes::Routes};

@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
+use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_dispatch::chain::Chains;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_net::MemoryBudget;

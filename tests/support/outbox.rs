@@ -2,11 +2,9 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use postrider_chain::{Chain, ManagedProviders};
 use postrider_config::{self as config, Dispatch, ProviderKind, SmtpProvider};
-use postrider_dispatch::{
-    chain::{Chain, ManagedProviders},
-    dispatcher::{ExpressPath, ExpressReceiver},
-};
+use postrider_dispatch::{ExpressPath, ExpressReceiver};
 use postrider_email::{
     delivery::{
         Attempt, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, RetryPolicy, Round,

@@ -2,8 +2,8 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
+use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_dispatch::chain::Chains;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_net::MemoryBudget;

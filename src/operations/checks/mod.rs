@@ -22,8 +22,8 @@ mod steps;
 
 use std::sync::Arc;
 
+use postrider_chain::ManagedProviders;
 use postrider_config::{ProviderKind, Reloadable, Settings};
-use postrider_dispatch::chain::ManagedProviders;
 use postrider_email::{
     delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
     message::MessageId,

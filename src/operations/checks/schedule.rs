@@ -13,8 +13,8 @@ use std::{
     time::Duration,
 };
 
+use postrider_chain::ProviderInUse;
 use postrider_config::{self as config, AccountFingerprint, Settings};
-use postrider_dispatch::chain::ProviderInUse;
 use postrider_email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind};
 use postrider_health::ProviderMode;
 use postrider_monitoring::telemetry::log;

@@ -10,8 +10,8 @@ mod wording;
 
 use std::time::Duration;
 
+use postrider_chain::ManagedProviders;
 use postrider_config::{Reloadable, Settings};
-use postrider_dispatch::chain::ManagedProviders;
 use postrider_email::{delivery::named_enum, message::Clock};
 use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::{

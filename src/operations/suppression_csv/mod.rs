@@ -1,6 +1,6 @@
 //! Imports and exports the suppression list as CSV.
 //!
-//! The list itself is in [`postrider_store`]; [`postrider_dispatch::dispatcher`] checks recipients against it.
+//! The list itself is in [`postrider_store`]; the dispatcher checks recipients against it.
 
 mod columns;
 mod export;

@@ -5,8 +5,8 @@ use std::{mem, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use postrider_chain::{AttemptLog, ManagedProviders, Proceed};
 use postrider_config::{self as config, Events};
-use postrider_dispatch::chain::{AttemptLog, ManagedProviders, Proceed};
 use postrider_email::{
     delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
     message::{Clock, MessageId, RecipientIndex},

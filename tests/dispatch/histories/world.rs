@@ -3,11 +3,9 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use postrider_chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer};
 use postrider_config::{self as config, Dispatch, Events, HttpProvider, ProviderKind, Retry};
-use postrider_dispatch::{
-    chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer},
-    dispatcher::BlockReasonTracker,
-};
+use postrider_dispatch::BlockReasonTracker;
 use postrider_email::{
     delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
     message::{self, ClientId, Clock, Message, RecipientIndex},

@@ -3,7 +3,7 @@
 
 use std::{collections::VecDeque, mem, time::Duration};
 
-use postrider_dispatch::chain::{BetterProvider, MessageTimes};
+use postrider_chain::{BetterProvider, MessageTimes};
 use postrider_health::{
     DemotionStrength, UnavailableReason,
     demotion::{Demotion, DemotionSettings},

@@ -1,7 +1,7 @@
 //! The list of problems that the console shares with the other front ends.
 
+use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_dispatch::chain::Chains;
 use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_monitoring::problem::{Problem, ProblemCode, Severity};

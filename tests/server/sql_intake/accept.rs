@@ -7,7 +7,7 @@ use postrider_devtools::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
 };
-use postrider_dispatch::dispatcher::{ExpressPath, ExpressReceiver};
+use postrider_dispatch::{ExpressPath, ExpressReceiver};
 use postrider_email::message::{ClientId, MessageId};
 use postrider_intake::{Intake, IntakeRules};
 use postrider_proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient};

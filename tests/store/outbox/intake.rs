@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, future::join_all};
 use postrider_config::Dispatch;
-use postrider_dispatch::dispatcher::ExpressReceiver;
+use postrider_dispatch::ExpressReceiver;
 use postrider_email::{
     delivery::{OutcomeClass, Status},
     message::{MessageId, UnknownOutcome},

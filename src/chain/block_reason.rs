@@ -1,0 +1,278 @@
+//! Names the reason why a message is blocked, and says when the messages with that reason may be claimed again. Both
+//! use the same [`Answer`]s as a round.
+
+use std::time::Duration;
+
+use postrider_email::{
+    delivery::{BlockReason, DailyDemand, DemotionWait},
+    message::Priority,
+};
+use postrider_health::UnavailableReason;
+use tokio::time::Instant;
+
+use super::{
+    Chain, DemotionPolicy, Offer,
+    decision::{self, Answer, Candidate, Situation, Trial},
+    demotions::{DemotedProviders, tolerates_trial},
+    managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
+};
+
+/// How many of the messages that wait for the same block reason may be claimed at the moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BlockState {
+    /// No message may be claimed: the block reason still applies, or the available providers are full.
+    Blocked,
+    /// This many messages may be claimed as probes, which test whether the provider works again.
+    Probe(usize),
+    /// The block reason has cleared. This many messages may be claimed, and more as soon as they are sent.
+    Clear(usize),
+}
+
+impl Chain {
+    /// Names the reason why this message is blocked. `blocked_by` are the indexes of the candidates that could send it.
+    pub(crate) fn block_reason(
+        &self,
+        offer: &Offer,
+        recipients: usize,
+        candidates: &[Candidate],
+        blocked_by: &[usize],
+        demoted: &DemotedProviders,
+    ) -> BlockReason {
+        let others = candidates.iter().enumerate().filter(|(index, _)| !blocked_by.contains(index));
+        let mut incapable: Vec<_> = others.map(|(_, candidate)| candidate.name.clone()).collect();
+        incapable.sort();
+
+        let call = CallContext { recipients: recipients as u64, ..CallContext::for_message(&offer.message) };
+        let mut capable = blocked_by.iter().filter_map(|&index| self.provider(&candidates[index].name));
+        // Messages are still claimed for a chain with an excluded provider (see `findings.rs`), so the reason must not
+        // say that the whole chain is unavailable. One that names a sender domain never says that.
+        let is_about_sender =
+            capable.clone().any(|provider| provider.health.refuses_sender(call) || self.excludes(provider, call));
+        let exceeds_daily_limit = capable.any(|provider| {
+            provider.health.fits_daily_limit(call).is_err()
+                && provider.health.fits_daily_limit(CallContext::ANY_MESSAGE).is_ok()
+        });
+        let mut unavailable = candidates.iter().filter_map(|candidate| candidate.availability.unavailable.as_ref());
+        let is_at_reserve = unavailable.any(|unavailable| unavailable.reason == UnavailableReason::DailyReserve);
+        let is_kept = candidates.iter().any(|candidate| candidate.is_kept_from_email(candidates));
+        let demotion_wait = is_kept.then(|| DemotionWait {
+            demotions: demoted.keys(),
+            is_for_better_provider: candidates.iter().any(Candidate::is_withheld_for_a_time),
+            tolerates_trial: tolerates_trial(offer),
+            priority: offer.message.priority,
+            client: offer.message.client.clone(),
+        });
+        let demand = DailyDemand { recipients: call.recipients, is_bulk: call.priority == Priority::Bulk };
+        BlockReason {
+            chain: self.name().to_owned(),
+            bound_to: offer.try_first.clone().filter(|_| offer.only_first),
+            incapable,
+            sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
+            sender_hash: call.sender.and_then(|sender| sender.hash).filter(|_| is_about_sender),
+            demotion_wait: demotion_wait.map(Box::new),
+            daily_demand: (exceeds_daily_limit || is_at_reserve).then_some(demand),
+        }
+    }
+
+    /// Checks whether the block reason still applies, and how many of its messages may be claimed.
+    pub fn check_block(&self, reason: &BlockReason, policy: DemotionPolicy) -> BlockState {
+        if reason.bound_to.as_ref().is_some_and(|name| self.provider(name).is_none()) {
+            // The only provider that these messages may use has left the chain. The next round of each reports that.
+            return BlockState::Clear(usize::MAX);
+        }
+
+        let (now, call) = (Instant::now(), call_context_of(reason));
+        let demoted = DemotedProviders::still_demoted(self, reason.demotion_wait.as_deref());
+        let candidates = self.candidates_for_blocked(reason, &demoted, policy, now);
+        let situation = Situation {
+            attempts: &[],
+            may_continue: true,
+            is_impatient: false,
+            expires_in: None,
+            slow_after: policy.slow_after,
+            deadline: now,
+            now,
+        };
+
+        let (mut clear, mut probes) = (0, 0);
+        for (index, candidate) in candidates.iter().enumerate() {
+            let Some(provider) = self.provider(&candidate.name) else { continue };
+            let room = match reason.demotion_wait {
+                Some(_) if provider.health.calls_left().is_none() => {
+                    provider.free_places(&demoted, call.priority, policy)
+                }
+                _ => provider.free_capacity(),
+            };
+            match decision::answer(&candidates, index, &situation) {
+                Answer::AsTrial => probes += 1,
+                Answer::Yes if provider.health.refuses_sender(call) => probes += room.min(1),
+                Answer::Yes if provider.health.probe_capacity().is_some() => probes += room,
+                Answer::Yes => clear += room,
+                Answer::Full | Answer::Withheld | Answer::Unavailable(_) | Answer::Never(_) => {}
+            }
+        }
+        match (clear, probes) {
+            (0, 0) => BlockState::Blocked,
+            (0, probes) => BlockState::Probe(probes),
+            (clear, _) => BlockState::Clear(clear),
+        }
+    }
+
+    /// The providers that may get the messages with this block reason, in order.
+    fn candidates_for_blocked(
+        &self,
+        reason: &BlockReason,
+        demoted: &DemotedProviders,
+        policy: DemotionPolicy,
+        now: Instant,
+    ) -> Vec<Candidate> {
+        let wait = reason.demotion_wait.as_deref();
+        // Each message becomes due by itself when its own wait ends. So assume here that the wait is not over.
+        let time_to_wait =
+            if wait.is_some_and(|wait| wait.is_for_better_provider) { policy.slow_after } else { Duration::ZERO };
+        let may_get_them = |provider: &ManagedProvider| {
+            reason.bound_to.as_ref().is_none_or(|name| name == provider.name())
+                && !reason.incapable.contains(provider.name())
+        };
+
+        let mut candidates = Vec::new();
+        for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
+            let mut others = self.providers().filter(|other| other.name() != provider.name() && may_get_them(other));
+            let leaves_reserve = reason.daily_demand.is_some() && others.any(|other| other.health.is_sending());
+            let call = CallContext { leaves_reserve, ..call_context_of(reason) };
+            let mut candidate = self.candidate(provider, position, call, demoted);
+            if let Some(suspension) = demoted.suspension(provider.name()) {
+                let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);
+                let is_due = policy.wants_as_trial(suspension, tolerates_trial, provider.now());
+                candidate.trial = if is_due && reason.bound_to.is_none() { Trial::Due } else { Trial::No };
+            } else {
+                candidate.wait_end = Some(now + time_to_wait);
+            }
+            candidates.push(candidate);
+        }
+        decision::sort(&mut candidates);
+        candidates
+    }
+}
+
+/// What a provider's admission needs to know about the messages with this block reason.
+fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
+    let demand = reason.daily_demand;
+    let by_demand = if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal };
+    CallContext {
+        sender: reason.sender_domain.as_deref().map(|domain| Sender::from_hash(domain, reason.sender_hash)),
+        priority: reason.demotion_wait.as_ref().map_or(by_demand, |wait| wait.priority),
+        recipients: demand.map_or(1, |demand| demand.recipients),
+        is_retry: reason.bound_to.is_some(),
+        ..CallContext::ANY_MESSAGE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use postrider_email::delivery::{OutcomeClass, ProviderName, ProviderSignal};
+    use postrider_health::ProviderMode;
+    use tokio::time::advance;
+
+    use super::*;
+    use crate::{
+        Offer,
+        test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes},
+    };
+
+    fn name(provider: &str) -> ProviderName {
+        ProviderName::new(provider)
+    }
+
+    /// Only `a` takes messages to two recipients. The chain stays available for others.
+    fn test_chain() -> TestChain {
+        TestChain::new([MockProvider::new("a"), MockProvider::for_one_recipient("small")])
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_message_probes_a_sender_domain_while_the_others_wait() {
+        let test = test_chain();
+        let refused = || answer(OutcomeClass::Misconfigured, ProviderSignal::MisconfiguredForSenderDomain);
+        test.mock("a").will([refused()]);
+        let first = test.send(offer(2)).await;
+        let block_reason = test.send(offer(2)).await.block_reason.unwrap();
+        assert_eq!(
+            (first.attempts.len(), first.block_reason.as_ref()),
+            (1, Some(&block_reason)),
+            "the message that found it out waits too"
+        );
+        let expected = BlockReason {
+            chain: "default".into(),
+            bound_to: None,
+            incapable: vec![name("small")],
+            sender_domain: Some("example.org".into()),
+            sender_hash: Sender::new(&offer(1).message.email.from.address).hash,
+            demotion_wait: None,
+            daily_demand: None,
+        };
+        assert_eq!(block_reason, expected);
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
+
+        advance(Duration::from_secs(300)).await;
+        assert_eq!(test.check_block(&block_reason), BlockState::Probe(1));
+        test.mock("a").will([takes(5)]);
+        let probe = test.send(offer(2));
+        let during = async {
+            tokio::task::yield_now().await;
+            advance(Duration::from_secs(2)).await;
+            (test.check_block(&block_reason), test.send(offer(2)).await.block_reason)
+        };
+        let (probe, (state, second_reason)) = tokio::join!(probe, during);
+        assert_eq!((probe.attempts.len(), state, second_reason), (1, BlockState::Blocked, Some(expected)));
+        assert!(matches!(test.check_block(&block_reason), BlockState::Clear(2..)));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_repaired_sender_does_not_wait_for_another_that_is_still_refused() {
+        let test = TestChain::with_names(["a"]);
+        let refused = answer(OutcomeClass::Misconfigured, ProviderSignal::MisconfiguredForSenderDomain);
+        let send = |sender| {
+            let mut message = message(1);
+            message.email.from = mailbox(sender);
+            test.send(offer_of(message))
+        };
+        test.mock("a").will(vec![refused; 3]);
+        let cron = send("cron@example.org").await.block_reason.unwrap();
+        let shop = send("shop@example.org").await.block_reason.unwrap();
+        advance(Duration::from_secs(300)).await;
+        assert_eq!(send("cron@example.org").await.block_reason.as_ref(), Some(&cron));
+        assert_eq!([test.check_block(&cron), test.check_block(&shop)], [BlockState::Blocked, BlockState::Probe(1)]);
+        assert_eq!(send("shop@example.org").await.block_reason, None);
+        assert!(
+            test.check_block(&cron) == BlockState::Blocked && matches!(test.check_block(&shop), BlockState::Clear(_))
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_message_bound_to_a_provider_waits_for_it_until_it_leaves_the_chain() {
+        let test = TestChain::with_names(["a", "b"]);
+        test.set_mode("a", ProviderMode::Off, 1);
+        let bound = Offer { try_first: Some(name("a")), only_first: true, ..offer(1) };
+        let block_reason = test.send(bound).await.block_reason.unwrap();
+        assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
+        // A draining provider still gets a message that it may already have received.
+        for (version, mode) in [(2, ProviderMode::Drain), (3, ProviderMode::On)] {
+            test.set_mode("a", mode, version);
+            assert!(matches!(test.check_block(&block_reason), BlockState::Clear(2..)), "{mode:?}");
+        }
+        let gone = BlockReason { bound_to: Some(name("gone")), ..block_reason };
+        assert_eq!(test.check_block(&gone), BlockState::Clear(usize::MAX));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn messages_that_wait_for_an_open_circuit_return_as_its_probes() {
+        let test = test_chain();
+        test.open_circuit("a").await;
+        let block_reason = test.send(offer(2)).await.block_reason.unwrap();
+        assert_eq!(test.check_block(&block_reason), BlockState::Blocked);
+        advance(Duration::from_secs(10)).await;
+        assert_eq!(test.check_block(&block_reason), BlockState::Probe(2));
+        assert_eq!(test.send(offer(1)).await.block_reason, None, "others were sent all the time");
+    }
+}

@@ -1,0 +1,138 @@
+use std::sync::Arc;
+
+use postrider_config as config;
+use postrider_email::{
+    delivery::{DailyDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
+    message::{Message, Priority},
+};
+use postrider_health::ProviderMode;
+use time::{Duration, OffsetDateTime};
+
+use crate::{
+    BlockState, ChainCapacity, Offer,
+    test_support::{
+        MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, message, offer_of, settings,
+        summary,
+    },
+};
+
+/// A chain whose first provider, `small`, has a daily limit of 10.
+struct Limited {
+    test: TestChain,
+    log: Arc<MockAttemptLog>,
+}
+
+impl Limited {
+    fn new(others: &[&str], log: MockAttemptLog) -> Self {
+        let small = (MockProvider::new("small"), config::Provider { messages_per_day: Some(10), ..settings() });
+        let others = others.iter().map(|name| (MockProvider::new(name), settings()));
+        Self { test: TestChain::with_settings([small].into_iter().chain(others)), log: Arc::new(log) }
+    }
+
+    async fn send(&self, recipients: u16, priority: Priority) -> Round {
+        let offer = offer_of(Message { priority, ..message(recipients) });
+        self.test.send(Offer { attempt_log: self.log.clone(), ..offer }).await
+    }
+
+    fn count(&self) -> u64 {
+        *self.log.daily_count.lock()
+    }
+
+    /// Counts recipients as another process does, without this one noticing.
+    fn set_count(&self, count: u64) {
+        *self.log.daily_count.lock() = count;
+    }
+}
+
+#[tokio::test]
+async fn bulk_moves_on_at_four_fifths_and_the_rest_at_the_limit_and_neither_is_a_failover() {
+    let limited = Limited::new(&["large"], MockAttemptLog::default());
+    limited.set_count(7);
+    for (recipients, priority, expected) in [
+        (1, Priority::Bulk, "small:ACCEPTED"),
+        (1, Priority::Bulk, "large:ACCEPTED small(at its daily limit for BULK)"),
+        (3, Priority::High, "large:ACCEPTED,ACCEPTED,ACCEPTED small(at its daily limit)"),
+        (2, Priority::Normal, "small:ACCEPTED,ACCEPTED"),
+        (1, Priority::High, "large:ACCEPTED small(at its daily limit)"),
+    ] {
+        assert_eq!(summary(&limited.send(recipients, priority).await), expected);
+    }
+    assert_eq!((limited.count(), first_ready(&limited.test.chain)), (10, Some(ProviderName::new("large"))));
+    let small = limited.test.providers.get(&ProviderName::new("small")).unwrap();
+    assert!(small.health.record_failover(), "no failover was recorded before");
+}
+
+#[tokio::test]
+async fn only_accepted_recipients_and_unknown_outcomes_count() {
+    use OutcomeClass::{Accepted, Deferred, OutcomeUnknown, RecipientRejected};
+    let limited = Limited::new(&[], MockAttemptLog::default());
+    limited.test.mock("small").will([MockAnswer::Each(vec![Accepted, RecipientRejected, Deferred, OutcomeUnknown])]);
+    limited.send(4, Priority::Normal).await;
+    assert_eq!(limited.count(), 2);
+
+    let stopped = Limited::new(&[], MockAttemptLog::stopping_before("small"));
+    stopped.send(4, Priority::Normal).await;
+    assert_eq!((stopped.count(), stopped.test.mock("small").calls()), (0, 0));
+}
+
+#[tokio::test]
+async fn messages_that_do_not_fit_wait_for_the_next_day_while_others_are_sent() {
+    let limited = Limited::new(&[], MockAttemptLog::default());
+    let chain = &limited.test.chain;
+    limited.set_count(8);
+    let mut block_reasons = Vec::new();
+    for (recipients, priority) in [(1, Priority::Bulk), (3, Priority::High)] {
+        let round = limited.send(recipients, priority).await;
+        assert!(!round.counts() && round.attempts.is_empty());
+        let block_reason = round.block_reason.unwrap();
+        let demand = DailyDemand { recipients: recipients.into(), is_bulk: priority == Priority::Bulk };
+        assert_eq!(
+            (block_reason.daily_demand, limited.test.check_block(&block_reason)),
+            (Some(demand), BlockState::Blocked)
+        );
+        block_reasons.push(block_reason);
+    }
+
+    assert_eq!(summary(&limited.send(2, Priority::High).await), "small:ACCEPTED,ACCEPTED");
+    assert!(limited.send(1, Priority::Bulk).await.block_reason.unwrap().blocks_whole_chain());
+    assert!(matches!(chain.readiness(), ChainCapacity::UnavailableUntil(_)));
+    let tomorrow = OffsetDateTime::now_utc().date().next_day().unwrap();
+    let expected = format!("provider small is at its daily limit until {tomorrow}T00:00:00Z");
+    assert_eq!(limited.test.waiting_for(), Some(expected));
+
+    limited.test.providers.context.clock.correct(Duration::DAY);
+    assert!(matches!(chain.readiness(), ChainCapacity::Ready(_)));
+    assert!(block_reasons.iter().all(|reason| matches!(limited.test.check_block(reason), BlockState::Clear(_))));
+}
+
+#[tokio::test]
+async fn a_message_does_not_wait_for_a_limit_that_it_never_fits_into() {
+    let limited = Limited::new(&[], MockAttemptLog::default());
+    let round = limited.send(9, Priority::Bulk).await;
+    assert_eq!(summary(&round), "small(9 recipients, and messages_per_day allows 8)");
+    assert_eq!((round.skipped[0].until, round.block_reason), (SkipEnd::Never, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_fifth_is_for_awaited_emails_only_while_another_provider_is_merely_busy() {
+    let small = (MockProvider::new("small"), config::Provider { messages_per_day: Some(100), ..settings() });
+    let test = TestChain::with_settings([(MockProvider::new("first"), settings()), small]);
+    let limited = Limited { test, log: Arc::default() };
+    limited.set_count(80);
+    limited.test.mock("first").will([down()]);
+    assert_eq!(summary(&limited.send(1, Priority::Normal).await), "first:UNAVAILABLE small:ACCEPTED");
+    tokio::time::advance(std::time::Duration::from_secs(1)).await;
+    assert_eq!(summary(&limited.send(1, Priority::Normal).await), "first:ACCEPTED");
+
+    let signal = ProviderSignal::Cooldown { retry_after: Some(std::time::Duration::from_secs(60)) };
+    limited.test.mock("first").will([answer(OutcomeClass::Throttled, signal)]);
+    let round = limited.send(1, Priority::Normal).await;
+    assert_eq!(summary(&round), "first:THROTTLED small(at its daily limit for emails that can wait)");
+    let block_reason = round.block_reason.unwrap();
+    assert_eq!(limited.test.check_block(&block_reason), BlockState::Blocked);
+    assert!(limited.send(1, Priority::High).await.has_class(OutcomeClass::Accepted));
+
+    limited.test.set_mode("first", ProviderMode::Off, 1);
+    assert!(matches!(limited.test.check_block(&block_reason), BlockState::Clear(_)));
+    assert!(limited.send(1, Priority::Normal).await.has_class(OutcomeClass::Accepted));
+}

@@ -1,0 +1,518 @@
+//! Decides the next step of a round: try this provider for this long, pass that one over, or wait until then.
+//!
+//! Everything here is pure. [`answer`] says whether one provider takes an email, for a round and for blocked messages
+//! alike. [`next_step`] makes the step from those answers, the email and its attempts. `failover.rs` carries it out.
+//! The table in `decision/tests.rs` shows the rules by example.
+
+use std::time::Duration;
+
+use postrider_email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal};
+use postrider_health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason};
+use postrider_provider::Patience;
+use tokio::time::Instant;
+
+use super::wait_rule::BetterProvider;
+
+/// While another provider could take an email, this is how long one may take to get ready for its content. Two silent
+/// providers then cost less than 30 seconds.
+const PATIENCE_BEFORE_CONTENT: Duration = Duration::from_secs(12);
+
+/// The same if the others have been failing too. A provider that is slow and works then gets the email.
+const PATIENCE_BESIDE_FAILING: Duration = Duration::from_secs(25);
+
+/// The same for the reply to the content of an urgent email.
+const PATIENCE_AFTER_CONTENT: Duration = Duration::from_secs(60);
+
+/// After this long, an email leaves a silent last provider if another one [is worth another try](is_worth_another_try).
+/// With the delay before the next round, that is less than 30 seconds.
+pub(crate) const PATIENCE_AT_LAST: Duration = Duration::from_secs(21);
+
+/// For how long after it was accepted an urgent email waits for a rate limit, if a working provider could take it.
+pub(crate) const PATIENCE_AT_RATE_LIMIT: Duration = Duration::from_secs(3);
+
+/// The current state of one provider, as far as it matters to one email.
+#[derive(Clone, Debug)]
+pub(crate) struct Candidate {
+    pub(crate) name: ProviderName,
+    /// Its index in the order for this email, before failing and demoted providers are moved back.
+    pub(crate) position: usize,
+    /// Why it can never send the email.
+    pub(crate) incapable: Option<String>,
+    pub(crate) availability: Availability<Instant>,
+    pub(crate) preference: Preference,
+    pub(crate) turn: Turn,
+    pub(crate) trial: Trial,
+    /// Whether the email goes to the next provider while this one is busy.
+    pub(crate) overflows: bool,
+    /// If it has a rate limit that the email may pass, until when the email waits rather than take a working provider.
+    pub(crate) rate_wait_end: Option<Instant>,
+    /// Whether this process has any of its slots.
+    pub(crate) has_slots: bool,
+    /// Whether it has room for one more email that a demotion diverts to it (see `demotions.rs`).
+    pub(crate) has_place: bool,
+    /// For how long its circuit has not been closed.
+    pub(crate) down_for: Duration,
+    /// For how long its emails have failed in a row, for whatever reason.
+    pub(crate) failing_for: Duration,
+    /// Whether it fails for every email.
+    pub(crate) is_down: bool,
+    /// If it is being probed and this email has just failed there, until when other emails go first.
+    pub(crate) yields_until: Option<Instant>,
+    /// If it is blocked or slow, until when the email waits for a better provider.
+    pub(crate) wait_end: Option<Instant>,
+}
+
+/// Whether a provider is asked before or after the others, whatever its rank. The variants are in that order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Preference {
+    /// It may have the email.
+    First,
+    Usual,
+    Last,
+}
+
+/// How far a round has got with a provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Turn {
+    /// It is still to be asked, or to be asked again.
+    Open,
+    /// It was at our concurrency or rate limit, or it throttled us briefly. The email queues for it if no other
+    /// provider takes it.
+    Busy,
+    /// A demotion has kept the email from it.
+    Withheld,
+    Over,
+}
+
+/// Whether an email tests a demoted provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trial {
+    No,
+    /// A trial is due, and this email may be it.
+    Due,
+    Claimed,
+}
+
+/// Whether a provider takes an email.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Yes,
+    /// It is demoted, and takes the email only if the round can claim the trial that is due.
+    AsTrial,
+    /// It has no room for the email in this process.
+    Full,
+    /// It is demoted, and the email waits for a better provider, or for the end of its suspension.
+    Withheld,
+    Unavailable(Unavailable<Instant>),
+    Never(String),
+}
+
+/// What an email needs, and what has happened to it in this round.
+pub(crate) struct Situation<'a> {
+    pub(crate) attempts: &'a [Attempt],
+    /// Whether the round has recipients left to offer. After an unknown outcome, for example, it has none.
+    pub(crate) may_continue: bool,
+    /// Whether a late email is worse than a duplicate: it is urgent, its policy is `RESEND`, and it has lost no reply
+    /// yet. Relays that all confirm late would otherwise each be cut off in turn, and send a copy every time.
+    pub(crate) is_impatient: bool,
+    pub(crate) expires_in: Option<Duration>,
+    /// The longest wait for a better provider (`events.slow_after`).
+    pub(crate) slow_after: Duration,
+    pub(crate) deadline: Instant,
+    pub(crate) now: Instant,
+}
+
+/// The next step of a round. Providers are named by their index among the candidates.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Call the first of these providers that admits the call.
+    Try(Queue),
+    /// Ask whether the email may be this provider's trial.
+    ClaimTrial(usize),
+    Skip(usize, Answer),
+    /// The round's deadline has passed before this provider's turn.
+    OutOfTime(usize),
+    /// The round is over. [`postrider_email::delivery::next`] says whether the email waits or fails.
+    Wait(Wait),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Queue {
+    pub(crate) providers: Vec<(usize, Patience)>,
+    /// How long to wait for our own limits.
+    pub(crate) until: Instant,
+    /// Whether the email takes one of a provider's places for diverted emails.
+    pub(crate) needs_place: bool,
+    /// Whether the email leaves the queue if the provider turns out to be failing.
+    pub(crate) has_alternative: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Wait {
+    /// The earliest time at which a provider that this round could not ask is available.
+    pub(crate) ready_at: Option<Instant>,
+    /// Whether a provider that this round has not asked is available.
+    pub(crate) has_other_provider: bool,
+    /// If no provider that could send the email is available, those providers. The email is then blocked.
+    pub(crate) blocked_by: Vec<usize>,
+}
+
+impl Candidate {
+    pub(crate) fn demotion(&self) -> Option<DemotionStrength> {
+        match self.availability.rank {
+            Rank::Demoted(strength) => Some(strength),
+            Rank::Working | Rank::Failing => None,
+        }
+    }
+
+    fn is_less_demoted_than(&self, other: &Self) -> bool {
+        self.demotion() < other.demotion()
+    }
+
+    pub(crate) fn is_suspended(&self) -> bool {
+        self.demotion() == Some(DemotionStrength::Suspended)
+    }
+
+    /// Whether the email waits for this provider even while it is busy: the provider may have it, or the email is its
+    /// trial.
+    fn is_preferred(&self) -> bool {
+        self.preference == Preference::First || self.trial == Trial::Claimed
+    }
+
+    /// Whether it is blocked or slow, and gets the email once the wait for a better provider is over.
+    pub(crate) fn is_withheld_for_a_time(&self) -> bool {
+        self.turn == Turn::Withheld && self.wait_end.is_some()
+    }
+
+    /// Whether a demotion keeps the email from it, directly or for lack of a place.
+    pub(crate) fn is_kept_from_email(&self, candidates: &[Self]) -> bool {
+        self.turn == Turn::Withheld || (self.turn == Turn::Busy && has_demotions(candidates))
+    }
+}
+
+/// Puts the candidates in the order in which they are asked.
+pub(crate) fn sort(candidates: &mut [Candidate]) {
+    candidates.sort_by_key(|candidate| {
+        // A failing provider that is also unavailable keeps its position. It is skipped without delay, and the skip
+        // records the reason in the message's history.
+        let Availability { unavailable, rank } = &candidate.availability;
+        let rank = if *rank == Rank::Failing && unavailable.is_some() { Rank::Working } else { *rank };
+        (candidate.trial != Trial::Claimed, candidate.is_suspended(), candidate.preference, rank, candidate.position)
+    });
+}
+
+/// Whether the provider at `index` takes the email. The candidates must be [sorted](sort).
+pub(crate) fn answer(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Answer {
+    let candidate = &candidates[index];
+    if let Some(reason) = &candidate.incapable {
+        return Answer::Never(reason.clone());
+    }
+    if is_withheld(candidates, index, situation) {
+        return Answer::Withheld;
+    }
+    match &candidate.availability.unavailable {
+        Some(unavailable) => Answer::Unavailable(unavailable.clone()),
+        None if candidate.trial == Trial::Due => Answer::AsTrial,
+        None => Answer::Yes,
+    }
+}
+
+/// A suspended provider gets only trials, and those only if there is no other way out. A blocked or slow one gets an
+/// email when no better provider is worth waiting for.
+fn is_withheld(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> bool {
+    let candidate = &candidates[index];
+    if candidate.demotion().is_none() || candidate.trial == Trial::Claimed {
+        return false;
+    }
+    if candidate.turn == Turn::Withheld || (candidate.is_suspended() && candidate.trial != Trial::Due) {
+        return true;
+    }
+    let mut better = candidates[..index].iter().filter(|other| other.is_less_demoted_than(candidate));
+    match candidate.wait_end {
+        Some(end) => {
+            let time_left = end.saturating_duration_since(situation.now);
+            better.any(|other| is_worth_waiting_for(other, time_left, situation))
+        }
+        None => better.any(|other| is_way_out(other, situation)),
+    }
+}
+
+/// Whether this provider may still send the email, so that waiting for it is better than a trial at a suspended one.
+fn is_way_out(candidate: &Candidate, situation: &Situation<'_>) -> bool {
+    let is_out_for_long = candidate.availability.unavailable.as_ref().is_some_and(|unavailable| {
+        matches!(unavailable.reason, UnavailableReason::TurnedOff | UnavailableReason::Draining)
+            || unavailable.until >= situation.now + situation.slow_after
+    });
+    candidate.incapable.is_none()
+        && !situation.attempts_at(candidate).any(Attempt::is_declined)
+        && !is_out_for_long
+        && candidate.failing_for < situation.slow_after
+}
+
+fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &Situation<'_>) -> bool {
+    let unavailable = candidate.availability.unavailable.as_ref();
+    let end = unavailable.filter(|unavailable| unavailable.has_known_end).map(|known| known.until);
+    let state = BetterProvider {
+        reason: unavailable.map(|unavailable| unavailable.reason.clone()),
+        unavailable_for: end.map(|end| end.saturating_duration_since(situation.now)).unwrap_or_default(),
+        down_for: candidate.down_for,
+    };
+    // A deferral may pass within the wait, and the demoted provider may lose the email.
+    let has_deferred = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Deferred));
+    candidate.incapable.is_none()
+        && (has_deferred || !situation.was_refused_by(candidate))
+        && state.is_worth_waiting_for(time_left, situation.slow_after)
+}
+
+/// Decides the next step of a round. The candidates must be [sorted](sort).
+pub(crate) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> Step {
+    if !situation.may_continue {
+        return Step::Wait(wait(candidates, situation));
+    }
+
+    let mut busy: Vec<usize> = Vec::new();
+    for (index, candidate) in candidates.iter().enumerate() {
+        if matches!(candidate.turn, Turn::Over | Turn::Withheld) {
+            continue;
+        }
+        if situation.deadline <= situation.now {
+            return Step::OutOfTime(index);
+        }
+        // A demoted provider is the last resort, so the email first queues for those that were only busy.
+        if busy.iter().any(|&other| candidates[other].is_less_demoted_than(candidate))
+            && let Some(queue) = queue_for_busy(candidates, &busy, situation.wait_end_of(candidate), situation)
+        {
+            return Step::Try(queue);
+        }
+        match answer(candidates, index, situation) {
+            Answer::Yes if candidate.turn == Turn::Busy => busy.push(index),
+            Answer::Yes => return ask(candidates, index, &busy, situation),
+            Answer::AsTrial => return Step::ClaimTrial(index),
+            no => return Step::Skip(index, no),
+        }
+    }
+
+    // If a provider is withheld, the email has queued for the busy ones already.
+    let has_queued = candidates.iter().any(|candidate| candidate.turn == Turn::Withheld);
+    match queue_for_busy(candidates, &busy, situation.deadline, situation) {
+        Some(queue) if !has_queued => Step::Try(queue),
+        _ => Step::Wait(wait(candidates, situation)),
+    }
+}
+
+/// Decides how long the email queues for a provider that has answered `Yes`, or skips it if it has no room. `busy`
+/// are the providers before it that were only busy.
+fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situation<'_>) -> Step {
+    let candidate = &candidates[index];
+    if let Some(until) = candidate.yields_until {
+        let being_probed = Unavailable::recheck_at(until, UnavailableReason::BeingProbed);
+        return Step::Skip(index, Answer::Unavailable(being_probed));
+    }
+
+    let displaced = candidates.iter().filter(|other| other.position < candidate.position);
+    let diverted_from = displaced.filter(|other| candidate.is_less_demoted_than(other) && !candidate.is_preferred());
+    let diverted_from = diverted_from.min_by_key(|other| other.position);
+    let overflows = candidate.overflows && !candidate.is_preferred();
+    if (overflows && !candidate.has_slots) || (diverted_from.is_some() && !candidate.has_place) {
+        return Step::Skip(index, Answer::Full);
+    }
+
+    let patience = patience(candidates, index, situation);
+    let until = match diverted_from {
+        _ if overflows => situation.now,
+        Some(demoted) => situation.wait_end_of(demoted),
+        None => situation.deadline,
+    };
+    let rate_wait_end = candidate.rate_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
+    let until = rate_wait_end.map_or(until, |end| end.min(until));
+    let mut providers = vec![(index, patience)];
+    // An email that would wait here to the end keeps its turn at the busy ones that work, which may be free sooner.
+    if until == situation.deadline && !has_demotions(candidates) {
+        let is_working = |other: &usize| candidates[*other].availability.rank == Rank::Working;
+        let working: Vec<usize> = busy.iter().copied().filter(is_working).collect();
+        let for_busy = queue_for_busy(candidates, &working, until, situation);
+        providers.extend(for_busy.into_iter().flat_map(|queue| queue.providers));
+    }
+    Step::Try(Queue {
+        providers,
+        until,
+        needs_place: diverted_from.is_some(),
+        has_alternative: patience.before_content.is_some()
+            && candidate.availability.rank == Rank::Working
+            && !candidate.is_preferred(),
+    })
+}
+
+/// Whether the email may leave the provider at `index`, and another one that works would take it.
+fn may_leave_for_working(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> bool {
+    let mut others = candidates.iter().enumerate().filter(|(other_index, _)| *other_index != index);
+    !candidates[index].is_preferred()
+        && others.any(|(other_index, other)| {
+            matches!(other.turn, Turn::Open | Turn::Busy)
+                && other.availability.rank == Rank::Working
+                && other.preference != Preference::Last
+                && answer(candidates, other_index, situation) == Answer::Yes
+        })
+}
+
+/// Queues for all busy providers that have room; `None` if there is none, or no time.
+fn queue_for_busy(
+    candidates: &[Candidate],
+    busy: &[usize],
+    until: Instant,
+    situation: &Situation<'_>,
+) -> Option<Queue> {
+    let needs_place = has_demotions(candidates);
+    let has_room = |candidate: &Candidate| {
+        candidate.has_slots && (candidate.has_place || !needs_place || candidate.is_preferred())
+    };
+    let with_room = busy.iter().copied().filter(|&index| has_room(&candidates[index]));
+    let providers: Vec<_> = with_room.map(|index| (index, patience(candidates, index, situation))).collect();
+    (situation.now < until && !providers.is_empty()).then_some(Queue {
+        providers,
+        until,
+        needs_place,
+        has_alternative: false,
+    })
+}
+
+fn has_demotions(candidates: &[Candidate]) -> bool {
+    candidates.iter().any(|candidate| candidate.demotion().is_some())
+}
+
+/// How long the email waits for a silent provider: briefly if another could take it, and otherwise as long as the
+/// provider's timeouts allow (but see [`is_worth_another_try`]). Beside a provider that is known to be failing, even
+/// one that has failed in this round counts as able to take the email, if that failure may have been a stray one.
+fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Patience {
+    let is_failing = candidates[index].availability.rank == Rank::Failing;
+    let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
+        let may_be_asked = match other.turn {
+            Turn::Open | Turn::Busy => true,
+            Turn::Over => {
+                is_failing && !other.is_down && !situation.was_refused_by(other) && situation.may_be_stray(other)
+            }
+            Turn::Withheld => false,
+        };
+        other_index != index && may_be_asked && answer(candidates, other_index, situation) == Answer::Yes
+    };
+    let is_promising = |other: &Candidate| other.failing_for.is_zero() && !situation.has_waited_for(other);
+    let alternatives = candidates.iter().enumerate().filter(is_alternative);
+    let times = alternatives
+        .map(|(_, other)| if is_promising(other) { PATIENCE_BEFORE_CONTENT } else { PATIENCE_BESIDE_FAILING });
+    let Some(before_content) = times.min() else { return Patience::default() };
+    // The next provider must have its turn before the email expires.
+    let half_time = situation.expires_in.map_or(Duration::MAX, |time| time / 2);
+    let after_content = half_time.clamp(PATIENCE_BEFORE_CONTENT, PATIENCE_AFTER_CONTENT);
+    Patience { before_content: Some(before_content), after_content: situation.is_impatient.then_some(after_content) }
+}
+
+/// Whether an email that waits at a silent last provider should go back to the one at `index`: that one works again
+/// (`has_recovered`), or its failure was quick and may be over. If it keeps failing, soon neither holds, so a provider
+/// that is only slow still gets the email.
+pub(crate) fn is_worth_another_try(
+    candidates: &[Candidate],
+    index: usize,
+    has_recovered: bool,
+    situation: &Situation<'_>,
+) -> bool {
+    let other = &candidates[index];
+    let is_email_at_fault = situation.was_refused_by(other)
+        || situation.attempts_at(other).any(|attempt| attempt.outcome.signal == ProviderSignal::Neutral);
+    answer(candidates, index, situation) == Answer::Yes
+        && other.has_slots
+        && !is_email_at_fault
+        && (has_recovered || situation.may_be_stray(other))
+}
+
+/// A provider that the round has skipped, and that would take the email by this time. The email leaves any queue for
+/// it: a backup at its rate limit would otherwise keep its queue for minutes after the first provider has recovered.
+pub(crate) fn skipped_and_working<'a>(candidates: &'a [Candidate], situation: &Situation<'_>) -> Option<&'a Candidate> {
+    let mut skipped = candidates
+        .iter()
+        .enumerate()
+        .filter(|(_, candidate)| candidate.turn == Turn::Over && situation.attempts_at(candidate).next().is_none());
+    let is_working = |&(index, candidate): &(usize, &Candidate)| {
+        candidate.availability.rank == Rank::Working && answer(candidates, index, situation) == Answer::Yes
+    };
+    skipped.find(is_working).map(|(_, candidate)| candidate)
+}
+
+/// What an email waits for when its round is over.
+///
+/// It is blocked if all providers that can send it are unavailable, or a demotion keeps it from them. That includes a
+/// provider that this round has found to be so. One that declined the email counts as unable to send it.
+fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
+    let reachable = candidates.iter().filter(|one| one.incapable.is_none() && !one.is_kept_from_email(candidates));
+    // Leave out an available provider that was already tried. Otherwise an email that it declined would be retried
+    // without delay.
+    let ready_at = reachable.filter_map(|candidate| match &candidate.availability.unavailable {
+        Some(unavailable) => Some(unavailable.until),
+        None if situation.attempts_at(candidate).next().is_some() => None,
+        None => Some(candidate.yields_until.unwrap_or(situation.now)),
+    });
+    let ready_at = ready_at.min();
+
+    let is_capable = |candidate: &Candidate| {
+        candidate.incapable.is_none() && !situation.attempts_at(candidate).any(Attempt::is_declined)
+    };
+    let capable: Vec<usize> = (0..candidates.len()).filter(|&index| is_capable(&candidates[index])).collect();
+    let is_blocked = situation.may_continue
+        && candidates.iter().all(|candidate| situation.has_failed_only_through(candidate))
+        && !capable.iter().any(|&index| is_available(&candidates[index], candidates, situation));
+    let has_other_provider = (0..candidates.len()).any(|index| {
+        situation.attempts_at(&candidates[index]).next().is_none()
+            && answer(candidates, index, situation) == Answer::Yes
+    });
+    Wait { ready_at, has_other_provider, blocked_by: if is_blocked { capable } else { Vec::new() } }
+}
+
+fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &Situation<'_>) -> bool {
+    // A provider that is down may already admit another probe, but this email has just failed there.
+    let was_down = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Unavailable));
+    candidate.availability.unavailable.is_none()
+        && candidate.has_slots
+        && !was_down
+        && !candidate.is_kept_from_email(candidates)
+}
+
+impl Situation<'_> {
+    fn attempts_at<'a>(&'a self, candidate: &'a Candidate) -> impl DoubleEndedIterator<Item = &'a Attempt> {
+        self.attempts.iter().filter(|attempt| attempt.used_provider(&candidate.name))
+    }
+
+    /// Whether the provider has only just begun to fail, and has cost the email little time.
+    fn may_be_stray(&self, candidate: &Candidate) -> bool {
+        candidate.failing_for < PATIENCE_AT_LAST && !self.has_waited_for(candidate)
+    }
+
+    /// Whether the provider has used up the email's patience in this round.
+    fn has_waited_for(&self, candidate: &Candidate) -> bool {
+        self.attempts_at(candidate).any(|attempt| attempt.duration >= PATIENCE_BEFORE_CONTENT)
+    }
+
+    /// Whether the provider has refused the email in this round, in a way that a short wait does not change.
+    fn was_refused_by(&self, candidate: &Candidate) -> bool {
+        let temporary = [OutcomeClass::Unavailable, OutcomeClass::Throttled, OutcomeClass::QuotaUsedUp];
+        let last = self.attempts_at(candidate).next_back();
+        last.is_some_and(|attempt| !temporary.into_iter().any(|class| attempt.has_class(class)))
+    }
+
+    /// Whether none of the provider's failures in this round can be the email's fault: it declined the email, is in a
+    /// cooldown, is misconfigured, or is down. The email then waits as if the provider had been skipped.
+    fn has_failed_only_through(&self, candidate: &Candidate) -> bool {
+        self.attempts_at(candidate).filter(|attempt| !attempt.is_declined()).all(|attempt| {
+            let is_outage = candidate.is_down && attempt.outcome.signal != ProviderSignal::Neutral;
+            let mut verdicts = attempt.outcome.verdicts.iter().map(|(_, verdict)| verdict);
+            verdicts
+                .all(|verdict| !verdict.counts_as_round() || (verdict.class == OutcomeClass::Unavailable && is_outage))
+        })
+    }
+
+    /// Until when the email queues for a better provider before it goes to this demoted one.
+    fn wait_end_of(&self, demoted: &Candidate) -> Instant {
+        demoted.wait_end.map_or(self.deadline, |end| end.min(self.deadline))
+    }
+}
+
+#[cfg(test)]
+mod tests;

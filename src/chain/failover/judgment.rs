@@ -1,0 +1,100 @@
+//! Decides at the end of a round whether a refusal was the fault of the provider or of the message.
+
+use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
+
+use super::{FailoverRound, Progress};
+use crate::managed_provider::takeovers::FirstAttempt;
+
+impl FailoverRound {
+    /// Decides whose fault the round's unconfirmed refusals are (see `blame.rs`), and returns whether there were any.
+    /// This waits until the round ends: if several providers refuse the message, the message is at fault.
+    pub(super) fn judge_refusals(&mut self) -> bool {
+        let mut refusals = Vec::new();
+        for Progress { provider, .. } in &self.providers {
+            let is_refusal =
+                |attempt: &Attempt| attempt.used_provider(provider.name()) && attempt.outcome.is_unconfirmed_refusal();
+            refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
+        }
+        let is_only_refusal = refusals.len() == 1;
+        for &(provider, index) in &refusals {
+            let has_failed_over =
+                is_only_refusal && self.has_failed_over(&self.round.attempts[index], |verdict| verdict.is_unconfirmed);
+            let own_attempts = self.round.attempts.iter_mut().filter(|attempt| attempt.used_provider(provider.name()));
+            for (_, verdict) in own_attempts.flat_map(|attempt| &mut attempt.outcome.verdicts) {
+                verdict.is_unconfirmed = false;
+            }
+            let attempt = &mut self.round.attempts[index];
+            let judgment = provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), has_failed_over);
+            // Record a possible fault of the account for operators, even if it is too uncertain to start a cooldown.
+            let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;
+            if is_believed || (is_only_refusal && !judgment.is_message_specific) {
+                self.offer.attempt_log.after_judgment(attempt);
+            }
+            attempt.outcome = judgment.outcome;
+        }
+        !refusals.is_empty()
+    }
+
+    /// A throttle was about our rate if its recipient has been accepted since (see `throttle.rs`).
+    pub(super) fn confirm_throttles(&self) {
+        let is_accepted = |recipient| self.round.last_class(recipient) == Some(OutcomeClass::Accepted);
+        let is_throttle = |verdict: &Verdict| verdict.class == OutcomeClass::Throttled;
+        for Progress { provider, .. } in &self.providers {
+            if self.attempts_at(provider).any(|attempt| attempt.outcome.recipients_with(is_throttle).any(is_accepted)) {
+                provider.health.throttle().confirm();
+            }
+        }
+    }
+
+    /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`takeovers.rs`).
+    pub(super) fn count_takeovers(&self) {
+        if !self.offer.is_untried || self.providers.len() == 1 {
+            return;
+        }
+        for Progress { provider, .. } in &self.providers {
+            let Some(first) = self.attempts_at(provider).next() else { continue };
+            // Throttling is routine at a provider that takes other emails.
+            let is_busy = first.has_class(OutcomeClass::Throttled) && provider.health.is_sending();
+            let fate = if first.outcome.is_acceptance() {
+                FirstAttempt::Accepted
+            } else if !is_busy && self.has_failed_over(first, Verdict::is_open_refusal) {
+                FirstAttempt::TakenOver(self.offer.message.id)
+            } else {
+                FirstAttempt::Other
+            };
+            if provider.health.count_first_attempt(fate) {
+                self.offer.attempt_log.after_refusal_of_all(first);
+            }
+        }
+    }
+
+    /// Whether another provider has accepted a recipient that got such a refusal in the attempt.
+    fn has_failed_over(&self, attempt: &Attempt, is_refusal: fn(&Verdict) -> bool) -> bool {
+        let refused: Vec<_> = attempt.outcome.recipients_with(is_refusal).collect();
+        let others = self.round.attempts.iter().filter(|other| other.provider != attempt.provider);
+        let mut accepted =
+            others.flat_map(|other| other.outcome.recipients_with(|verdict| verdict.class == OutcomeClass::Accepted));
+        accepted.any(|recipient| refused.contains(&recipient))
+    }
+
+    /// Counts it against a provider if it called the email invalid. If a second provider refused the email too and none
+    /// took it, the email really is invalid, and nothing is counted.
+    pub(super) fn judge_invalid(&self) {
+        let attempts = &self.round.attempts;
+        for attempt in attempts.iter().filter(|attempt| attempt.outcome.claims_invalid()) {
+            let has_failed_over = self.has_failed_over(attempt, |verdict| verdict.claims_invalid);
+            let mut others = attempts.iter().filter(|other| other.provider != attempt.provider);
+            if !has_failed_over
+                && others.any(|other| other.is_declined() || other.has_class(OutcomeClass::MessageRejected))
+            {
+                continue;
+            }
+            if let Some(Progress { provider, .. }) =
+                self.providers.iter().find(|one| attempt.used_provider(one.provider.name()))
+                && let Some(judged) = provider.health.judge_invalid(&self.offer.message, attempt, has_failed_over)
+            {
+                self.offer.attempt_log.after_judgment(&judged);
+            }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Records which providers a round did not try and why, for the message's history and its next round.
+
+use postrider_email::delivery::{ProviderName, Skip, SkipEnd};
+use postrider_health::{Rank, UnavailableReason};
+use tokio::time::Instant;
+
+use super::{
+    FailoverRound,
+    decision::{Answer, Candidate, Preference, Turn, Wait},
+};
+use crate::{clock_pair::ClockPair, demotions::describe, managed_provider::cooldown::Unavailable};
+
+impl FailoverRound {
+    pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
+        self.round.skipped.push(Skip { provider: provider.clone(), reason: reason.to_string(), until, cause: None });
+    }
+
+    /// Ends the round before this provider. Without the skip, it would look as if no provider could send the message.
+    pub(super) fn stop(&mut self, provider: &ProviderName, reason: &str) {
+        self.skip(provider, reason, SkipEnd::Unknown);
+        self.offered.clear();
+    }
+
+    pub(super) fn pass_over(&mut self, candidate: &Candidate, answer: Answer) {
+        let position = candidate.position;
+        match answer {
+            Answer::Never(reason) => {
+                self.providers[position].turn = Turn::Over;
+                self.skip(&candidate.name, reason, SkipEnd::Never);
+            }
+            Answer::Withheld => self.providers[position].turn = Turn::Withheld,
+            Answer::Unavailable(unavailable) => self.skip_unavailable(position, &unavailable),
+            Answer::Yes | Answer::AsTrial | Answer::Full => {
+                let limit = self.providers[position].provider.admission.tighter_limit();
+                self.skip_unavailable(position, &Unavailable::recheck_at(Instant::now(), limit));
+            }
+        }
+    }
+
+    pub(super) fn skip_unavailable(&mut self, position: usize, unavailable: &Unavailable) {
+        let is_busy = unavailable.reason.is_our_limit() && Instant::now() < self.offer.deadline;
+        let progress = &mut self.providers[position];
+        let was_busy = progress.turn == Turn::Busy;
+        progress.turn = if is_busy { Turn::Busy } else { Turn::Over };
+        progress.has_failed |= !is_busy && !unavailable.reason.is_daily_limit();
+        if !(is_busy && was_busy) {
+            self.record_unavailable(position, unavailable);
+        }
+    }
+
+    fn record_unavailable(&mut self, position: usize, unavailable: &Unavailable) {
+        let provider = &self.providers[position].provider;
+        let exclusion = self.chain.exclusion(provider, self.call_context(provider));
+        let exclusion = exclusion.filter(|_| unavailable.reason == UnavailableReason::Misconfigured);
+        let end = SkipEnd::At(provider.database_time(unavailable.until));
+        self.round.skipped.push(Skip {
+            provider: provider.name().clone(),
+            reason: unavailable.reason.to_string(),
+            until: if unavailable.has_known_end { end } else { SkipEnd::Unknown },
+            cause: exclusion.or_else(|| provider.health.cause(&unavailable.reason)),
+        });
+    }
+
+    /// Records the providers that would have been tried before this one, but are failing, are demoted, or have not
+    /// delivered to the address.
+    ///
+    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
+    /// for a provider that may still decline it in this round.
+    pub(super) fn record_providers_before(&mut self, candidates: &[Candidate], index: usize) {
+        let next = &candidates[index];
+        if next.preference == Preference::Usual {
+            for (provider, reason) in std::mem::take(&mut self.passed_over.providers) {
+                if candidates[index + 1..].iter().any(|later| later.name == provider) {
+                    self.skip(&provider, reason, SkipEnd::Never);
+                }
+            }
+        }
+        for earlier in candidates[index..].iter().filter(|other| other.position < next.position) {
+            let reason = match self.demoted.get(&earlier.name) {
+                Some(demotion) => describe(demotion),
+                None if earlier.availability.rank != Rank::Failing => continue,
+                None if self.providers[earlier.position].provider.announces_delays() => {
+                    "announces delays, so it is asked last".to_owned()
+                }
+                None => "failing, so it is asked last".to_owned(),
+            };
+            self.providers[earlier.position].has_failed |= next.availability.rank < earlier.availability.rank;
+            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.used_provider(&earlier.name))
+                || self.round.skipped.iter().any(|skip| skip.provider == earlier.name);
+            if !is_recorded {
+                self.skip(&earlier.name, reason, SkipEnd::Never);
+            }
+        }
+    }
+
+    /// Records what the message waits for. The outbox keeps only the skips after the last attempt, so those that the
+    /// status and the next round need are listed again.
+    pub(super) fn record_wait(&mut self, candidates: &[Candidate], wait: &Wait) {
+        let clocks = ClockPair::now(&self.chain.clock);
+        self.round.ready_at = wait.ready_at.map(|at| clocks.to_time(at));
+        self.round.has_other_provider = wait.has_other_provider;
+        let is_offered = !self.offered.is_empty();
+        let withheld: Vec<_> = candidates.iter().filter(|one| is_offered && one.turn == Turn::Withheld).collect();
+        for candidate in &withheld {
+            let until = candidate.wait_end.map_or(SkipEnd::Unknown, |end| SkipEnd::AfterWait(clocks.to_time(end)));
+            let reason = self.demoted.get(&candidate.name).map(describe).unwrap_or_default();
+            self.skip(&candidate.name, reason, until);
+        }
+        if wait.blocked_by.is_empty() {
+            return;
+        }
+
+        let reason =
+            self.chain.block_reason(&self.offer, self.offered.len(), candidates, &wait.blocked_by, &self.demoted);
+        self.round.block_reason = Some(reason);
+        let declined = self.round.attempts.iter().filter(|attempt| attempt.is_declined());
+        let declined: Vec<_> = declined.filter_map(|attempt| attempt.provider.clone()).collect();
+        if declined.is_empty() && withheld.is_empty() {
+            return;
+        }
+        for Candidate { name, position, availability, .. } in wait.blocked_by.iter().map(|&index| &candidates[index]) {
+            if self.round.skipped_since_last_attempt().iter().all(|skip| skip.provider != *name) {
+                let limit = self.providers[*position].provider.admission.tighter_limit();
+                let unavailable = availability.unavailable.clone();
+                self.record_unavailable(
+                    *position,
+                    &unavailable.unwrap_or(Unavailable::recheck_at(clocks.instant, limit)),
+                );
+            }
+        }
+        for provider in &declined {
+            self.skip(provider, "declined it", SkipEnd::Never);
+        }
+    }
+}

@@ -1,0 +1,382 @@
+//! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
+//! `decision.rs` has the rules, and `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
+//!
+//! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
+//! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
+//! applies to a provider. A provider *may have* a message when an attempt there ended with an unknown outcome.
+//! [`postrider_health`] explains probe, check, test email and trial.
+//!
+//! A chain needs no database, so its tests run in paused time.
+
+mod block_reason;
+mod candidates;
+mod capacity;
+mod clock_pair;
+mod daily_limit;
+mod decision;
+mod demotions;
+mod failover;
+mod findings;
+mod health_sync;
+mod managed_provider;
+mod reload;
+mod reservations;
+mod undelivered;
+mod wait_rule;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::future::BoxFuture;
+use postrider_config as config;
+use postrider_email::{
+    delivery::{Attempt, ProviderName, Skip},
+    message::{Clock, Email, Message, MessageId, RecipientIndex, Urgency},
+};
+use postrider_health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses};
+use postrider_primitives::sha256;
+use postrider_provider::{MissingCapability, SendRequest, missing_for_all_providers};
+use time::{Date, OffsetDateTime};
+use tokio::time::Instant;
+
+pub use block_reason::BlockState;
+pub use capacity::{ChainCapacity, ReadyChain};
+use decision::Preference;
+pub use demotions::DemotionPolicy;
+use managed_provider::ManagedProvider;
+pub use managed_provider::{ManagedProviders, ProviderInUse};
+pub use reload::ConfiguredProvider;
+pub use reservations::CapacityReservation;
+pub use wait_rule::{BetterProvider, MessageTimes};
+
+/// The chains of a process, by name.
+pub type Chains = BTreeMap<String, Chain>;
+
+/// A named, ordered list of providers that messages are offered to. Clones are the same chain.
+///
+/// Providers that share a position are ordered by weight, separately for each message. Failing and demoted providers
+/// come after the others, and a message may wait rather than go to a demoted one.
+///
+/// An unavailable provider is skipped. A provider is *busy* if it has reached one of our own limits. The message waits
+/// for a busy provider until the deadline of the offer. Being busy does not mean that the provider is unhealthy, and
+/// operators do not expect a limit to cause failover. With `when_busy = "next"`, the message goes to the next provider
+/// instead, as an urgent one soon does at a rate limit. If the others are busy too, or do not take the message, it
+/// waits for the first that becomes free.
+///
+/// As a [`tower::Service`] it takes an [`Offer`] and returns a [`postrider_email::delivery::Round`]. It has no error
+/// and is always ready. Dropping the future during an attempt cancels the attempt, and its outcome is unknown.
+#[derive(Clone)]
+pub struct Chain {
+    name: Arc<str>,
+    positions: Arc<[ChainPosition]>,
+    clock: Clock,
+    undelivered: UndeliveredAddresses,
+}
+
+/// A chain names a provider that is not configured.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("chain {chain} names the provider {provider}, which is not configured")]
+pub struct UnknownProvider {
+    pub(crate) chain: String,
+    pub(crate) provider: ProviderName,
+}
+
+impl Chain {
+    /// Builds a chain from its settings. A provider named twice keeps its first position.
+    pub fn new(name: &str, settings: &config::Chain, providers: &ManagedProviders) -> Result<Self, UnknownProvider> {
+        let mut names = BTreeSet::new();
+        let mut positions = Vec::new();
+        for position in settings.positions() {
+            let mut weighted = Vec::new();
+            for (provider, weight) in position.weighted() {
+                let provider = ProviderName::new(provider);
+                let Some(managed) = providers.get(&provider) else {
+                    return Err(UnknownProvider { chain: name.to_owned(), provider });
+                };
+                providers.context.registry.calls.watch(&provider, Arc::downgrade(&managed));
+                if names.insert(provider) {
+                    weighted.push((managed, *weight));
+                }
+            }
+            if !weighted.is_empty() {
+                positions.push(ChainPosition(weighted));
+            }
+        }
+
+        let chain = Self {
+            name: name.into(),
+            positions: positions.into(),
+            clock: providers.context.clock.clone(),
+            undelivered: providers.undelivered.clone(),
+        };
+        providers.context.registry.set_chain(name, chain.providers().map(|provider| provider.name().clone()).collect());
+        Ok(chain)
+    }
+
+    pub fn provider_names(&self) -> impl Iterator<Item = &ProviderName> {
+        self.providers().map(|provider| provider.name())
+    }
+
+    /// The chain's name in the settings.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// For how long a provider of this chain recognizes a message by its idempotency key; `None` if it does not.
+    pub fn idempotency_window(&self, provider: &ProviderName) -> Option<Duration> {
+        self.provider(provider)?.capabilities().idempotency
+    }
+
+    /// The hash that identifies the account of a provider of this chain. It reveals no secret, so it is safe to store.
+    pub fn account_hash(&self, provider: &ProviderName) -> Option<&[u8]> {
+        Some(&self.provider(provider)?.account_hash)
+    }
+
+    /// The providers that recognize a message by an idempotency key.
+    pub fn idempotent_providers(&self) -> Vec<ProviderName> {
+        let idempotent = self.providers().filter(|provider| provider.capabilities().idempotency.is_some());
+        idempotent.map(|provider| provider.name().clone()).collect()
+    }
+
+    /// Lists the capability that each provider lacks to send the email to all of its recipients. The list is empty if
+    /// any provider can send it.
+    pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
+        let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
+        let named = missing.into_iter().flatten().zip(self.providers());
+        named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
+    }
+
+    /// Whether a provider besides this one can send an email to all of its recipients.
+    pub fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
+        let others = self.providers().filter(|other| other.name() != provider);
+        missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
+    }
+
+    fn provider(&self, name: &ProviderName) -> Option<&Arc<ManagedProvider>> {
+        self.providers().find(|provider| provider.name() == name)
+    }
+
+    fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> + Clone {
+        self.positions.iter().flat_map(|position| &position.0).map(|(provider, _)| provider)
+    }
+
+    /// The providers in their order for one message.
+    fn provider_order(&self, id: MessageId) -> impl Iterator<Item = &Arc<ManagedProvider>> {
+        self.positions.iter().flat_map(move |position| match &position.0[..] {
+            [(only, _)] => vec![only],
+            _ => position.weighted_order(id),
+        })
+    }
+}
+
+/// A message that is offered to a chain.
+#[derive(Clone)]
+pub struct Offer {
+    /// The content and options of the message to send.
+    pub message: Arc<Message>,
+    /// The recipients without a final outcome, at least one.
+    pub open: Vec<RecipientIndex>,
+    /// Whether no earlier round has made an attempt.
+    pub is_untried: bool,
+    /// Whether an attempt of an earlier round had an unknown outcome.
+    pub unknown_before: bool,
+    /// The provider to try before the others, because it may have the message. This provider is skipped if it is
+    /// unavailable. If it is only busy, the message waits for it, regardless of `when_busy`.
+    pub try_first: Option<ProviderName>,
+    /// The provider to try after the others, because its reply was lost, unless it is `try_first`. The order then starts
+    /// with the provider that follows it in the chain.
+    pub try_last: Option<ProviderName>,
+    /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
+    /// duplicate.
+    pub only_first: bool,
+    /// The provider that already counts this message toward its daily limit, and would recognize a retry.
+    pub counted_at: Option<ProviderName>,
+    pub times: MessageTimes,
+    pub demotion_policy: DemotionPolicy,
+    /// When the round must end.
+    pub deadline: Instant,
+    /// Records the steps of the round.
+    pub attempt_log: Arc<dyn AttemptLog>,
+}
+
+impl Offer {
+    fn urgency(&self, now: OffsetDateTime) -> Urgency {
+        self.message.urgency(self.times.expire_at, now)
+    }
+
+    fn is_urgent(&self, now: OffsetDateTime) -> bool {
+        self.urgency(now) >= Urgency::Urgent
+    }
+
+    fn preference(&self, provider: &ProviderName) -> Preference {
+        if self.try_first.as_ref() == Some(provider) {
+            Preference::First
+        } else if self.try_last.as_ref() == Some(provider) {
+            Preference::Last
+        } else {
+            Preference::Usual
+        }
+    }
+
+    /// Whether an earlier round has fixed which provider comes first or last.
+    fn has_preference(&self) -> bool {
+        self.try_first.is_some() || self.try_last.is_some()
+    }
+
+    /// Whether the message is a copy that must not go through this provider.
+    fn avoids(&self, provider: &ProviderName) -> bool {
+        self.message.not_through.as_deref() == Some(provider.as_str())
+    }
+}
+
+/// Records the steps of a round before they are taken.
+pub trait AttemptLog: Send + Sync {
+    /// Called before each attempt. [`Proceed::Stop`] ends the round without the attempt.
+    ///
+    /// `finished` are the attempts of this round. `open` are all recipients without a final outcome.
+    fn before_attempt<'a>(
+        &'a self,
+        finished: &'a [Attempt],
+        open: &'a [RecipientIndex],
+        next: &'a ProviderName,
+    ) -> BoxFuture<'a, Proceed>;
+
+    /// Called when the provider is about to be called, with the providers skipped since the last attempt.
+    fn watch_attempt(&self, _provider: &ProviderName, _request: &SendRequest, _skipped: &[Skip]) {}
+
+    /// Called after each attempt, with all finished attempts of this round.
+    fn after_attempt(&self, finished: &[Attempt]);
+
+    /// Called at the end of the round for each refusal that has turned out to be the provider's fault.
+    fn after_judgment(&self, _attempt: &Attempt) {}
+
+    /// Called at the end of the round if a backup has taken over all recent emails of this attempt's provider.
+    fn after_refusal_of_all(&self, _attempt: &Attempt) {}
+
+    /// Records the message as the trial of a demoted provider. `scope` identifies the demotion by the emails that it
+    /// applies to. Returns false if it may not be that trial.
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool>;
+
+    /// Adds recipients to the provider's count of today, unless it would then exceed `max`. `None` means that the count
+    /// could not be written, which ends the round.
+    fn add_to_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        recipients: u64,
+        max: u64,
+    ) -> BoxFuture<'a, Option<DailyCount>>;
+
+    /// Takes recipients that were not sent out of the count of that day. Returns the count, if it was written.
+    fn subtract_from_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        day: Date,
+        recipients: u64,
+    ) -> BoxFuture<'a, Option<u64>>;
+}
+
+/// Whether the next provider may be tried.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Proceed {
+    Continue,
+    /// The round ends without the attempt: the lease is lost, the message expired or was canceled, the process is
+    /// stopping, or the start of the attempt could not be recorded.
+    Stop,
+}
+
+/// One position in a chain: a provider, or several that share it, each with its weight.
+#[derive(Clone)]
+struct ChainPosition(Vec<(Arc<ManagedProvider>, u32)>);
+
+impl ChainPosition {
+    /// The providers in their order for one message. The chance of each to come first is proportional to its weight,
+    /// and the remaining ones are ordered in the same way.
+    ///
+    /// Uses weighted rendezvous hashing of the message ID and the provider names. So the order is the same in every
+    /// round and process, and adding or removing a provider moves no message between the others.
+    fn weighted_order(&self, id: MessageId) -> Vec<&Arc<ManagedProvider>> {
+        let mut order: Vec<_> =
+            self.0.iter().map(|(provider, weight)| (weighted_hash(id, provider.name(), *weight), provider)).collect();
+        order.sort_by(|(a_hash, a), (b_hash, b)| a_hash.total_cmp(b_hash).then_with(|| a.name().cmp(b.name())));
+        order.into_iter().map(|(_, provider)| provider).collect()
+    }
+}
+
+/// Calculates a provider's sort key for one message. The provider with the lowest value comes first. The values are
+/// exponentially distributed with the weight as rate, so the probability of the lowest value is proportional to the
+/// weight.
+fn weighted_hash(id: MessageId, provider: &ProviderName, weight: u32) -> f64 {
+    let digest = sha256::hash_parts([id.as_uuid().as_bytes().as_slice(), provider.as_str().as_bytes()]);
+    let bits = digest.iter().take(8).fold(0_u64, |bits, byte| bits << 8 | u64::from(*byte));
+    // Map the top 53 bits, the precision of an `f64`, to a number between 0 and 1. Adding 0.5 avoids the logarithm of
+    // zero.
+    let uniform = ((bits >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
+    -uniform.ln() / f64::from(weight)
+}
+
+#[cfg(test)]
+mod test_support;
+
+#[cfg(test)]
+mod order_tests {
+    use time::macros::datetime;
+
+    use super::test_support::TestChain;
+    use super::*;
+
+    fn position<const N: usize>(test: &TestChain, weighted: [(&str, u32); N]) -> ChainPosition {
+        ChainPosition(
+            weighted.map(|(name, weight)| (test.providers.get(&ProviderName::new(name)).unwrap(), weight)).to_vec(),
+        )
+    }
+
+    fn ids(count: usize) -> Vec<MessageId> {
+        (0..count).map(|_| MessageId::new_at(datetime!(2026-12-01 12:00 UTC))).collect()
+    }
+
+    fn names(order: &[&Arc<ManagedProvider>]) -> Vec<String> {
+        order.iter().map(|provider| provider.name().to_string()).collect()
+    }
+
+    #[tokio::test]
+    async fn each_provider_is_first_and_second_as_often_as_its_weight_says() {
+        let test = TestChain::with_names(["a", "b", "c"]);
+        let position = position(&test, [("a", 6), ("b", 3), ("c", 1)]);
+        let mut counts: BTreeMap<Vec<String>, u32> = BTreeMap::new();
+        for id in ids(20_000) {
+            *counts.entry(names(&position.weighted_order(id))[..2].to_vec()).or_default() += 1;
+        }
+        let share =
+            |first: &str, second: &str| f64::from(counts[&vec![first.to_owned(), second.to_owned()]]) / 20_000.0;
+        // The second provider is chosen by its weight among the remaining ones.
+        for (first, second, expected) in [
+            ("a", "b", 0.6 * 0.75),
+            ("a", "c", 0.6 * 0.25),
+            ("b", "a", 0.3 * 6.0 / 7.0),
+            ("b", "c", 0.3 / 7.0),
+            ("c", "a", 0.1 * 6.0 / 9.0),
+            ("c", "b", 0.1 * 3.0 / 9.0),
+        ] {
+            let share = share(first, second);
+            assert!((share - expected).abs() < 0.015, "{first} {second}: {share} for {expected}");
+        }
+    }
+
+    #[tokio::test]
+    async fn the_order_is_stable_when_a_provider_is_added_or_removed() {
+        let test = TestChain::with_names(["a", "b", "c"]);
+        let all = position(&test, [("a", 2), ("b", 1), ("c", 1)]);
+        let other_order = position(&test, [("c", 1), ("b", 1), ("a", 2)]);
+        let without = position(&test, [("a", 2), ("b", 1)]);
+        for id in ids(200) {
+            let order = names(&all.weighted_order(id));
+            assert_eq!(names(&all.weighted_order(id)), order);
+            assert_eq!(names(&other_order.weighted_order(id)), order);
+            let rest: Vec<_> = order.into_iter().filter(|name| name != "c").collect();
+            assert_eq!(names(&without.weighted_order(id)), rest);
+        }
+    }
+}

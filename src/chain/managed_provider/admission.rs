@@ -1,0 +1,264 @@
+//! Admission to one provider: gives the permits for one call, or says why and until when the provider is unavailable.
+//!
+//! A *slot* is the right to make one concurrent call. The provider's slots are divided among the processes.
+//!
+//! If the provider is unavailable, the message goes to the next provider without waiting. At our own concurrency and
+//! rate limits, the message waits until a deadline, because these limits do not mean that the provider is unhealthy,
+//! and operators do not expect them to cause failover. A brief throttle by the provider counts as such a limit.
+
+use std::{collections::HashMap, pin::pin, sync::Arc, time::Duration};
+
+use futures_util::FutureExt as _;
+use parking_lot::Mutex;
+use postrider_config as config;
+use postrider_email::{
+    delivery::ProviderName,
+    message::{ClientId, Clock, Priority},
+};
+use postrider_health::{LimitShare, UnavailableReason, open_calls::OpenCall};
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, sleep_until},
+};
+
+use super::{
+    concurrency_limit::{ConcurrencyLimit, ConcurrencyPermit},
+    cooldown::Unavailable,
+    health_tracker::{CallContext, HealthPermit, HealthTracker},
+    prefetch::Prefetch,
+    rate_limit::RateLimit,
+    upload_limit::{UploadLimit, is_large},
+};
+use crate::reservations::{Counter, Reservations};
+
+/// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
+/// the rest.
+const CLAIM_AHEAD: Duration = Duration::from_secs(2);
+
+/// The permits for one call. Dropping them unused does not affect the provider's health.
+pub(crate) struct Permits {
+    pub(super) health: HealthPermit,
+    pub(super) concurrency: ConcurrencyPermit,
+    pub(super) open_call: OpenCall,
+}
+
+pub(crate) struct Admission {
+    health: HealthTracker,
+    rate: RateLimit,
+    clock: Clock,
+    pub(super) uploads: UploadLimit,
+    pub(crate) concurrency: ConcurrencyLimit,
+    /// The limits of the account, for all processes together.
+    account_concurrency: usize,
+    account_rate: Option<f64>,
+    /// Messages that were claimed for the provider and not offered yet.
+    pub(crate) reservations: Reservations,
+    /// Calls that wait for a slot.
+    waiting: Counter,
+    /// Messages that a demotion has diverted to this provider, and that wait for a slot or are in flight.
+    pub(crate) diverted: Counter,
+    lane_queues: Mutex<LaneQueues>,
+    prefetch: Mutex<Prefetch>,
+}
+
+/// One single-permit semaphore for each client, priority and `is_large`. Only its holder may wait for a slot.
+type LaneQueues = HashMap<(Option<ClientId>, Priority, bool), Arc<Semaphore>>;
+
+impl Admission {
+    pub(super) fn new(
+        provider: &ProviderName,
+        health: HealthTracker,
+        settings: &config::Provider,
+        clock: Clock,
+    ) -> Self {
+        let concurrency = settings.concurrency.max(1);
+        Self {
+            health,
+            rate: RateLimit::new(settings.rate_per_second),
+            clock,
+            uploads: UploadLimit::default(),
+            concurrency: ConcurrencyLimit::new(provider.clone(), concurrency),
+            account_concurrency: concurrency,
+            account_rate: settings.rate_per_second,
+            reservations: Reservations::default(),
+            waiting: Counter::default(),
+            diverted: Counter::default(),
+            lane_queues: Mutex::default(),
+            prefetch: Mutex::new(Prefetch::new()),
+        }
+    }
+
+    /// Creates the admission for the same provider with reloaded settings. It shares slots and rate limit with this
+    /// one, so the calls of both together stay within the limits.
+    pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
+        let concurrency = settings.concurrency.max(1);
+        self.concurrency.set_configured(concurrency);
+        let next = Self {
+            health,
+            rate: self.rate.successor(settings.rate_per_second),
+            clock: self.clock.clone(),
+            uploads: self.uploads.clone(),
+            concurrency: self.concurrency.clone(),
+            account_concurrency: concurrency,
+            account_rate: settings.rate_per_second,
+            reservations: self.reservations.clone(),
+            waiting: self.waiting.clone(),
+            diverted: self.diverted.clone(),
+            lane_queues: Mutex::default(),
+            prefetch: Mutex::new(Prefetch::new()),
+        };
+        next.set_share(self.concurrency.share());
+        next
+    }
+
+    /// Applies this process's share of the account limits. If the share has no slot, the process claims nothing more
+    /// for this provider, and sends the messages that it has already claimed one at a time.
+    pub(crate) fn set_share(&self, share: LimitShare) {
+        self.concurrency.set_share(share);
+        if let Some(rate) = self.account_rate {
+            let slots = self.account_concurrency;
+            self.rate.set_rate(share.rate(rate, slots), share.phase(slots), &self.clock);
+        }
+    }
+
+    /// Whether the search for the provider's rate holds calls back more than `rate_per_second` does.
+    pub(super) fn is_limited_by_search(&self) -> bool {
+        let throttle = self.health.throttle();
+        if !throttle.is_searching() {
+            return false;
+        }
+        let minute = Duration::from_mins(1);
+        let Some(allowed) = self.rate.calls_within(minute) else { return true };
+        throttle.calls_within(minute).is_some_and(|paced| paced < allowed)
+    }
+
+    /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate
+    /// allows in [`CLAIM_AHEAD`].
+    pub(crate) fn capacity(&self) -> usize {
+        let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
+        let paced = self.health.throttle().calls_within(CLAIM_AHEAD);
+        match self.rate.calls_within(CLAIM_AHEAD).into_iter().chain(paced).min() {
+            Some(calls) => wanted.min(calls.max(1)),
+            None => wanted,
+        }
+    }
+
+    /// Which of our own limits determines [`Self::capacity`].
+    pub(crate) fn tighter_limit(&self) -> UnavailableReason {
+        let is_rate = self.capacity() < self.concurrency.local_slots() * 2;
+        if is_rate { UnavailableReason::RateLimit } else { UnavailableReason::ConcurrencyLimit }
+    }
+
+    /// Whether `rate_per_second` is set. A call waits for the rate in its slot, so any wait may be due to the rate.
+    pub(crate) fn is_limited_by_rate(&self) -> bool {
+        self.account_rate.is_some()
+    }
+
+    /// How many extra messages to claim because the provider answers fast.
+    pub(crate) fn prefetch(&self) -> usize {
+        let concurrency = self.concurrency.local_slots();
+        self.prefetch.lock().extra_messages(concurrency)
+    }
+
+    /// Allows prefetch: claiming extra messages while the provider answers fast, up to `limit` claimed messages in
+    /// total.
+    pub(crate) fn allow_prefetch(&self, limit: usize) {
+        self.prefetch.lock().limit_to(limit);
+    }
+
+    pub(crate) fn forbid_prefetch(&self) {
+        *self.prefetch.lock() = Prefetch::new();
+    }
+
+    /// Whether this process has any slots. With fewer slots than processes, some have none.
+    pub(crate) fn has_slots(&self) -> bool {
+        self.concurrency.local_slots() > 0
+    }
+
+    /// Whether slow calls hold all its slots. They can outlast the fault that caused them by minutes.
+    pub(crate) fn is_stuck(&self) -> bool {
+        let slow_calls = self.health.slow_calls();
+        slow_calls > 0 && slow_calls >= self.concurrency.local_slots()
+    }
+
+    /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
+    pub(crate) fn load(&self) -> usize {
+        self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
+    }
+
+    /// Admits a call. Waits until the deadline for our own limits, and for nothing else.
+    ///
+    /// The health permit says that the circuit breaker and the cooldowns allow the call. It is taken last, so that it
+    /// is up to date however long the call waited for the limits. During that wait, each change of the provider's
+    /// health is examined too.
+    pub(crate) async fn admit(&self, call: CallContext<'_>, deadline: Instant) -> Result<Permits, Unavailable> {
+        let waiting = self.waiting.add_one();
+        let open_call = self.health.open_call(call);
+        let slot = open_call.wait(UnavailableReason::ConcurrencyLimit, self.acquire_slot(call));
+        let concurrency = self.wait_for(slot, UnavailableReason::ConcurrencyLimit, call, deadline).await?;
+        drop(waiting);
+        let turn = open_call.wait(UnavailableReason::Throttled, self.health.throttle().acquire(call));
+        self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
+        let turn = open_call.wait(UnavailableReason::RateLimit, self.rate.acquire());
+        self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
+        // Pass the number of claimed messages of lower priority: if the provider is being probed, they go first as
+        // probes.
+        let health = self.health.start_call(call, self.reservations.below(call.priority))?;
+        self.prefetch.lock().count_call();
+        Ok(Permits { health, concurrency, open_call })
+    }
+
+    /// Waits for a slot. Only one call of each lane is in the queue for slots, so lanes take turns: a single message
+    /// does not wait behind all the messages that were claimed from another client's backlog.
+    async fn acquire_slot(&self, call: CallContext<'_>) -> ConcurrencyPermit {
+        if !is_large(call)
+            && let Some(slot) = self.concurrency.acquire().now_or_never()
+        {
+            return slot;
+        }
+        let queue = self.lane_queue(call);
+        let _first_of_lane = queue.acquire().await;
+        // This comes first, so that large emails that wait leave the slots to small ones.
+        let upload = if is_large(call) { Some(self.uploads.acquire().await) } else { None };
+        let mut slot = self.concurrency.acquire().await;
+        slot.upload = upload.map(|permit| Arc::new(Mutex::new(Some(permit))));
+        slot
+    }
+
+    fn lane_queue(&self, call: CallContext<'_>) -> Arc<Semaphore> {
+        let mut queues = self.lane_queues.lock();
+        // Remove the queues in which no call waits: only the map still refers to them.
+        queues.retain(|_, queue| Arc::strong_count(queue) > 1);
+        let lane = (call.client.cloned(), call.priority, is_large(call));
+        queues.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
+    }
+
+    /// Waits for one of our own limits. Fails at the deadline, or as soon as the provider becomes unavailable.
+    async fn wait_for<T>(
+        &self,
+        limit: impl Future<Output = T>,
+        reason: UnavailableReason,
+        call: CallContext<'_>,
+        deadline: Instant,
+    ) -> Result<T, Unavailable> {
+        let mut changes = self.health.changes();
+        let mut limit = pin!(limit);
+        loop {
+            self.health.admits(call)?;
+            if call.has_alternative && self.health.is_avoided(call) {
+                return Err(Unavailable::recheck_at(Instant::now(), reason));
+            }
+            tokio::select! {
+                biased;
+                // First, because a call that hangs both changes the health and frees a spare slot. It cannot fail:
+                // `self.health` holds the sender.
+                _ = changes.changed() => {}
+                permit = &mut limit => return Ok(permit),
+                () = sleep_until(deadline) => return Err(Unavailable::recheck_at(Instant::now(), reason)),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

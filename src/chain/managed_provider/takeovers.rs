@@ -1,0 +1,169 @@
+//! Counts how many of its recent emails a provider refuses or defers and a backup then takes: its *takeovers*.
+//!
+//! The figure only informs the operator, and decides nothing about any email. It counts first attempts, because the
+//! retries of a few dead domains come together, and would look like an outage. Each process counts for itself.
+
+use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use time::{Duration, OffsetDateTime};
+
+/// The recent first attempts are those of the current and the previous period. A period lasts until it has reached
+/// both this age and this number. So a mailing counts as a whole, and a quiet site still has enough to judge by.
+const MIN_PERIOD: Duration = Duration::minutes(5);
+const MIN_PERIOD_ATTEMPTS: u64 = 20;
+
+/// A share is large from this number and this percentage on. A few wrong addresses stay below them.
+const MIN_TAKEOVERS: u64 = 8;
+const MIN_PERCENT: u64 = 25;
+
+/// The share of a provider that gets no further email is reported for this long after the last takeover.
+const MAX_AGE: Duration = Duration::DAY;
+
+#[derive(Default)]
+pub(super) struct Takeovers {
+    previous: Counts,
+    current: Counts,
+    /// When the current period began.
+    started_at: Option<OffsetDateTime>,
+    /// The last email that a backup took over, and when.
+    last: Option<(MessageId, OffsetDateTime)>,
+    /// The takeovers since the provider last accepted an email at its first attempt.
+    since_acceptance: u64,
+}
+
+/// What became of an email after its first attempt at a provider.
+#[derive(Clone, Copy)]
+pub(crate) enum FirstAttempt {
+    Accepted,
+    TakenOver(MessageId),
+    Other,
+}
+
+#[derive(Default)]
+struct Counts {
+    first_attempts: u64,
+    takeovers: u64,
+}
+
+/// A large share of takeovers.
+pub(super) struct TakeoverShare {
+    first_attempts: u64,
+    takeovers: u64,
+    last_message: MessageId,
+}
+
+impl Takeovers {
+    pub(super) fn count(&mut self, attempt: FirstAttempt, now: OffsetDateTime) {
+        let started_at = *self.started_at.get_or_insert(now);
+        if self.current.first_attempts >= MIN_PERIOD_ATTEMPTS && now - started_at >= MIN_PERIOD {
+            self.previous = std::mem::take(&mut self.current);
+            self.started_at = Some(now);
+        }
+        self.current.first_attempts += 1;
+        match attempt {
+            FirstAttempt::Accepted => self.since_acceptance = 0,
+            FirstAttempt::TakenOver(message) => {
+                self.current.takeovers += 1;
+                self.since_acceptance += 1;
+                self.last = Some((message, now));
+            }
+            FirstAttempt::Other => {}
+        }
+    }
+
+    /// Whether the share is large, and the provider has accepted nothing between the last several takeovers.
+    pub(super) fn are_all(&self, now: OffsetDateTime) -> bool {
+        self.since_acceptance >= MIN_TAKEOVERS && self.large_share(now).is_some()
+    }
+
+    pub(super) fn large_share(&self, now: OffsetDateTime) -> Option<TakeoverShare> {
+        let (last_message, last_at) = self.last?;
+        let first_attempts = self.previous.first_attempts + self.current.first_attempts;
+        let takeovers = self.previous.takeovers + self.current.takeovers;
+        let is_large = takeovers >= MIN_TAKEOVERS && takeovers * 100 >= first_attempts * MIN_PERCENT;
+        (is_large && now - last_at < MAX_AGE).then_some(TakeoverShare { first_attempts, takeovers, last_message })
+    }
+}
+
+impl TakeoverShare {
+    /// The reply is left out, since it may be erased. The list of problems adds it from the history of the example.
+    pub(super) fn problem(&self, name: &ProviderName) -> Problem {
+        let summary = format!("Provider {name} refuses or defers many emails");
+        let takeovers = wording::number(self.takeovers);
+        let first_attempts = wording::number(self.first_attempts);
+        let next_step = format!(
+            "Correct what its reply names, at the provider or in the addresses. `postrider providers set {name} on` \
+             then ends the warning."
+        );
+        Problem {
+            subject: ProblemSubject::provider(name.as_str()),
+            detail: format!("A backup has sent {takeovers} of its last {first_attempts} emails instead."),
+            example: Some(self.last_message),
+            ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+
+    /// Counts a first attempt for each letter, `t` for a takeover. Each part has the seconds between its attempts.
+    fn count(parts: &[(&str, i64)]) -> (Takeovers, OffsetDateTime) {
+        let mut takeovers = Takeovers::default();
+        let mut now = START;
+        for (letters, seconds) in parts {
+            for letter in letters.chars() {
+                now += Duration::seconds(*seconds);
+                let taken_over = FirstAttempt::TakenOver(MessageId::new_at(now));
+                takeovers.count(if letter == 't' { taken_over } else { FirstAttempt::Accepted }, now);
+            }
+        }
+        (takeovers, now)
+    }
+
+    #[test]
+    fn a_share_is_large_if_many_recent_emails_are_taken_over() {
+        let mailing = "a".repeat(188) + &"t".repeat(12);
+        let orders = "at".repeat(8);
+        let twenty = |letter: &str| letter.repeat(20);
+        for (parts, expected) in [
+            (&[("ttttttt", 1)][..], None),
+            (&[("tttttttt", 86_000)], Some((8, 8))),
+            (&[(&orders, 10)], Some((8, 16))),
+            (&[(&mailing, 0)], None),
+            (&[(&mailing, 0), ("tat", 3_600)], None),
+            (&[(&twenty("a"), 60), ("tttttttt", 60)], Some((8, 28))),
+            (&[(&twenty("a"), 60), (&twenty("t"), 60), ("t", 60)], Some((21, 21))),
+            (&[(&twenty("t"), 60), (&twenty("a"), 60), ("a", 60)], None),
+        ] {
+            let (takeovers, now) = count(parts);
+            let share = takeovers.large_share(now).map(|share| (share.takeovers, share.first_attempts));
+            assert_eq!(share, expected, "{parts:?}");
+        }
+    }
+
+    #[test]
+    fn a_relay_that_stops_accepting_refuses_all_and_one_at_the_end_of_a_mailing_does_not() {
+        for (letters, expected) in [("a".repeat(20), true), ("a".repeat(200), false)] {
+            let (takeovers, now) = count(&[(&letters, 0), ("tttttttt", 0)]);
+            assert_eq!(takeovers.are_all(now), expected);
+        }
+        let (takeovers, now) = count(&[(&"at".repeat(20), 1)]);
+        assert!(!takeovers.are_all(now));
+    }
+
+    #[test]
+    fn a_share_ends_without_further_emails() {
+        let (takeovers, now) = count(&[("tttttttt", 1)]);
+        assert!(takeovers.large_share(now + Duration::hours(23)).is_some());
+        assert!(takeovers.large_share(now + Duration::hours(24)).is_none());
+    }
+}

@@ -1,0 +1,219 @@
+//! Paces the calls to a provider that throttles us, as our own rate limit does.
+//!
+//! A *brief* throttle has a Retry-After of a second or two, or none. It only says that a burst was too fast, so it
+//! starts no cooldown. Calls then start at intervals that shrink with each success. Without a Retry-After the
+//! provider's rate has to be searched for: the interval also grows with each throttle, and so stays near the provider's
+//! own.
+//!
+//! A relay may throttle at any stage of a session. After RCPT, its words may be those of one recipient's server, which
+//! no pace satisfies. So such a search is *tentative*, and holds back only the throttled emails, until one of them is
+//! accepted after all.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use postrider_config::{self as config, WhenBusy};
+use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
+use tokio::time::{Instant, sleep_until};
+
+use super::{cooldown::usable_retry_after, health_tracker::CallContext};
+
+/// The longest Retry-After of a brief throttle, and the longest interval.
+const MAX_DELAY: Duration = Duration::from_secs(2);
+
+/// Throttling that lasts this long without a success is not brief, whatever delay the provider names.
+const MAX_WITHOUT_SUCCESS: Duration = Duration::from_secs(5);
+
+/// After a Retry-After: the first interval between two calls, and the factor by which each success shrinks it.
+const FIRST_INTERVAL: Duration = Duration::from_millis(250);
+const INTERVAL_FACTOR: f64 = 0.8;
+
+/// Without a Retry-After: the first interval, the factor by which each success shrinks it, and the factor by which each
+/// throttle stretches it.
+const FIRST_SEARCH_INTERVAL: Duration = Duration::from_millis(100);
+const SEARCH_SUCCESS_FACTOR: f64 = 0.95;
+const SEARCH_THROTTLE_FACTOR: f64 = 1.4;
+
+/// The pause before a search begins.
+const SEARCH_DELAY: Duration = Duration::from_millis(500);
+
+/// A search ends this long after its last throttle.
+const SEARCH_DURATION: Duration = Duration::from_secs(30);
+
+/// A shorter interval counts as none.
+const MIN_INTERVAL: Duration = Duration::from_micros(100);
+
+/// How late a timer may fire. The next call makes up for that.
+const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
+
+pub(crate) struct Throttle {
+    waits_for_retry_after: bool,
+    /// Whether to search for the provider's rate. If `throttle_rest` is set, a throttle starts that cooldown instead.
+    may_search: bool,
+    pace: Mutex<Pace>,
+    /// Held by the first waiting call, so that calls start in order.
+    head_of_line: tokio::sync::Mutex<()>,
+}
+
+struct Pace {
+    next_call_at: Instant,
+    interval: Option<Duration>,
+    /// When the first throttle since the last success came.
+    throttled_since: Option<Instant>,
+    /// During a search, when a throttle last changed the interval.
+    stretched_at: Option<Instant>,
+    /// The longest interval after the current series of throttles. A provider that counts by whole seconds throttles
+    /// until the next one, however slow the calls are, so a series says little about its rate.
+    resume_interval: Option<Duration>,
+    is_tentative: bool,
+}
+
+impl Throttle {
+    pub(super) fn new(settings: &config::Provider) -> Self {
+        let pace = Pace {
+            next_call_at: Instant::now(),
+            interval: None,
+            throttled_since: None,
+            stretched_at: None,
+            resume_interval: None,
+            is_tentative: false,
+        };
+        Self {
+            waits_for_retry_after: settings.when_busy == WhenBusy::Wait,
+            may_search: settings.throttle_rest.is_none(),
+            pace: Mutex::new(pace),
+            head_of_line: tokio::sync::Mutex::new(()),
+        }
+    }
+
+    /// Whether the outcome is a brief throttle.
+    pub(crate) fn is_brief(&self, outcome: &Outcome) -> bool {
+        let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
+        let is_short = usable_retry_after(retry_after)
+            .map_or(self.may_search, |delay| self.waits_for_retry_after && delay <= MAX_DELAY);
+        let has_lasted = self.pace.lock().throttled_since.is_some_and(|since| since.elapsed() >= MAX_WITHOUT_SUCCESS);
+        outcome.has_class(OutcomeClass::Throttled) && is_short && !has_lasted
+    }
+
+    /// Whether the provider's rate is being searched for.
+    pub(super) fn is_searching(&self) -> bool {
+        let pace = self.current_pace();
+        pace.stretched_at.is_some() && !pace.is_tentative
+    }
+
+    /// A throttled email was accepted after all, by this provider or another. A tentative search then begins afresh for
+    /// all calls, since the calls that it did not pace have stretched it.
+    pub(crate) fn confirm(&self) {
+        let mut pace = self.pace.lock();
+        if std::mem::take(&mut pace.is_tentative) {
+            pace.next_call_at = Instant::now();
+            pace.begin_search(Instant::now());
+        }
+    }
+
+    /// Records how a call ended. Returns whether it was a brief throttle.
+    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant) -> bool {
+        let (is_brief, now) = (self.is_brief(outcome), Instant::now());
+        let mut pace = self.current_pace();
+        match outcome.signal {
+            ProviderSignal::Cooldown { retry_after } if is_brief => {
+                pace.throttled_since.get_or_insert(now);
+                pace.is_tentative = outcome.is_unconfirmed_refusal() && (pace.is_tentative || pace.interval.is_none());
+                match usable_retry_after(retry_after) {
+                    Some(delay) => pace.restart(now + delay, FIRST_INTERVAL),
+                    None => pace.stretch(started_at, now),
+                }
+            }
+            // Slow start takes over after the cooldown.
+            ProviderSignal::Cooldown { .. } if pace.stretched_at.is_some() => pace.end_search(),
+            ProviderSignal::Healthy => {
+                let factor = pace.success_factor();
+                let is_after_series = pace.stretched_at.is_some_and(|at| at <= started_at);
+                let max = pace.resume_interval.take_if(|_| is_after_series).unwrap_or(MAX_DELAY);
+                let shorter = pace.interval.map(|interval| interval.mul_f64(factor).min(max));
+                pace.interval = shorter.filter(|interval| *interval >= MIN_INTERVAL);
+                pace.throttled_since = None;
+            }
+            _ => {}
+        }
+        is_brief
+    }
+
+    /// How many calls may start in this time; `None` if they are not paced.
+    pub(super) fn calls_within(&self, time: Duration) -> Option<usize> {
+        let pace = self.current_pace();
+        let interval = pace.interval.filter(|_| !pace.is_tentative)?;
+        Some(time.div_duration_f64(interval).ceil() as usize)
+    }
+
+    fn current_pace(&self) -> parking_lot::MutexGuard<'_, Pace> {
+        let mut pace = self.pace.lock();
+        if pace.stretched_at.is_some_and(|at| at.elapsed() >= SEARCH_DURATION) {
+            pace.end_search();
+        }
+        pace
+    }
+
+    /// Waits until one call may start.
+    pub(super) async fn acquire(&self, call: CallContext<'_>) {
+        let is_exempt = !call.was_tried && self.current_pace().is_tentative;
+        if is_exempt || self.try_start().is_ok() {
+            return;
+        }
+        let _first = self.head_of_line.lock().await;
+        while let Err(next_call_at) = self.try_start() {
+            sleep_until(next_call_at).await;
+        }
+    }
+
+    /// Counts a call as started, or returns when to try again.
+    fn try_start(&self) -> Result<(), Instant> {
+        let mut pace = self.current_pace();
+        let now = Instant::now();
+        if now < pace.next_call_at {
+            return Err(pace.next_call_at);
+        }
+        let is_on_time = now <= pace.next_call_at + TIMER_RESOLUTION;
+        pace.next_call_at = if is_on_time { pace.next_call_at } else { now } + pace.interval.unwrap_or_default();
+        Ok(())
+    }
+}
+
+impl Pace {
+    fn restart(&mut self, at: Instant, interval: Duration) {
+        self.next_call_at = self.next_call_at.max(at);
+        self.interval = Some(interval);
+    }
+
+    /// In a search, a success adds at most one call a second to the rate, so that a high rate is not overshot by far.
+    fn success_factor(&self) -> f64 {
+        match self.stretched_at.and(self.interval) {
+            Some(interval) => SEARCH_SUCCESS_FACTOR.max(1.0 - interval.as_secs_f64()),
+            None => INTERVAL_FACTOR,
+        }
+    }
+
+    /// Slows down after a throttled call, unless that call began before the last such change.
+    fn stretch(&mut self, call_started_at: Instant, now: Instant) {
+        match self.stretched_at.zip(self.interval) {
+            Some((stretched_at, _)) if call_started_at < stretched_at => return,
+            Some((_, interval)) => {
+                self.resume_interval.get_or_insert(2 * interval);
+                self.interval = Some(interval.mul_f64(SEARCH_THROTTLE_FACTOR).min(MAX_DELAY));
+            }
+            None => self.begin_search(now),
+        }
+        self.stretched_at = Some(now);
+    }
+
+    fn begin_search(&mut self, now: Instant) {
+        self.restart(now + SEARCH_DELAY, FIRST_SEARCH_INTERVAL);
+        self.resume_interval = Some(FIRST_SEARCH_INTERVAL);
+        self.stretched_at = Some(now);
+    }
+
+    fn end_search(&mut self) {
+        (self.interval, self.stretched_at, self.resume_interval) = (None, None, None);
+        self.is_tentative = false;
+    }
+}

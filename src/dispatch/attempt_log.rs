@@ -1,0 +1,269 @@
+//! Records the start of each attempt in the outbox before the provider is called, and checks that the round may go on.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use postrider_email::{
+    delivery::{
+        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, Verdict,
+    },
+    message::RecipientIndex,
+};
+use postrider_health::{DailyCount, DemotionScope};
+use postrider_monitoring::telemetry::log;
+use postrider_provider::{CallProgress, SendRequest};
+use time::{Date, OffsetDateTime};
+
+use super::{leases::LeaseState, sender::Sender};
+use postrider_chain::{AttemptLog, Chain, Proceed};
+
+/// Why a round was stopped before the next provider was called.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StopReason {
+    /// The lease was lost: another process may have claimed the message.
+    LeaseLost,
+    /// The message expired or was canceled; [`postrider_email::delivery::next`] handles both.
+    Ended,
+    /// The process is stopping.
+    Draining,
+    /// The start of the attempt could not be recorded.
+    StartNotRecorded,
+}
+
+/// Records each step of a round, under the message's lease, before it is taken.
+pub(crate) struct LeasedAttemptLog {
+    pub(crate) sender: Arc<Sender>,
+    pub(crate) lease: Arc<LeaseState>,
+    pub(crate) chain: Chain,
+    pub(crate) round: u32,
+    pub(crate) expire_at: Option<OffsetDateTime>,
+    /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
+    pub(crate) recorded_provider: Option<ProviderName>,
+    /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
+    /// called. A retry after a crash then leaves out the same recipients, so the provider gets the same request again.
+    pub(crate) rejection: Option<Attempt>,
+    pub(crate) progress: RoundProgress,
+}
+
+/// The progress of a round, from which a result can be derived if the round is interrupted.
+#[derive(Default)]
+pub(crate) struct RoundProgress(Mutex<Steps>);
+
+#[derive(Default)]
+struct Steps {
+    finished: Vec<Attempt>,
+    in_flight: Option<AttemptInFlight>,
+    /// How many attempts are already in the history.
+    recorded_count: usize,
+    stopped: Option<StopReason>,
+}
+
+struct AttemptInFlight {
+    provider: ProviderName,
+    started_at: OffsetDateTime,
+    offered: Vec<RecipientIndex>,
+    skipped: Vec<Skip>,
+    progress: CallProgress,
+}
+
+impl RoundProgress {
+    /// How many attempts of the round are already in the history.
+    pub(crate) fn recorded_count(&self) -> usize {
+        self.0.lock().recorded_count
+    }
+
+    pub(crate) fn stopped(&self) -> Option<StopReason> {
+        self.0.lock().stopped
+    }
+
+    pub(crate) fn has_started(&self) -> bool {
+        let steps = self.0.lock();
+        steps.in_flight.is_some() || !steps.finished.is_empty()
+    }
+
+    /// The result of an interrupted round: an attempt in progress has an unknown outcome. If its upload has not ended,
+    /// it is left out, as if it had not begun.
+    pub(crate) fn interrupted_round(&self, chain: &Chain, now: OffsetDateTime) -> Round {
+        let mut steps = self.0.lock();
+        steps.stopped = Some(StopReason::Draining);
+        let mut attempts = std::mem::take(&mut steps.finished);
+        let in_flight = steps.in_flight.take().filter(|attempt| !attempt.progress.is_unsent());
+        // Without a skip, a round in which the others have declined the email would count as its last.
+        let is_untried = |provider: &&ProviderName| !attempts.iter().any(|attempt| attempt.used_provider(provider));
+        let untried = chain.provider_names().filter(is_untried).filter(|_| in_flight.is_none());
+        let skip = |provider: &ProviderName| Skip {
+            provider: provider.clone(),
+            reason: "Postrider stopped".to_owned(),
+            until: SkipEnd::Unknown,
+            cause: None,
+        };
+        let skipped = untried.map(skip).collect();
+        attempts.extend(in_flight.map(|attempt| attempt.into_interrupted(chain, now)));
+        Round { attempts, skipped, ..Round::default() }
+    }
+}
+
+impl AttemptInFlight {
+    fn into_interrupted(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
+        let detail = "Postrider stopped before the provider answered";
+        let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", detail);
+        Attempt {
+            recognizes_key_for: chain.idempotency_window(&self.provider),
+            provider: Some(self.provider),
+            started_at: self.started_at,
+            duration: (now - self.started_at).try_into().unwrap_or_default(),
+            outcome: Outcome::uniform(&self.offered, &verdict, ProviderSignal::Neutral),
+            skipped: self.skipped,
+        }
+    }
+}
+
+impl AttemptLog for LeasedAttemptLog {
+    fn before_attempt<'a>(
+        &'a self,
+        finished: &'a [Attempt],
+        open: &'a [RecipientIndex],
+        next: &'a ProviderName,
+    ) -> BoxFuture<'a, Proceed> {
+        Box::pin(async move {
+            match self.record_attempt_start(finished, open, next).await {
+                Ok(()) => Proceed::Continue,
+                Err(stopped) => {
+                    self.progress.0.lock().stopped = Some(stopped);
+                    Proceed::Stop
+                }
+            }
+        })
+    }
+
+    fn watch_attempt(&self, provider: &ProviderName, request: &SendRequest, skipped: &[Skip]) {
+        let started_at = self.sender.outbox.clock().now();
+        *self.lease.call.lock() = Some((provider.clone(), started_at, request.progress.clone()));
+        self.progress.0.lock().in_flight = Some(AttemptInFlight {
+            provider: provider.clone(),
+            started_at,
+            offered: request.recipients.clone(),
+            skipped: skipped.to_vec(),
+            progress: request.progress.clone(),
+        });
+    }
+
+    fn after_attempt(&self, finished: &[Attempt]) {
+        *self.lease.call.lock() = None;
+        // Wake the claim loop: the provider has capacity again, even if this message goes on to the next provider.
+        self.sender.slots.notify();
+        if let Some(attempt) = finished.last() {
+            self.sender.statistics.count_attempt(self.lease.lease.id, attempt);
+        }
+        let mut steps = self.progress.0.lock();
+        steps.finished = finished.to_vec();
+        steps.in_flight = None;
+    }
+
+    fn after_judgment(&self, attempt: &Attempt) {
+        self.sender.statistics.record_judged_refusal(self.lease.lease.id, attempt);
+    }
+
+    fn after_refusal_of_all(&self, attempt: &Attempt) {
+        self.sender.statistics.record_refusal_of_all(attempt);
+    }
+
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
+        Box::pin(self.sender.trials.claim(provider, scope, self.lease.lease.id))
+    }
+
+    fn add_to_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        recipients: u64,
+        max: u64,
+    ) -> BoxFuture<'a, Option<DailyCount>> {
+        Box::pin(async move {
+            let count = self.sender.outbox.add_to_daily_count(provider, recipients, max).await;
+            if let Err(error) = &count {
+                log::warn!(
+                    message_id = %self.lease.lease.id, %error,
+                    "an attempt could not be counted for the daily limit; the round stops"
+                );
+                self.progress.0.lock().stopped = Some(StopReason::StartNotRecorded);
+            }
+            count.ok()
+        })
+    }
+
+    fn subtract_from_daily_count<'a>(
+        &'a self,
+        provider: &'a ProviderName,
+        day: Date,
+        recipients: u64,
+    ) -> BoxFuture<'a, Option<u64>> {
+        Box::pin(async move {
+            let count = self.sender.outbox.subtract_from_daily_count(provider, day, recipients).await;
+            if let Err(error) = &count {
+                log::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the daily count");
+            }
+            count.ok()
+        })
+    }
+}
+
+impl LeasedAttemptLog {
+    async fn record_attempt_start(
+        &self,
+        finished: &[Attempt],
+        open: &[RecipientIndex],
+        next: &ProviderName,
+    ) -> Result<(), StopReason> {
+        self.ensure_round_may_continue().await?;
+
+        let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
+        let unwritten = &finished[self.progress.recorded_count()..];
+        if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
+            return Ok(());
+        }
+
+        let account = self.chain.account_hash(next);
+        let lease = &self.lease.lease;
+        // Boxed, since the future is large and most attempts do not get here.
+        let record =
+            Box::pin(self.sender.outbox.record_attempt_start(lease, self.round, unwritten, open, next, account));
+        let status = match record.await {
+            Ok(status) => status,
+            Err(error) => {
+                log::warn!(
+                    message_id = %self.lease.lease.id, %error,
+                    "the start of an attempt could not be recorded; the round stops"
+                );
+                return Err(StopReason::StartNotRecorded);
+            }
+        };
+
+        self.lease.apply(status);
+        if self.lease.is_lost() {
+            return Err(StopReason::LeaseLost);
+        }
+        self.progress.0.lock().recorded_count = finished.len();
+        // Checked again, since the statement took time and may have reported a cancellation.
+        self.ensure_round_may_continue().await
+    }
+
+    async fn ensure_round_may_continue(&self) -> Result<(), StopReason> {
+        if self.lease.is_lost() {
+            return Err(StopReason::LeaseLost);
+        }
+        if self.lease.cancel_requested() || self.expire_at.is_some_and(|at| at <= self.sender.outbox.clock().now()) {
+            return Err(StopReason::Ended);
+        }
+        if self.sender.stop.is_cancelled() {
+            return Err(StopReason::Draining);
+        }
+        if self.sender.leases.ensure_time_left(&self.lease).await {
+            Ok(())
+        } else if self.lease.is_lost() {
+            Err(StopReason::LeaseLost)
+        } else {
+            Err(StopReason::StartNotRecorded)
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The leases that this process holds, and their renewal during sends. The database decides whether a lease is valid. A
+//! lease lasts for `dispatch.lease`.
+
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use postrider_email::delivery::ProviderName;
+use postrider_monitoring::telemetry::{self, log};
+use postrider_provider::CallProgress;
+use postrider_store::{Lease, LeaseStatus, Outbox, StoreError};
+use time::OffsetDateTime;
+use tokio::{sync::Notify, task::JoinHandle};
+
+/// The leases of this process. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Leases {
+    outbox: Outbox,
+    outage: DatabaseOutage,
+    duration: Duration,
+    held: Arc<Mutex<HashMap<Lease, Arc<LeaseState>>>>,
+}
+
+/// The last known state of a lease.
+pub(crate) struct LeaseState {
+    pub(crate) lease: Lease,
+    until: Mutex<OffsetDateTime>,
+    lost: AtomicBool,
+    cancel_requested: AtomicBool,
+    /// The provider whose answer the message waits for, when the call began, and how far it has got.
+    pub(crate) call: Mutex<Option<(ProviderName, OffsetDateTime, CallProgress)>>,
+}
+
+impl LeaseState {
+    /// Whether the lease was lost: another process may have claimed the message.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.lost.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn cancel_requested(&self) -> bool {
+        self.cancel_requested.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn until(&self) -> OffsetDateTime {
+        *self.until.lock()
+    }
+
+    pub(crate) fn apply(&self, status: LeaseStatus) {
+        match status {
+            LeaseStatus::Lost => {
+                let was_lost = self.lost.swap(true, Ordering::Relaxed);
+                if !was_lost {
+                    telemetry::count_lease_lost();
+                }
+            }
+            LeaseStatus::Held { cancel_requested: true } => self.cancel_requested.store(true, Ordering::Relaxed),
+            LeaseStatus::Held { cancel_requested: false } => {}
+        }
+    }
+
+    fn extend(&self, until: OffsetDateTime) {
+        *self.until.lock() = until;
+    }
+}
+
+/// The lease is renewed regularly until this guard is dropped.
+pub(crate) struct RenewalGuard {
+    leases: Leases,
+    state: Arc<LeaseState>,
+}
+
+impl RenewalGuard {
+    pub(crate) fn lease(&self) -> &Arc<LeaseState> {
+        &self.state
+    }
+}
+
+impl Drop for RenewalGuard {
+    fn drop(&mut self) {
+        self.leases.held.lock().remove(&self.state.lease);
+    }
+}
+
+impl Leases {
+    pub(crate) fn new(outbox: Outbox, outage: DatabaseOutage, duration: Duration) -> Self {
+        Self { outbox, outage, duration, held: Arc::default() }
+    }
+
+    /// Starts to renew a lease that is valid until `until`.
+    pub(crate) fn hold(&self, lease: Lease, until: OffsetDateTime) -> RenewalGuard {
+        let state = Arc::new(LeaseState {
+            lease,
+            until: Mutex::new(until),
+            lost: AtomicBool::new(false),
+            cancel_requested: AtomicBool::new(false),
+            call: Mutex::default(),
+        });
+        self.held.lock().insert(lease, state.clone());
+        RenewalGuard { leases: self.clone(), state }
+    }
+
+    /// The calls to providers that are in progress, each with its start.
+    pub(crate) fn calls(&self) -> Vec<(ProviderName, OffsetDateTime, CallProgress)> {
+        self.held.lock().values().filter_map(|state| state.call.lock().clone()).collect()
+    }
+
+    /// Returns whether the lease has enough time left to start a send. If it does not, this first tries to renew it.
+    pub(crate) async fn ensure_time_left(&self, state: &LeaseState) -> bool {
+        if self.has_time_left(state) {
+            return true;
+        }
+        // Boxed, since the future is large and seldom needed.
+        Box::pin(self.renew(&[state.lease])).await.is_ok() && self.has_time_left(state) && !state.is_lost()
+    }
+
+    /// Whether more than a third of the lease's duration is left, which allows for a late renewal.
+    fn has_time_left(&self, state: &LeaseState) -> bool {
+        state.until() - self.outbox.clock().now() > self.duration / 3
+    }
+
+    /// Renews all leases at an interval until aborted. After a failed renewal the send goes on and the next interval
+    /// tries again; if the lease expires meanwhile, the outcome is recorded as late.
+    pub(crate) fn spawn_renewal(self, interval: Duration) -> JoinHandle<()> {
+        tokio::spawn(async move {
+            let mut ticks = tokio::time::interval(interval);
+            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            ticks.tick().await;
+            loop {
+                ticks.tick().await;
+                // The error was already logged, and the next interval tries again.
+                drop(self.renew_all().await);
+            }
+        })
+    }
+
+    /// Whether any send in progress has a lease that has expired, as far as this process knows.
+    pub(crate) fn has_expired_lease(&self) -> bool {
+        let now = self.outbox.clock().now();
+        let held = self.held.lock();
+        held.values().any(|state| !state.is_lost() && state.until() <= now)
+    }
+
+    pub(crate) async fn renew_all(&self) -> Result<(), StoreError> {
+        let held: Vec<Lease> = self.held.lock().keys().copied().collect();
+        if held.is_empty() { Ok(()) } else { self.renew(&held).await }
+    }
+
+    async fn renew(&self, leases: &[Lease]) -> Result<(), StoreError> {
+        // Measured before the statement, so that we never assume a longer lease than the database granted.
+        let until = self.outbox.clock().now() + self.duration;
+        let renewed = self.outbox.renew(leases, self.duration).await.inspect_err(|error| {
+            self.outage.report(error);
+            log::warn!(%error, leases = leases.len(), "leases could not be renewed");
+        })?;
+        let held = self.held.lock();
+        for (lease, status) in renewed {
+            if let Some(state) = held.get(&lease) {
+                state.apply(status);
+                if status != LeaseStatus::Lost {
+                    state.extend(until);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether the database was unavailable since this was last checked. Clones share the state.
+#[derive(Clone, Default)]
+pub(crate) struct DatabaseOutage {
+    was_unavailable: Arc<AtomicBool>,
+    reported: Arc<Notify>,
+}
+
+impl DatabaseOutage {
+    /// Records the outage if the error means that the database is unavailable.
+    pub(crate) fn report(&self, error: &StoreError) {
+        if matches!(error, StoreError::Unavailable(_) | StoreError::NotSetUp(_)) {
+            self.was_unavailable.store(true, Ordering::SeqCst);
+            self.reported.notify_one();
+        }
+    }
+
+    /// Returns whether there was an outage, and resets it.
+    pub(crate) fn take(&self) -> bool {
+        self.was_unavailable.swap(false, Ordering::SeqCst)
+    }
+
+    pub(crate) async fn reported(&self) {
+        self.reported.notified().await;
+    }
+}

@@ -1,0 +1,53 @@
+//! Keeps a message with an unknown outcome from being sent again, or from failing, if delivery events show that the
+//! provider has it. The store settles such messages.
+
+use std::time::Duration;
+
+use postrider_email::{
+    delivery::{Next, OutcomeClass, Round, Status},
+    message::{MessageId, UnknownOutcome},
+};
+use postrider_monitoring::telemetry::log;
+use postrider_store::{ClaimedMessage, PartialReports};
+
+use super::sender::Sender;
+use postrider_chain::Chain;
+
+/// When a message is claimed again if its process ends before the events have settled it.
+const RECHECK_DELAY: Duration = Duration::from_secs(30);
+
+impl Sender {
+    /// Returns whether the round may go on. If not, the message is settled, or released with fewer open recipients.
+    /// Runs no SQL statement unless an earlier attempt had an unknown outcome.
+    pub(crate) async fn ensure_not_reported(&self, chain: &Chain, claimed: &ClaimedMessage) -> bool {
+        let Some(since) = claimed.state.unknown_since else { return true };
+        let is_same_provider = claimed.try_first || claimed.state.unknown_outcome == UnknownOutcome::Hold;
+        let window = chain.idempotency_window(&claimed.provider);
+        let knows_key = window.is_some_and(|window| self.outbox.clock().now() < since + window);
+        let partial = if is_same_provider && knows_key { PartialReports::Ignore } else { PartialReports::Settle };
+
+        let id = claimed.lease.id;
+        match Box::pin(self.outbox.settle_reported(&[id.as_uuid()], partial)).await {
+            Ok(false) => return true,
+            Ok(true) => {}
+            Err(error) => log::warn!(message_id = %id, %error, "delivery events not read; the message is released"),
+        }
+        self.settler.release(claimed.lease, claimed.lane).await;
+        false
+    }
+
+    /// Replaces a failure by a retry if events already show that the provider has the email. The store then settles the
+    /// message before the retry is due, and its client is never told that it has failed.
+    pub(crate) async fn avoid_reported_failure(&self, id: MessageId, round: &Round, next: Next) -> Next {
+        let Next::Failed { status: Status::FailedOutcomeUnknown | Status::FailedRetriesExhausted, open } = &next else {
+            return next;
+        };
+        let unknown = round.attempts.last().filter(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown));
+        let Some(provider) = unknown.and_then(|attempt| attempt.provider.as_ref()) else { return next };
+        match Box::pin(self.outbox.is_reported(id, open)).await {
+            Ok(true) => Next::resume(open, provider, self.outbox.clock().now() + RECHECK_DELAY),
+            // The store looks at the events again after it has stored the failure.
+            Ok(false) | Err(_) => next,
+        }
+    }
+}
