@@ -23,6 +23,8 @@ pub struct Account {
     pub kind: Kind,
     pub incidents: Vec<(Fault, Range<Duration>)>,
     pub messages_per_day: Option<u64>,
+    /// How much of its daily limit is used when the history begins.
+    pub sent_today: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -134,7 +136,7 @@ impl Fault {
 
 impl Account {
     pub fn healthy(kind: Kind) -> Self {
-        Self { kind, incidents: Vec::new(), messages_per_day: None }
+        Self { kind, incidents: Vec::new(), messages_per_day: None, sent_today: 0 }
     }
 
     pub fn with(mut self, fault: Fault, during: Range<Duration>) -> Self {
@@ -188,7 +190,7 @@ impl History {
 }
 
 impl Account {
-    /// A second provider that works, is down, throttles, or reaches its daily limit.
+    /// A second provider that works, is down, throttles, has reached its daily limit, or reaches it soon.
     pub fn generate_backup(seed: u64) -> Self {
         let mut generator = Generator(Random::seed_from_u64(!seed));
         let (account, always) = (generator.account(), Duration::ZERO..3 * DAY);
@@ -198,6 +200,7 @@ impl Account {
             3 => account.with(Fault::Silent, always),
             4 => account.with(Fault::Throttles { per_second: 1, limiter: Limiter::TokenBucket }, always),
             5 => account.with(Fault::QuotaUsedUp, always),
+            6 => Self { messages_per_day: Some(5), sent_today: 5, ..account },
             _ => Self { messages_per_day: Some(generator.pick(&[1, 5])), ..account },
         }
     }

@@ -166,6 +166,10 @@ fn confirmed_block() -> Demotion {
 }
 
 impl Row {
+    pub fn new(account: &Account) -> Self {
+        Self { daily_count: account.sent_today, ..Self::default() }
+    }
+
     fn decide(&mut self, suspended_at: OffsetDateTime, now: OffsetDateTime) {
         let Events { slow_after, trial_interval, .. } = Events::default();
         let input = DecisionInput {

@@ -24,7 +24,7 @@ use tower::ServiceExt;
 use super::{
     history::{Email, Flaw, HOUR, History, MINUTE, SECOND},
     provider::{Adapter, Call},
-    records::{Records, RoundLog, Shown},
+    records::{Records, RoundLog, Row, Shown},
 };
 
 pub const START: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
@@ -118,7 +118,7 @@ impl<'a> World<'a> {
         let records = Records {
             adapters: configured.collect(),
             accounts: history.providers.clone(),
-            rows: adapters.iter().map(|_| Default::default()).collect(),
+            rows: history.providers.iter().map(|account| Row::new(account).into()).collect(),
             changed: Default::default(),
             providers,
             clock,
