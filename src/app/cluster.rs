@@ -17,12 +17,12 @@ use parking_lot::Mutex;
 use postrider_chain::ManagedProviders;
 use postrider_config::Reloadable;
 use postrider_email::delivery::ProviderName;
-use postrider_health::LimitShare;
 use postrider_monitoring::{
     problem::{Problem, ProblemSources, Severity},
     telemetry::{OutboxGauges, log},
 };
 use postrider_primitives::backoff::Backoff;
+use postrider_shared_health::LimitShare;
 use postrider_store::{Cluster, Member, Membership, Notifier, Outbox, StoreError};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;

@@ -34,7 +34,6 @@ use postrider_chain::UnknownProvider;
 use postrider_config::{CertificateError, Role, Settings, SettingsSource};
 use postrider_dispatch::MIN_FINAL_WRITE_TIME;
 use postrider_email::delivery::ProviderName;
-use postrider_health::registry::ProviderRegistry;
 use postrider_intake::Intake;
 use postrider_monitoring::telemetry::log;
 use postrider_net::{listen, outbound::SettingsError};
@@ -51,6 +50,7 @@ use postrider_server::{
     submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
     web::{LifecycleHandle, WebServer},
 };
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{FaultKind, Outbox, Store, StoreError};
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};

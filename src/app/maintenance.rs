@@ -9,9 +9,9 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, TryFutureExt as _, future::join};
 use postrider_config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings};
-use postrider_health::demotion::DemotionSettings;
 use postrider_monitoring::telemetry::{self, OutboxGauges, log};
 use postrider_operations::operator::{Operator, resending_clients};
+use postrider_shared_health::demotion::DemotionSettings;
 use postrider_store::{
     AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
     PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,

@@ -8,12 +8,12 @@ use postrider_email::{
     delivery::{EventCause, ProviderName},
     message::Clock,
 };
-use postrider_health::{
+use postrider_monitoring::telemetry::{self, ProviderGauges};
+use postrider_provider::{self as provider, registry::BuildError};
+use postrider_shared_health::{
     CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
     registry::{ProviderRegistry, ProviderState},
 };
-use postrider_monitoring::telemetry::{self, ProviderGauges};
-use postrider_provider::{self as provider, registry::BuildError};
 use postrider_store::{Cluster, content_store::ContentStore};
 use time::OffsetDateTime;
 
@@ -140,7 +140,7 @@ fn scope_label(demotion: &Demotion) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use postrider_health::{Cooldown, DemotionScope, OpenCircuit, ProviderHealth};
+    use postrider_shared_health::{Cooldown, DemotionScope, OpenCircuit, SharedHealth};
     use time::{Duration, macros::datetime};
 
     use super::*;
@@ -180,7 +180,7 @@ mod tests {
 
         let open = |duration| {
             let circuit = Some(OpenCircuit { until: NOW + duration, reopened: 0 });
-            state(ProviderHealth { circuit, ..ProviderHealth::default() })
+            state(SharedHealth { circuit, ..SharedHealth::default() })
         };
         assert_eq!(labels(&open(Duration::SECOND)), (vec!["open"], vec!["CIRCUIT_OPEN"]));
         assert_eq!(labels(&open(Duration::ZERO)), (vec!["half_open"], vec![]), "its time has passed");
@@ -191,11 +191,11 @@ mod tests {
             (UnavailableReason::AskedToWait, "ASKED_TO_WAIT"),
         ] {
             let cooldown = Some(Cooldown { reason, until: NOW + Duration::SECOND });
-            let in_cooldown = state(ProviderHealth { cooldown, ..ProviderHealth::default() });
+            let in_cooldown = state(SharedHealth { cooldown, ..SharedHealth::default() });
             assert_eq!(labels(&in_cooldown), (vec!["closed"], vec![label]));
         }
         let misconfigured_until = Some(NOW + Duration::SECOND);
-        let misconfigured = state(ProviderHealth { misconfigured_until, ..ProviderHealth::default() });
+        let misconfigured = state(SharedHealth { misconfigured_until, ..SharedHealth::default() });
         assert_eq!(labels(&misconfigured), (vec!["closed"], vec!["MISCONFIGURED"]));
     }
 }

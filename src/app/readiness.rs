@@ -6,12 +6,12 @@ use std::{future::pending, sync::Arc, time::Duration};
 use postrider_chain::{ChainCapacity, Chains};
 use postrider_config::Reloadable;
 use postrider_email::message::Clock;
-use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::{
     readiness::{DatabaseState, Readiness},
     telemetry::{self, log},
 };
 use postrider_server::{api::GrpcHealth, web::LifecycleHandle};
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{FaultKind, Outbox, PartitionStatus, StoreError};
 use tokio::{
     sync::{Notify, watch},

@@ -10,7 +10,6 @@ use futures_util::{
 use postrider_config::{Role, Settings};
 use postrider_dispatch::{Dispatcher, ExpressPath, ExpressReceiver, Trials};
 use postrider_email::delivery::RetryPolicy;
-use postrider_health::registry::ProviderRegistry;
 use postrider_intake::Intake;
 use postrider_monitoring::{
     problem::ProblemSources,
@@ -26,6 +25,7 @@ use postrider_operations::{
 };
 use postrider_primitives::backoff;
 use postrider_server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers};
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore};
 use secrecy::SecretString;
 use tokio::sync::watch;

@@ -4,8 +4,8 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_config::{Reloadable, Settings};
-use postrider_health::undelivered::UndeliveredAddresses;
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::undelivered::UndeliveredAddresses;
 use postrider_store::{Store, StoreError, UndeliveredReader};
 use tokio::time::{Instant, sleep};
 

@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{BlockReason, DailyDemand, DemotionWait},
     message::Priority,
 };
-use postrider_health::UnavailableReason;
+use postrider_shared_health::UnavailableReason;
 use tokio::time::Instant;
 
 use super::{
@@ -171,7 +171,7 @@ fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
 #[cfg(test)]
 mod tests {
     use postrider_email::delivery::{OutcomeClass, ProviderName, ProviderSignal};
-    use postrider_health::ProviderMode;
+    use postrider_shared_health::ProviderMode;
     use tokio::time::advance;
 
     use super::*;

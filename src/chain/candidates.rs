@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_config::WhenBusy;
-use postrider_health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason};
+use postrider_shared_health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{

@@ -11,7 +11,7 @@ use postrider_email::{
     delivery::ProviderName,
     message::{Message, MessageId, Priority, Urgency},
 };
-use postrider_health::{Rank, UnavailableReason, open_calls::ClaimLimit};
+use postrider_shared_health::{Rank, UnavailableReason, open_calls::ClaimLimit};
 use tokio::time::Instant;
 
 use super::{

@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{Attempt, DeliveryState, ProviderName},
     message::Priority,
 };
-use postrider_health::{DailyUsage, refused_recipients};
+use postrider_shared_health::{DailyUsage, refused_recipients};
 
 use super::{
     AttemptLog, Chain,

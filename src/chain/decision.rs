@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use postrider_email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal};
-use postrider_health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason};
 use postrider_provider::Patience;
+use postrider_shared_health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason};
 use tokio::time::Instant;
 
 use super::wait_rule::BetterProvider;

@@ -9,8 +9,8 @@ use postrider_email::{
     delivery::{DemotionKey, DemotionWait, ProviderName},
     message::Priority,
 };
-use postrider_health::{Demotion, DemotionScope, DemotionStrength};
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{Demotion, DemotionScope, DemotionStrength};
 use time::OffsetDateTime;
 
 use super::{Chain, Offer, managed_provider::ManagedProvider};

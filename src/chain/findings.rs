@@ -68,7 +68,7 @@ impl Chain {
 mod tests {
     use postrider_config::{self as config, ApiProvider, ApiService, ProviderKind};
     use postrider_email::delivery::{Check, CheckStep, ProviderSignal, SenderDomains, StepResult};
-    use postrider_health::{FinishedCheck, ProviderMode};
+    use postrider_shared_health::{FinishedCheck, ProviderMode};
     use time::{Duration, OffsetDateTime};
     use tower::ServiceExt;
 

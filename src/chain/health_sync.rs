@@ -8,9 +8,9 @@ use std::{
 
 use futures_util::future::join_all;
 use postrider_email::delivery::{ProviderName, ProviderSignal};
-use postrider_health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus};
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{Provider, guarded_check};
+use postrider_shared_health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus};
 use tokio::time::sleep;
 
 use super::{

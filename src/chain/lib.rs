@@ -4,7 +4,7 @@
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
 //! applies to a provider. A provider *may have* a message when an attempt there ended with an unknown outcome.
-//! [`postrider_health`] explains probe, check, test email and trial.
+//! [`postrider_shared_health`] explains probe, check, test email and trial.
 //!
 //! A chain needs no database, so its tests run in paused time.
 
@@ -36,9 +36,9 @@ use postrider_email::{
     delivery::{Attempt, ProviderName, Skip},
     message::{Clock, Email, Message, MessageId, RecipientIndex, Urgency},
 };
-use postrider_health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses};
 use postrider_primitives::sha256;
 use postrider_provider::{MissingCapability, SendRequest, missing_for_all_providers};
+use postrider_shared_health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses};
 use time::{Date, OffsetDateTime};
 use tokio::time::Instant;
 

@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use postrider_config as config;
 use postrider_email::delivery::ProviderName;
-use postrider_health::{CircuitState, ProviderMode};
 use postrider_monitoring::telemetry;
 use postrider_provider::Provider;
+use postrider_shared_health::{CircuitState, ProviderMode};
 
 use super::{Chain, Chains, ManagedProviders, UnknownProvider, managed_provider::ManagedProvider};
 

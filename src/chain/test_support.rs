@@ -23,11 +23,11 @@ use postrider_email::{
         Requirement,
     },
 };
-use postrider_health::{
-    CircuitState, DailyCount, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry,
+use postrider_provider::{Capabilities, Provider, SendRequest};
+use postrider_shared_health::{
+    CircuitState, DailyCount, DemotionScope, ProviderMode, ProviderStatus, SharedHealth, registry::ProviderRegistry,
     with_cause,
 };
-use postrider_provider::{Capabilities, Provider, SendRequest};
 use time::{Date, OffsetDateTime};
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt;
@@ -273,7 +273,7 @@ impl TestChain {
     /// Changes a provider's mode, as if an operator had set it and this process had read it from the database.
     /// `version` counts the changes to the shared status, and must be higher than in the last call.
     pub(crate) fn set_mode(&self, provider: &str, mode: ProviderMode, version: i64) {
-        self.providers.merge(ProviderStatus { mode, ..shared(provider, ProviderHealth::default(), version) });
+        self.providers.merge(ProviderStatus { mode, ..shared(provider, SharedHealth::default(), version) });
     }
 
     pub(crate) fn check_block(&self, reason: &BlockReason) -> BlockState {
@@ -286,7 +286,7 @@ impl TestChain {
 }
 
 /// The status of a provider that is turned on, as processes share it through the database.
-pub(crate) fn shared(provider: &str, known: ProviderHealth, version: i64) -> ProviderStatus {
+pub(crate) fn shared(provider: &str, known: SharedHealth, version: i64) -> ProviderStatus {
     ProviderStatus {
         provider: ProviderName::new(provider),
         kind: "http".into(),

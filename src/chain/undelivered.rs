@@ -13,8 +13,8 @@ use postrider_email::{
     delivery::{EventCause, ProviderName},
     message::Message,
 };
-use postrider_health::{Rank, undelivered::UndeliveredEmail};
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{Rank, undelivered::UndeliveredEmail};
 
 use super::{
     CapacityReservation, Chain, Offer,

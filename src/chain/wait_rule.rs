@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use postrider_health::{Demotion, DemotionStrength, UnavailableReason};
+use postrider_shared_health::{Demotion, DemotionStrength, UnavailableReason};
 use time::OffsetDateTime;
 
 /// The times of a message that limit its wait for a better provider.
@@ -65,7 +65,7 @@ impl BetterProvider {
 
 #[cfg(test)]
 mod tests {
-    use postrider_health::{DemotionReason, DemotionScope};
+    use postrider_shared_health::{DemotionReason, DemotionScope};
     use time::macros::datetime;
 
     use super::*;

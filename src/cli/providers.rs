@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use postrider_email::delivery::CheckStep;
-use postrider_health::Condition;
 use postrider_proto::v1::{
     EventCause, GetTestDeliveryRequest, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain,
     ProviderCondition, ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest,
     TestStep, TestStepResult,
 };
+use postrider_shared_health::Condition;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -10,9 +10,9 @@ use postrider_email::{
     },
     message::RecipientIndex,
 };
-use postrider_health::{DailyCount, DemotionScope};
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{CallProgress, SendRequest};
+use postrider_shared_health::{DailyCount, DemotionScope};
 use time::{Date, OffsetDateTime};
 
 use super::{leases::LeaseState, sender::Sender};

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use postrider_health::registry::QueueReason;
 use postrider_monitoring::telemetry;
+use postrider_shared_health::registry::QueueReason;
 use postrider_store::{LANE_WAIT_INTERVAL, Lane};
 use tokio::time::sleep;
 

@@ -31,11 +31,11 @@ use std::{sync::Arc, time::Duration};
 use futures_util::FutureExt as _;
 use postrider_config::{self as config, Reloadable};
 use postrider_email::{delivery::RetryPolicy, policy::Policies};
-use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::{
     problem::ProblemSources,
     telemetry::{self, log},
 };
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList};
 use tokio::{sync::watch, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};

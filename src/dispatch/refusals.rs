@@ -16,8 +16,8 @@ use postrider_email::{
     delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round},
     message::MessageId,
 };
-use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::problem::{Problem, ProblemSource};
+use postrider_shared_health::registry::ProviderRegistry;
 use time::OffsetDateTime;
 
 /// When a message is due that is handed over to the other processes.

@@ -2,8 +2,8 @@
 
 use postrider_config::{Reloadable, Settings};
 use postrider_email::{delivery::ProviderName, message::MessageId};
-use postrider_health::DemotionScope;
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::DemotionScope;
 use postrider_store::Cluster;
 
 use postrider_chain::DemotionPolicy;

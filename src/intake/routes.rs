@@ -113,8 +113,8 @@ impl Route {
 mod tests {
     use postrider_chain::ManagedProviders;
     use postrider_email::message::{Clock, EmailAddress, Mailbox};
-    use postrider_health::registry::ProviderRegistry;
     use postrider_provider::registry;
+    use postrider_shared_health::registry::ProviderRegistry;
 
     use super::*;
 

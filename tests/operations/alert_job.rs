@@ -7,10 +7,10 @@ use std::{
 
 use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_net::MemoryBudget;
 use postrider_operations::{alerts::AlertJob, notice::NoticeSender, operator::Operator, status::StatusLookup};
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::Notifier;
 use postrider_test_support::{
     app::TestApp, caller::until, chat::Chat, database_relay::DatabaseRelay, postgres::Database, process::Process,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use postrider_email::delivery::{
     Check, CheckStep, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult, ValidatedSenders,
 };
-use postrider_health::{Evidence, FinishedCheck};
+use postrider_shared_health::{Evidence, FinishedCheck};
 use postrider_test_support::postgres::Database;
 use time::{OffsetDateTime, macros::datetime};
 

@@ -4,8 +4,8 @@ use std::{ops::Deref, sync::Arc};
 
 use postrider_app::App;
 use postrider_email::delivery::ProviderName;
-use postrider_health::registry::ProviderRegistry;
 use postrider_proto::v1::{Provider, ProviderMode};
+use postrider_shared_health::registry::ProviderRegistry;
 use time::OffsetDateTime;
 
 use super::{

@@ -15,8 +15,8 @@ use postrider_email::{
         UnknownOutcome,
     },
 };
-use postrider_health::registry::ProviderRegistry;
 use postrider_provider::registry;
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{
     AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, Notifier, Outbox,
     Settlement,

@@ -4,7 +4,6 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_net::MemoryBudget;
 use postrider_operations::{operator::Operator, status::StatusLookup};
@@ -12,6 +11,7 @@ use postrider_server::{
     api::{Api, ApiContext, GrpcHealth, ServeError},
     clients::ClientDirectory,
 };
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, Store};
 use sqlx::{Postgres, Transaction};
 use tokio::{net::TcpListener, sync::oneshot, task::JoinHandle, time::sleep};

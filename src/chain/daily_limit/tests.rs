@@ -5,7 +5,7 @@ use postrider_email::{
     delivery::{DailyDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
     message::{Message, Priority},
 };
-use postrider_health::ProviderMode;
+use postrider_shared_health::ProviderMode;
 use time::{Duration, OffsetDateTime};
 
 use crate::{

@@ -10,7 +10,7 @@ use postrider_email::{
     delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round, Status},
     message::{Message, RecipientIndex, UnknownOutcome},
 };
-use postrider_health::{DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus};
+use postrider_shared_health::{DemotionReason, DemotionScope, ProviderMode, ProviderStatus, SharedHealth};
 use time::{OffsetDateTime, macros::datetime};
 use tokio::time::advance;
 
@@ -40,7 +40,7 @@ fn demote(test: &TestChain, provider: &str, scopes: &[(Option<&str>, Option<&str
         }
     };
     let demotions = scopes.iter().map(demotion).collect();
-    test.providers.merge(ProviderStatus { demotions, ..shared(provider, ProviderHealth::default(), version) });
+    test.providers.merge(ProviderStatus { demotions, ..shared(provider, SharedHealth::default(), version) });
 }
 
 fn demoted_for_all<const N: usize>(names: [&str; N], demoted: &[&str]) -> TestChain {

@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round},
     message::{Message, RecipientIndex, UnknownOutcome},
 };
-use postrider_health::{Demotion, DemotionReason, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope, ProviderMode, ProviderStatus, SharedHealth};
 use time::Duration as Span;
 use tokio::time::advance;
 
@@ -36,7 +36,7 @@ fn demotion(strength: DemotionStrength) -> Demotion {
 }
 
 fn set_demotions(test: &TestChain, provider: &str, demotions: Vec<Demotion>, version: i64) {
-    test.providers.merge(ProviderStatus { demotions, ..shared(provider, ProviderHealth::default(), version) });
+    test.providers.merge(ProviderStatus { demotions, ..shared(provider, SharedHealth::default(), version) });
 }
 
 /// A chain of `a`, which is demoted, and `b`.

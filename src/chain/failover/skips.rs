@@ -1,7 +1,7 @@
 //! Records which providers a round did not try and why, for the message's history and its next round.
 
 use postrider_email::delivery::{ProviderName, Skip, SkipEnd};
-use postrider_health::{Rank, UnavailableReason};
+use postrider_shared_health::{Rank, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{

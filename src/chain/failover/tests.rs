@@ -11,8 +11,8 @@ use postrider_email::{
     delivery::{HealthCause, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict},
     message::{EmailAddress, Requirement},
 };
-use postrider_health::{CircuitState, UnavailableReason};
 use postrider_provider::{Capabilities, MissingCapability};
+use postrider_shared_health::{CircuitState, UnavailableReason};
 use time::OffsetDateTime;
 use tokio::time::{Instant, advance};
 use tower::ServiceExt;

@@ -15,7 +15,7 @@ use postrider_email::{
     delivery::ProviderName,
     message::{ClientId, Clock, Priority},
 };
-use postrider_health::{LimitShare, UnavailableReason, open_calls::OpenCall};
+use postrider_shared_health::{LimitShare, UnavailableReason, open_calls::OpenCall};
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},

@@ -4,8 +4,8 @@
 
 use parking_lot::Mutex;
 use postrider_email::delivery::{HealthCause, Outcome, ProviderName};
-use postrider_health::MAX_AVOIDANCE;
 use postrider_monitoring::problem::Problem;
+use postrider_shared_health::MAX_AVOIDANCE;
 use time::{Duration, OffsetDateTime};
 
 /// The problem of a provider that gets no further email ends after this time.

@@ -19,8 +19,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config as config;
 use postrider_email::delivery::ProviderSignal;
-use postrider_health::{CircuitState, OpenCircuit, UnavailableReason};
 use postrider_primitives::backoff::doubled;
+use postrider_shared_health::{CircuitState, OpenCircuit, UnavailableReason};
 use tokio::time::Instant;
 
 use super::cooldown::{Unavailable, being_probed, usable_retry_after};

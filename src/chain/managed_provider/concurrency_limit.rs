@@ -15,8 +15,8 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::delivery::ProviderName;
-use postrider_health::LimitShare;
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::LimitShare;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::Instant,

@@ -23,7 +23,7 @@ use postrider_email::{
     delivery::{Outcome, OutcomeClass, ProviderSignal},
     message::EmailAddress,
 };
-use postrider_health::{self as health, Cooldown, ProviderHealth, UnavailableReason};
+use postrider_shared_health::{self as health, Cooldown, SharedHealth, UnavailableReason};
 use tokio::time::Instant;
 
 use super::slow_start::SlowStart;
@@ -362,10 +362,10 @@ impl Cooldowns {
 
     /// The cooldowns to share with other processes. The caller adds the state of the circuit breaker and the causes
     /// (the provider errors behind each cooldown).
-    pub(super) fn snapshot(&self) -> ProviderHealth<Instant> {
+    pub(super) fn snapshot(&self) -> SharedHealth<Instant> {
         let cooldown =
             self.active.as_ref().map(|active| Cooldown { reason: active.reason.clone(), until: active.until });
-        ProviderHealth {
+        SharedHealth {
             circuit: None,
             cooldown,
             misconfigured_until: self.account.as_ref().map(|account| account.until),
@@ -380,7 +380,7 @@ impl Cooldowns {
     ///
     /// An account or domain that others found misconfigured is unavailable here for at most `account_cooldown`. If the
     /// account or domain may work with our settings, this process does not wait, and probes it with one call at a time.
-    pub(super) fn merge(&mut self, remote: ProviderHealth<Instant>, jitter: Duration, now: Instant) {
+    pub(super) fn merge(&mut self, remote: SharedHealth<Instant>, jitter: Duration, now: Instant) {
         let revision_before = self.revision;
         match remote.cooldown {
             Some(cooldown) => self.start_cooldown(cooldown.reason, cooldown.until, jitter, now),

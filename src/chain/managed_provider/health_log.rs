@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use postrider_email::delivery::{HealthCause, ProviderName};
-use postrider_health::{CircuitState, ProviderMode, UnavailableReason};
 use postrider_monitoring::telemetry::{self, log};
+use postrider_shared_health::{CircuitState, ProviderMode, UnavailableReason};
 use tokio::time::Instant;
 
 use super::cooldown::Unavailable;

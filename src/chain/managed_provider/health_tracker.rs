@@ -18,8 +18,8 @@ use postrider_email::{
     delivery::{HealthCause, ProviderName, ProviderSignal},
     message::{ClientId, Clock, Email, EmailAddress, Message, MessageId, Priority},
 };
-use postrider_health::{
-    Condition, Demotion, DemotionStrength, Evidence, HealthChange, ProviderHealth, ProviderMode, Rank, RankPurpose,
+use postrider_shared_health::{
+    Condition, Demotion, DemotionStrength, Evidence, HealthChange, ProviderMode, Rank, RankPurpose, SharedHealth,
     UnavailableReason,
     open_calls::OpenCall,
     registry::{ProviderRegistry, ProviderState},
@@ -243,7 +243,7 @@ impl HealthTracker {
     /// Whether emails may be moved to it: it has passed a check or accepted an email, and nothing has failed since.
     pub(crate) fn is_proven_backup(&self) -> bool {
         let now = self.shared.context.clock.now();
-        self.shared.state.lock().evidence.assess(&ProviderHealth::default(), &[], now).condition == Condition::Working
+        self.shared.state.lock().evidence.assess(&SharedHealth::default(), &[], now).condition == Condition::Working
     }
 
     /// Why checks say that its account cannot send the email of this call.
@@ -434,7 +434,7 @@ impl HealthTracker {
     /// re-enabled the provider since the last merge, unshared local health changes are dropped.
     pub(crate) fn merge(
         &self,
-        mut remote: ProviderHealth<Instant>,
+        mut remote: SharedHealth<Instant>,
         demotions: Vec<Demotion>,
         mode: ProviderMode,
         version: i64,

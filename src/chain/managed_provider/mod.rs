@@ -33,12 +33,12 @@ use postrider_email::{
     delivery::{Attempt, Outcome, ProviderName, Skip},
     message::Clock,
 };
-use postrider_health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses};
 use postrider_monitoring::{
     problem::{Problem, ProblemSource},
     telemetry,
 };
 use postrider_provider::{Capabilities, Provider, SendRequest};
+use postrider_shared_health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tower::ServiceExt;

@@ -12,11 +12,11 @@ use clap::Args;
 use postrider_config::{Telemetry, Web};
 use postrider_devtools::sandbox::{AddressPattern, DeliveryFault, http::Fault, smtp};
 use postrider_email::delivery::ProviderName;
-use postrider_health::{Demotion, DemotionReason};
 use postrider_monitoring::telemetry;
 use postrider_proto::v1::{
     self, GetStatusRequest, email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
 };
+use postrider_shared_health::{Demotion, DemotionReason};
 use tokio::{task::JoinSet, time::Instant};
 use tonic::transport::Channel;
 

@@ -15,13 +15,13 @@ use maud::html;
 use parking_lot::Mutex;
 use postrider_config::Policy;
 use postrider_email::message::{ClientId, MessageId, TraceContext};
-use postrider_health::ProviderMode;
 use postrider_intake::{self as intake, Caller, Intake};
 use postrider_operations::{
     operator::{Error, Operator, ProviderLabel, ProviderView},
     status::Disclosure,
 };
 use postrider_server::contract::json_request;
+use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditSource, ListQuery, MessageStatus, RefusedEmail, Summary};
 use serde_json::{Value, json};
 use time::OffsetDateTime;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use postrider_config::Settings;
 use postrider_email::delivery::Outcome;
-use postrider_health::refused_recipients;
 use postrider_provider::{AdapterPanicked, Provider, SendRequest, guarded_send};
+use postrider_shared_health::refused_recipients;
 use postrider_store::Outbox;
 use tokio::time::timeout;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use postrider_config::{self as config, CheckAllowance};
 use postrider_email::delivery::{HealthCause, StepResult};
-use postrider_health::{Demotion, Evidence};
+use postrider_shared_health::{Demotion, Evidence};
 use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 
@@ -129,7 +129,7 @@ pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, no
 #[cfg(test)]
 mod tests {
     use postrider_config::{HttpProvider, ProviderKind, SmtpProvider};
-    use postrider_health::{DemotionReason, DemotionScope, Failure, FailureKind};
+    use postrider_shared_health::{DemotionReason, DemotionScope, Failure, FailureKind};
     use time::macros::datetime;
 
     use super::*;

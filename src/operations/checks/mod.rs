@@ -2,7 +2,7 @@
 //! *test* is a check, optionally followed by a test email. In a *full test*, that email has every field.
 //!
 //! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
-//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`postrider_health::Evidence`]
+//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`postrider_shared_health::Evidence`]
 //! has the rules for what counts as working.
 //!
 //! The check of a misconfigured account is separate from the regular checks. It decides whether the provider gets
@@ -28,9 +28,9 @@ use postrider_email::{
     delivery::{Check, CheckStep, StepResult, TestEmail, TestEmailKind},
     message::MessageId,
 };
-use postrider_health::{FinishedCheck, demotion::DeliveryHistory, registry::ProviderRegistry};
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{LoginGate, Provider};
+use postrider_shared_health::{FinishedCheck, demotion::DeliveryHistory, registry::ProviderRegistry};
 use postrider_store::{Store, StoreError, TestEmailAnswer};
 use tokio::time::Instant;
 

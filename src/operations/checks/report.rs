@@ -6,11 +6,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use postrider_config::Settings;
 use postrider_email::{delivery::ProviderName, message::Clock};
-use postrider_health::{
+use postrider_monitoring::telemetry::{self, CheckGauges, log};
+use postrider_shared_health::{
     Assessment, ChainCondition, Condition, Demotion, ProblemOrigin, RankPurpose,
     registry::{Assessed, ProviderRegistry},
 };
-use postrider_monitoring::telemetry::{self, CheckGauges, log};
 use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 

@@ -16,9 +16,9 @@ use std::{
 use postrider_chain::ProviderInUse;
 use postrider_config::{self as config, AccountFingerprint, Settings};
 use postrider_email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind};
-use postrider_health::ProviderMode;
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{LoginGate, Provider};
+use postrider_shared_health::ProviderMode;
 use postrider_store::{Notifier, ProviderRecord, StoreError};
 use tokio::{
     task::JoinSet,

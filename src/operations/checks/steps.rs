@@ -14,9 +14,9 @@ use postrider_email::{
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
 };
-use postrider_health::FailureKind;
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{CHECK_TIMEOUT, CallProgress, ConversionCache, Provider, SendRequest, guarded_check};
+use postrider_shared_health::FailureKind;
 use postrider_store::{StoreError, TestEmailAnswer};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};

@@ -11,11 +11,11 @@ use postrider_email::{
     delivery::{CheckStep, HealthCause, NoticeEmail, ProviderName, ProviderRequest, StepResult},
     message::EmailAddress,
 };
-use postrider_health::{
-    Availability, DailyUsage, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
-};
 use postrider_monitoring::telemetry::log;
 use postrider_provider::Provider;
+use postrider_shared_health::{
+    Availability, DailyUsage, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
+};
 use postrider_store::{ProviderRecord, StoreError};
 use time::OffsetDateTime;
 use tokio::time::timeout;
@@ -252,7 +252,7 @@ fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
 mod tests {
     use std::time::Duration;
 
-    use postrider_health::{DemotionReason, DemotionScope, OpenCircuit, Unavailable};
+    use postrider_shared_health::{DemotionReason, DemotionScope, OpenCircuit, Unavailable};
 
     use super::*;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use postrider_config::Settings;
-use postrider_health::{DemotionScope, DemotionStrength};
+use postrider_shared_health::{DemotionScope, DemotionStrength};
 
 use super::{Operator, ProviderLabel, ProviderView};
 

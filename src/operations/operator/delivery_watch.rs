@@ -1,7 +1,7 @@
 //! Says whether Postrider would notice that a provider accepts emails and does not deliver them.
 
 use postrider_config::Settings;
-use postrider_health::demotion::DeliveryHistory;
+use postrider_shared_health::demotion::DeliveryHistory;
 use postrider_store::ProviderRecord;
 use time::{Duration, OffsetDateTime};
 

@@ -4,8 +4,8 @@ use postrider_email::{
     delivery::ProviderName,
     message::{ClientId, Priority},
 };
-use postrider_health::ProviderMode;
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditAction, LaneMode};
 
 use super::{Error, Operator, ProviderSummary, audit::target};

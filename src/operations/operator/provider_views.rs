@@ -1,9 +1,9 @@
 //! Labels each provider for people. A label is derived from the provider's
-//! [`Availability`](postrider_health::Availability).
+//! [`Availability`](postrider_shared_health::Availability).
 
 use postrider_config as config;
 use postrider_email::delivery::{HealthCause, StepResult};
-use postrider_health::{
+use postrider_shared_health::{
     CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
     UnavailableReason,
 };

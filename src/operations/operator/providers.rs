@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use postrider_email::delivery::{HealthCause, StepResult};
-use postrider_health::{
+use postrider_monitoring::problem::{Problem, ProblemCode};
+use postrider_primitives::rfc3339;
+use postrider_shared_health::{
     Assessment, Availability, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin,
     ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
 };
-use postrider_monitoring::problem::{Problem, ProblemCode};
-use postrider_primitives::rfc3339;
 use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 
@@ -227,14 +227,14 @@ fn describe_reason(
 #[cfg(test)]
 mod tests {
     use postrider_email::delivery::{HealthCause, ProviderName};
-    use postrider_health::{Cooldown, Evidence, Failure, OpenCircuit, ProviderHealth};
+    use postrider_shared_health::{Cooldown, Evidence, Failure, OpenCircuit, SharedHealth};
     use time::{Duration, macros::datetime};
 
     use super::*;
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
-    fn state(mode: ProviderMode, known: ProviderHealth) -> ProviderStatus {
+    fn state(mode: ProviderMode, known: SharedHealth) -> ProviderStatus {
         ProviderStatus {
             provider: ProviderName::new("primary"),
             kind: "http".into(),
@@ -249,14 +249,14 @@ mod tests {
     #[test]
     fn an_available_provider_has_no_reason() {
         let summary =
-            ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
+            ProviderSummary::new(&state(ProviderMode::On, SharedHealth::default()), ProviderRecord::default(), NOW);
         assert_eq!((summary.mode, summary.circuit), (ProviderMode::On, CircuitState::Closed));
         assert_eq!((summary.availability.known_end(), summary.reason.as_str()), (None, ""));
     }
 
     #[test]
     fn every_reason_is_named_with_the_latest_end_unless_an_operator_has_to_end_it() {
-        let known = ProviderHealth {
+        let known = SharedHealth {
             circuit: Some(OpenCircuit { until: NOW + Duration::SECOND, reopened: 0 }),
             cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: NOW + Duration::HOUR }),
             misconfigured_until: Some(NOW),
@@ -293,11 +293,11 @@ mod tests {
         use UnavailableReason::{CircuitOpen, Misconfigured, QuotaUsedUp, Throttled};
         let ago = |minutes| NOW - Duration::minutes(minutes);
         let cooldown =
-            |reason| ProviderHealth { cooldown: Some(Cooldown { reason, until: ago(5) }), ..Default::default() };
-        let open = ProviderHealth { circuit: Some(OpenCircuit { until: ago(5), reopened: 0 }), ..Default::default() };
-        let wrong_key = ProviderHealth { misconfigured_until: Some(ago(5)), ..Default::default() };
+            |reason| SharedHealth { cooldown: Some(Cooldown { reason, until: ago(5) }), ..Default::default() };
+        let open = SharedHealth { circuit: Some(OpenCircuit { until: ago(5), reopened: 0 }), ..Default::default() };
+        let wrong_key = SharedHealth { misconfigured_until: Some(ago(5)), ..Default::default() };
         let with_sender =
-            |until| ProviderHealth { domains: [("shop.example".to_owned(), until)].into(), ..cooldown(QuotaUsedUp) };
+            |until| SharedHealth { domains: [("shop.example".to_owned(), until)].into(), ..cooldown(QuotaUsedUp) };
         for (name, health, kind, failed_at, accepted_at, expected) in [
             ("an outage", open.clone(), FailureKind::Outage, ago(6), None, Some(CircuitOpen)),
             ("a probe was accepted", open, FailureKind::Outage, ago(6), Some(ago(4)), None),
@@ -318,10 +318,10 @@ mod tests {
 
     #[test]
     fn expired_reasons_are_left_out() {
-        let known = ProviderHealth {
+        let known = SharedHealth {
             circuit: Some(OpenCircuit { until: NOW, reopened: 2 }),
             cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
-            ..ProviderHealth::default()
+            ..SharedHealth::default()
         };
         let summary = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
         assert_eq!(summary.circuit, CircuitState::HalfOpen);

@@ -11,8 +11,8 @@ use std::{collections::HashMap, time::Duration};
 
 use postrider_config::Retention;
 use postrider_email::message::{ClientId, MessageId};
-use postrider_health::registry::ProviderRegistry;
 use postrider_monitoring::wording;
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 

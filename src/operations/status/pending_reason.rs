@@ -7,9 +7,9 @@ use postrider_email::{
     delivery::{self, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Status},
     message::Priority,
 };
-use postrider_health::{registry::ProviderRegistry, skip_text};
 use postrider_intake::RefusalCode;
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{registry::ProviderRegistry, skip_text};
 use postrider_store::MessageStatus;
 use time::OffsetDateTime;
 
@@ -212,7 +212,7 @@ fn skips_text(message: &MessageStatus) -> String {
 #[cfg(test)]
 pub(super) mod tests {
     use postrider_email::message::{ClientId, EmailAddress, MessageId};
-    use postrider_health::{OpenCircuit, ProviderHealth, registry::ProviderState};
+    use postrider_shared_health::{OpenCircuit, SharedHealth, registry::ProviderState};
     use postrider_store::{ContentFault, HistoryEntry, HistoryKind, Metadata};
     use time::macros::datetime;
 
@@ -261,7 +261,7 @@ pub(super) mod tests {
         let primary = ProviderName::new("primary");
         registry.set_chain("default", vec![primary.clone()]);
         let circuit = until.map(|until| OpenCircuit { until, reopened: 0 });
-        let health = ProviderHealth { circuit, ..ProviderHealth::default() };
+        let health = SharedHealth { circuit, ..SharedHealth::default() };
         registry.set(&primary, ProviderState { health, ..ProviderState::default() });
         registry
     }
@@ -362,7 +362,7 @@ pub(super) mod tests {
 
     #[test]
     fn every_reason_for_which_a_provider_blocks_a_message_is_named() {
-        use postrider_health::UnavailableReason::*;
+        use postrider_shared_health::UnavailableReason::*;
         let for_sender = MisconfiguredForSenderDomain("shop.example".into());
         for (reason, expected) in [
             (CircuitOpen, "circuit of provider primary is open"),

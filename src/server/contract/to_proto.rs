@@ -9,10 +9,10 @@ use postrider_email::{
     },
     message::{Priority, UnknownOutcome},
 };
-use postrider_health::{CircuitState, ProviderMode};
 use postrider_intake::IntakeResult;
 use postrider_operations::status::{HistoryItem, Recipient, history, recipients};
 use postrider_proto::v1 as pb;
+use postrider_shared_health::{CircuitState, ProviderMode};
 use postrider_store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus};
 use prost_types::Timestamp;
 use time::OffsetDateTime;

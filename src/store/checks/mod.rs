@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use postrider_config::AccountFingerprint;
 use postrider_email::delivery::{HealthCause, ProviderName, StepResult, ValidatedSenders};
-use postrider_health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause};
+use postrider_shared_health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause};
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 

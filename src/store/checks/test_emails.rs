@@ -5,7 +5,7 @@ use postrider_email::{
     delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
     message::{EmailAddress, MessageId},
 };
-use postrider_health::FailureKind;
+use postrider_shared_health::FailureKind;
 use time::OffsetDateTime;
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_email::{delivery::ProviderName, message::MessageId};
-use postrider_health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial};
+use postrider_shared_health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;

@@ -1,6 +1,6 @@
 //! Reads the demotions that have ended in the last day. A trigger on `provider_state` records them.
 
-use postrider_health::Demotion;
+use postrider_shared_health::Demotion;
 use serde_json::Value;
 use time::OffsetDateTime;
 

@@ -13,8 +13,8 @@ use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 
 use postrider_config::{Role, Roles};
 use postrider_email::{delivery::ProviderName, message::Clock};
-use postrider_health::{DailyUsage, LimitShare};
 use postrider_monitoring::problem::Problem;
+use postrider_shared_health::{DailyUsage, LimitShare};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use postrider_email::delivery::{HealthCause, ProviderName};
-use postrider_health::{
-    Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
-};
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{
+    Cooldown, HealthChange, OpenCircuit, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
+};
 use serde_json::{Map, Value};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
@@ -217,7 +217,7 @@ fn read_status(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
         (Some(until), Some(reason)) => Some(read_cooldown(reason, until)?),
         _ => None,
     };
-    let known = ProviderHealth {
+    let known = SharedHealth {
         circuit: row.open_until.map(|until| OpenCircuit { until, reopened }),
         cooldown,
         misconfigured_until: row.misconfigured_until,

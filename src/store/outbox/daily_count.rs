@@ -2,7 +2,7 @@
 //! attempt runs a statement, so the count is exact, and a process that dies loses only its attempts in progress.
 
 use postrider_email::delivery::ProviderName;
-use postrider_health::DailyCount;
+use postrider_shared_health::DailyCount;
 use time::Date;
 
 use crate::{Outbox, StoreError};

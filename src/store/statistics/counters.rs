@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
     message::{Message, MessageId},
 };
-use postrider_health::Evidence;
+use postrider_shared_health::Evidence;
 
 use super::{
     AttemptCounts, ClientCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore,

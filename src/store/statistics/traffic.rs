@@ -5,8 +5,8 @@ use postrider_email::{
     delivery::{Attempt, OutcomeClass},
     message::MessageId,
 };
-use postrider_health::{Evidence, Failure, FailureKind};
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{Evidence, Failure, FailureKind};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 

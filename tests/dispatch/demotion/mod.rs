@@ -9,7 +9,7 @@ mod waiting;
 
 use futures_util::future::join_all;
 use postrider_email::delivery::EventCause;
-use postrider_health::{DemotionReason, DemotionScope};
+use postrider_shared_health::{DemotionReason, DemotionScope};
 use postrider_test_support::{chat::Chat, setup::Setup};
 use serde_json::json;
 

@@ -5,8 +5,8 @@
 
 use std::{mem, net::SocketAddr, time::Duration};
 
-use postrider_health::Demotion;
 use postrider_proto::v1::{OutcomeClass, Priority, SendEmailRequest, Status};
+use postrider_shared_health::Demotion;
 use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     events::Sent,

@@ -11,8 +11,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use postrider_email::delivery::{EventCause, ProviderName};
-use postrider_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_proto::v1::{GetStatusResponse, Priority, SendEmailRequest, Status};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{
     caller::{email_to, until},
     checks::passing_checks,

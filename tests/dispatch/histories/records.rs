@@ -11,13 +11,13 @@ use postrider_email::{
     delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
     message::{Clock, MessageId, RecipientIndex},
 };
-use postrider_health::{
-    Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure, FailureKind,
-    FinishedCheck, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
-    demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
-};
 use postrider_operations::{checks::should_check, operator::ProviderSummary};
 use postrider_provider::Provider;
+use postrider_shared_health::{
+    Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure, FailureKind,
+    FinishedCheck, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
+    demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
+};
 use postrider_store::ProviderRecord;
 use time::{Date, OffsetDateTime};
 use tokio::{sync::Notify, time::sleep};
@@ -40,7 +40,7 @@ pub struct Records {
 #[derive(Default)]
 pub struct Row {
     record: ProviderRecord,
-    health: ProviderHealth,
+    health: SharedHealth,
     demotions: Vec<Demotion>,
     decision: DecisionState,
     trials: Vec<SentEmail>,

@@ -10,8 +10,8 @@ use postrider_email::{
     delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
     message::{self, ClientId, Clock, Message, RecipientIndex},
 };
-use postrider_health::registry::ProviderRegistry;
 use postrider_provider::Provider;
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_test_support::specimen::mailbox;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random};
 use time::{OffsetDateTime, macros::datetime};

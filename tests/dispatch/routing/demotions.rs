@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use postrider_email::delivery::{EventCause, ProviderName};
-use postrider_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_proto::{
     v1 as pb,
     v1::{GetOverviewRequest, ProviderCondition, ProviderMode, Status, operator_service_client::OperatorServiceClient},
 };
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{
     caller::{email_to, until},
     postgres::Database,

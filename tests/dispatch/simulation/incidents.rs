@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_email::delivery::EventCause::{Account, Authentication, Ip};
-use postrider_health::Demotion;
+use postrider_shared_health::Demotion;
 
 use super::{
     provider::{Effect, Incident, Reporting},

@@ -9,7 +9,7 @@ mod world;
 use std::time::Duration;
 
 use postrider_email::delivery::EventCause::{Account, Authentication, Ip};
-use postrider_health::{Demotion, DemotionStrength};
+use postrider_shared_health::{Demotion, DemotionStrength};
 
 use self::{
     incidents::{BLOCK, CASES, Course, HOSTED_BLOCK, LOSES_A_FIFTH, SILENCE, SUSPENSION, warm_world},

@@ -10,7 +10,7 @@ use std::{
 
 use postrider_config::Events;
 use postrider_email::delivery::{DeliveryEventKind, EventCause};
-use postrider_health::demotion::{
+use postrider_shared_health::demotion::{
     DecisionInput, DecisionState, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
     MAX_REPORTS, ReportedEvent, SentEmail, decide,
 };

@@ -4,7 +4,7 @@
 use std::{collections::VecDeque, mem, time::Duration};
 
 use postrider_chain::{BetterProvider, MessageTimes};
-use postrider_health::{
+use postrider_shared_health::{
     DemotionStrength, UnavailableReason,
     demotion::{Demotion, DemotionSettings},
 };

@@ -1,8 +1,8 @@
 //! Problems of providers and chains.
 
 use postrider_email::delivery::{EventCause, ProviderName};
-use postrider_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_proto::v1::{Problem, ProviderMode, Status};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use postrider_config::{ApiProvider, ApiService, MailgunRegion, Provider, ProviderKind};
 use postrider_email::delivery::{HealthCause, StepResult};
-use postrider_health::{AccountFinding, Evidence, Failure, FailureKind};
 use postrider_operations::checks::should_check;
+use postrider_shared_health::{AccountFinding, Evidence, Failure, FailureKind};
 use postrider_store::ProviderRecord;
 use time::OffsetDateTime;
 

@@ -8,7 +8,7 @@ use postrider_email::{
     delivery::{OutcomeClass, ProviderName, TestAddresses},
     message::MessageId,
 };
-use postrider_health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings};
+use postrider_shared_health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings};
 use postrider_store::{DemotionCheck, Member, TestEmailAnswer};
 use postrider_test_support::{
     outbox::{Draft, attempt, claim, settlement},

@@ -7,11 +7,11 @@ use postrider_email::{
     delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
     message::EmailAddress,
 };
-use postrider_health::{
+use postrider_proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient};
+use postrider_shared_health::{
     ProviderMode,
     demotion::{Demotion, DemotionReason, DemotionScope},
 };
-use postrider_proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},

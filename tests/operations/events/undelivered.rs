@@ -2,7 +2,7 @@
 
 use postrider_config::Settings;
 use postrider_email::{delivery::EventCause, message::EmailAddress};
-use postrider_health::undelivered::{MAX_ADDRESSES, UndeliveredAddresses, UndeliveredEmail};
+use postrider_shared_health::undelivered::{MAX_ADDRESSES, UndeliveredAddresses, UndeliveredEmail};
 use postrider_store::{ErasureMode, UndeliveredReader};
 use postrider_test_support::{events::signing::SECRET, setup::Setup, statements::StatementCounter};
 use time::{Duration, OffsetDateTime};

@@ -2,8 +2,8 @@
 
 use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
 use postrider_email::delivery::{EventCause, ProviderName};
-use postrider_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_proto::v1::{ProviderMode, Status};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{
     caller::{email_to, emails, until},
     chromium::Scripts,

@@ -2,11 +2,11 @@
 
 use postrider_chain::Chains;
 use postrider_config::{Reloadable, Settings};
-use postrider_health::registry::ProviderRegistry;
 use postrider_intake::{Intake, IntakeRules};
 use postrider_monitoring::problem::{Problem, ProblemCode, Severity};
 use postrider_net::MemoryBudget;
 use postrider_operations::{operator::Operator, status::StatusLookup};
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, Store};
 use postrider_test_support::{
     caller::{emails, until},

@@ -3,8 +3,8 @@
 
 use postrider_devtools::sandbox::events::random_secret;
 use postrider_email::delivery::ProviderName;
-use postrider_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_proto::v1::{Problem, ProblemSeverity};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_store::Member;
 use postrider_test_support::{
     app::TestApp,

@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{ProviderName, Status},
     message::{ClientId, Priority},
 };
-use postrider_health::LimitShare;
+use postrider_shared_health::LimitShare;
 use postrider_store::{DueWork, LaneId, LaneMode, Member, Membership, Notifier};
 use postrider_test_support::{
     outbox::{DAY, Draft, HOUR, claim, request},

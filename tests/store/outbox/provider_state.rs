@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use postrider_config::Roles;
 use postrider_email::delivery::{HealthCause, ProviderName};
-use postrider_health::{
-    Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
+use postrider_shared_health::{
+    Cooldown, HealthChange, OpenCircuit, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
 };
 use postrider_store::{Cluster, Member, ProviderTimes};
 use postrider_test_support::postgres::Database;
@@ -46,9 +46,9 @@ async fn provider_health_written_by_one_process_is_read_by_another() {
     let other = db.another_process().await.cluster;
     is_there(&db.store.cluster, &["gateway"]).await;
     let fresh = only(&other).await;
-    assert_eq!((fresh.kind.as_str(), fresh.mode, &fresh.known), ("http", ProviderMode::On, &ProviderHealth::default()));
+    assert_eq!((fresh.kind.as_str(), fresh.mode, &fresh.known), ("http", ProviderMode::On, &SharedHealth::default()));
 
-    let known = ProviderHealth {
+    let known = SharedHealth {
         circuit: Some(OpenCircuit { until: later(10), reopened: 3 }),
         cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
         misconfigured_until: Some(later(30)),
@@ -60,13 +60,13 @@ async fn provider_health_written_by_one_process_is_read_by_another() {
             (of_domain("shop.example"), HealthCause::SENDER_NOT_VERIFIED),
         ]),
     };
-    let written = find_out(&db.store.cluster, HealthChange::changes_since(&ProviderHealth::default(), &known)).await;
+    let written = find_out(&db.store.cluster, HealthChange::changes_since(&SharedHealth::default(), &known)).await;
     assert_eq!(written, only(&other).await);
     assert_eq!((written.known, written.version), (known.clone(), fresh.version + 1));
 
     // Fields that a change does not name keep the values of other processes.
     let closed = HealthChange { circuit: Some(None), ..HealthChange::default() };
-    assert_eq!(find_out(&other, closed).await.known, ProviderHealth { circuit: None, ..known.clone() });
+    assert_eq!(find_out(&other, closed).await.known, SharedHealth { circuit: None, ..known.clone() });
     let domains = BTreeMap::from([("shop.example".to_owned(), None), ("new.example".to_owned(), Some(later(60)))]);
     let changed = find_out(&other, HealthChange { domains, ..HealthChange::default() }).await.known;
     assert_eq!(changed.domains.keys().collect::<Vec<_>>(), ["bank.example", "new.example"]);
@@ -145,19 +145,17 @@ async fn a_provider_mode_survives_health_changes_and_restarts() {
 async fn turning_a_provider_on_resets_its_health() {
     let db = Database::new().await;
     is_there(&db.store.cluster, &["gateway"]).await;
-    let known = ProviderHealth {
+    let known = SharedHealth {
         circuit: Some(OpenCircuit { until: later(10), reopened: 3 }),
         cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
         misconfigured_until: Some(later(30)),
         domains: BTreeMap::from([("shop.example".to_owned(), later(40))]),
         causes: BTreeMap::from([(of_domain("shop.example"), HealthCause::SENDER_NOT_VERIFIED)]),
     };
-    find_out(&db.store.cluster, HealthChange::changes_since(&ProviderHealth::default(), &known)).await;
-    for (mode, expected) in [
-        (ProviderMode::Off, known.clone()),
-        (ProviderMode::Drain, known),
-        (ProviderMode::On, ProviderHealth::default()),
-    ] {
+    find_out(&db.store.cluster, HealthChange::changes_since(&SharedHealth::default(), &known)).await;
+    for (mode, expected) in
+        [(ProviderMode::Off, known.clone()), (ProviderMode::Drain, known), (ProviderMode::On, SharedHealth::default())]
+    {
         let set = db.store.cluster.set_provider_mode(&ProviderName::new("gateway"), mode).await.unwrap();
         assert_eq!(set.map(|state| state.known), Some(expected), "{mode:?}");
     }

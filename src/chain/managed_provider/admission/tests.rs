@@ -12,7 +12,7 @@ use postrider_email::{
     delivery::{OutcomeClass, ProviderName, ProviderSignal, Round},
     message::Priority,
 };
-use postrider_health::{CircuitState, ProviderHealth, ProviderMode, ProviderStatus};
+use postrider_shared_health::{CircuitState, ProviderMode, ProviderStatus, SharedHealth};
 use tokio::time::advance;
 
 use super::*;
@@ -194,7 +194,7 @@ async fn a_call_waiting_for_a_slot_is_failed_over_when_the_provider_is_turned_of
 async fn health_found_by_one_process_applies_in_another() {
     let (one, other) = (test_chain(|_| ()), test_chain(|_| ()));
     one.open_circuit("a").await;
-    let mut known = ProviderHealth::default();
+    let mut known = SharedHealth::default();
     known.apply(&one.providers.take_unshared().remove(0).1);
     other.providers.merge(shared("a", known, 7));
     assert_eq!(summary(&other.send(offer(1)).await), "b:ACCEPTED a(circuit is open)");
@@ -222,7 +222,7 @@ async fn findings_from_before_an_operator_reenabled_the_provider_are_ignored() {
     // The operator re-enables the provider during a call, while the result of the previous call is not shared yet.
     let reenabled = async {
         advance(Duration::from_secs(1)).await;
-        test.providers.merge(ProviderStatus { reenabled_at_version: 5, ..shared("a", ProviderHealth::default(), 5) });
+        test.providers.merge(ProviderStatus { reenabled_at_version: 5, ..shared("a", SharedHealth::default(), 5) });
         assert!(test.providers.take_unshared().is_empty());
     };
     tokio::join!(test.send(offer(1)), reenabled);

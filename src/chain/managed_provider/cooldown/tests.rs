@@ -36,7 +36,7 @@ impl CooldownTest {
         self.end(call, domain, report);
     }
 
-    fn merge(&mut self, remote: ProviderHealth<Instant>) {
+    fn merge(&mut self, remote: SharedHealth<Instant>) {
         self.cooldowns.merge(remote, Duration::ZERO, self.now);
     }
 
@@ -186,11 +186,11 @@ fn a_cooldown_has_jitter_here_and_is_shared_without_it() {
 #[test]
 fn findings_of_others_apply_and_are_not_shared_again() {
     let mut test = CooldownTest::new();
-    let remote = ProviderHealth {
+    let remote = SharedHealth {
         cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: test.now + Duration::from_secs(60) }),
         misconfigured_until: Some(test.now + Duration::from_secs(300)),
         domains: [("b.example".to_owned(), test.now + Duration::from_secs(300))].into(),
-        ..ProviderHealth::default()
+        ..SharedHealth::default()
     };
     let before = test.cooldowns.revision();
     test.merge(remote);
@@ -209,12 +209,12 @@ fn findings_of_others_apply_and_are_not_shared_again() {
 }
 
 /// The shared health after another process has just found that the account and a domain are misconfigured.
-fn misconfigured_at(now: Instant) -> ProviderHealth<Instant> {
+fn misconfigured_at(now: Instant) -> SharedHealth<Instant> {
     let until = now + ACCOUNT_COOLDOWN;
-    ProviderHealth {
+    SharedHealth {
         misconfigured_until: Some(until),
         domains: [("b.example".to_owned(), until)].into(),
-        ..ProviderHealth::default()
+        ..SharedHealth::default()
     }
 }
 
@@ -254,7 +254,7 @@ fn a_misconfiguration_ended_by_others_is_probed_immediately() {
     let mut test = CooldownTest::new();
     test.call("a.example", CallReport::DomainMisconfigured);
     test.call("b.example", CallReport::AccountMisconfigured);
-    test.merge(ProviderHealth::default());
+    test.merge(SharedHealth::default());
     assert_eq!(test.wait("b.example"), None);
     assert_eq!(test.cooldowns.probe_capacity(), Some(1));
     test.call("a.example", CallReport::Works);
@@ -265,10 +265,10 @@ fn a_misconfiguration_ended_by_others_is_probed_immediately() {
 fn a_cooldown_ended_by_an_operator_is_over_but_a_short_unshared_one_is_not() {
     let mut test = CooldownTest::new();
     test.call("a.example", cooldown(UnavailableReason::QuotaUsedUp, 300));
-    test.merge(ProviderHealth::default());
+    test.merge(SharedHealth::default());
     assert_eq!((test.wait("a.example"), test.cooldowns.slow_start_capacity()), (None, Some(1)));
     test.call("a.example", cooldown(UnavailableReason::Throttled, 2));
-    test.merge(ProviderHealth::default());
+    test.merge(SharedHealth::default());
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Throttled, 2)));
 }
 

@@ -2,7 +2,7 @@
 //! saves a statement for each refusal. The database decides about the calls that are admitted here.
 
 use postrider_email::message::Priority;
-use postrider_health::{DailyUsage, UnavailableReason, bulk_limit};
+use postrider_shared_health::{DailyUsage, UnavailableReason, bulk_limit};
 use tokio::time::Instant;
 
 use super::{CallContext, HealthTracker, TrackerInner};

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use postrider_email::message::{Email, RecipientIndex};
-use postrider_health::{Demotion, DemotionScope, DemotionStrength};
+use postrider_shared_health::{Demotion, DemotionScope, DemotionStrength};
 use tokio::time::Instant;
 
 use super::HealthTracker;

@@ -6,8 +6,8 @@ use postrider_email::{
     delivery::{Attempt, HealthCause, Outcome, ProviderSignal},
     message::Message,
 };
-use postrider_health::{Failure, FailureKind, UnavailableReason};
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::{Failure, FailureKind, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{HealthTracker, TrackerInner};

@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config as config;
 use postrider_email::delivery::HealthCause;
-use postrider_health::{
-    CircuitState, Demotion, DemotionScope, Evidence, HealthChange, MODE_RECHECK_DELAY, ProviderHealth, ProviderMode,
+use postrider_shared_health::{
+    CircuitState, Demotion, DemotionScope, Evidence, HealthChange, MODE_RECHECK_DELAY, ProviderMode, SharedHealth,
     UnavailableReason,
 };
 use time::OffsetDateTime;
@@ -66,7 +66,7 @@ pub(super) struct TrackerState {
     /// The changes to share with other processes.
     pub(super) unshared: HealthChange<Instant>,
     /// The health when `collect_changes` or `adopt` last ran. Local changes are found by comparing with it.
-    collected: ProviderHealth<Instant>,
+    collected: SharedHealth<Instant>,
     /// The value of `change_token()` at that time.
     collected_token: (Generation, u64),
     /// The shared health has a counter that grows with each change. This is its value at the last merge; 0 before the
@@ -98,7 +98,7 @@ impl TrackerState {
             logged: LoggedHealth::HEALTHY,
             last_failover_at: None,
             unshared: HealthChange::default(),
-            collected: ProviderHealth::default(),
+            collected: SharedHealth::default(),
             version: 0,
             is_retired: false,
         }
@@ -106,7 +106,7 @@ impl TrackerState {
 
     /// Merges the health from other processes, or from the tracker that a reload replaced, without marking it as a
     /// change to share. `random`, from 0 to 1, determines the jitter that is added to a cooldown.
-    pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
+    pub(super) fn adopt(&mut self, remote: SharedHealth<Instant>, random: f64, now: Instant) {
         let cooldown =
             remote.cooldown.as_ref().map_or(Duration::ZERO, |cooldown| cooldown.until.saturating_duration_since(now));
         // Keep our causes only for the reasons that the remote health does not report.
@@ -119,7 +119,7 @@ impl TrackerState {
     }
 
     /// The value of `is_misconfiguration_inherited` once the remote health is merged.
-    pub(super) fn is_misconfiguration_inherited_after(&self, remote: &ProviderHealth<Instant>) -> bool {
+    pub(super) fn is_misconfiguration_inherited_after(&self, remote: &SharedHealth<Instant>) -> bool {
         let is_first_merge = self.version == 0;
         if is_first_merge {
             return remote.misconfigured_until.is_some() && !self.cooldowns.is_misconfigured();
@@ -180,8 +180,8 @@ impl TrackerState {
         probes.into_iter().flatten().min().map(|probes| probes as usize)
     }
 
-    pub(super) fn health(&self) -> ProviderHealth<Instant> {
-        let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.snapshot() };
+    pub(super) fn health(&self) -> SharedHealth<Instant> {
+        let mut health = SharedHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.snapshot() };
         let causes = self.causes.iter().filter(|(reason, _)| health.has_recorded_reason(reason));
         health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
         health

@@ -6,8 +6,8 @@ use opentelemetry_sdk::{
     trace::{SdkTracerProvider, SpanData, SpanExporter},
 };
 use parking_lot::Mutex;
-use postrider_health::ProviderMode;
 use postrider_monitoring::telemetry;
+use postrider_shared_health::ProviderMode;
 use tokio::time::advance;
 use tracing::{Dispatch, Instrument as _};
 use tracing_subscriber::layer::SubscriberExt;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use postrider_config::{DEFAULT_CHAIN, ProviderKind, Settings};
 use postrider_email::delivery::ProviderName;
-use postrider_health::CircuitState;
+use postrider_shared_health::CircuitState;
 use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 

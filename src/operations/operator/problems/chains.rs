@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use postrider_email::delivery::HealthCause;
-use postrider_health::{ChainCondition, ProviderMode, Rank};
 use postrider_monitoring::{
     problem::{NO_PROVIDER, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
+use postrider_shared_health::{ChainCondition, ProviderMode, Rank};
 use postrider_store::{Backlog, Statistics};
 use time::OffsetDateTime;
 

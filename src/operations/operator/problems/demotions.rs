@@ -11,11 +11,11 @@ use std::{
 
 use parking_lot::Mutex;
 use postrider_email::delivery::{EventCause, ProviderName};
-use postrider_health::{Demotion, DemotionReason, DemotionStrength};
 use postrider_monitoring::{
     problem::{self, AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
+use postrider_shared_health::{Demotion, DemotionReason, DemotionStrength};
 use postrider_store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery};
 use time::OffsetDateTime;
 use tokio::time::Instant;

@@ -2,8 +2,8 @@
 
 use postrider_config::{self as config, ProviderKind, SmtpTls};
 use postrider_email::delivery::{Check, HealthCause};
-use postrider_health::{ProblemOrigin, UnavailableReason};
 use postrider_provider::CHECK_TIMEOUT;
+use postrider_shared_health::{ProblemOrigin, UnavailableReason};
 
 use super::{RELOAD, some_names};
 use crate::operator::{ProviderLabel, ProviderView};

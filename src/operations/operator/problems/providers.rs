@@ -1,12 +1,12 @@
 //! Finds providers that are unavailable, near their daily limit, slow, fail often, or report many bounces.
 
 use postrider_email::delivery::{HealthCause, Status, StepResult};
-use postrider_health::{Assessment, Condition, DemotionScope, Rank};
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
 use postrider_primitives::rfc3339;
+use postrider_shared_health::{Assessment, Condition, DemotionScope, Rank};
 use postrider_store::{RecentBounces, Statistics, StoreError};
 use time::{Duration, OffsetDateTime};
 

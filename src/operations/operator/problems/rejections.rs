@@ -3,8 +3,8 @@
 //! A few bad emails look the same, until a good one is accepted. So it takes many rejections, spread over some time.
 
 use postrider_email::delivery::{OutcomeClass, Status};
-use postrider_health::ChainCondition;
 use postrider_monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_shared_health::ChainCondition;
 use postrider_store::{Backlog, DeliveryFilter, FailedGroup, PartlySentGroup, Statistics};
 use time::{Duration, OffsetDateTime};
 

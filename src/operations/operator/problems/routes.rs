@@ -1,7 +1,7 @@
 //! Finds the providers through which each chain sends at present, for the headline above the problems.
 
-use postrider_health::Rank;
 use postrider_monitoring::problem::{Problem, Route, Situation};
+use postrider_shared_health::Rank;
 use tokio::time::timeout;
 
 use super::{FIRST_QUERY_TIMEOUT, has_database_problem};

@@ -4,8 +4,8 @@
 //! check can pass while every email fails. A chain is not stalled while it has a provider against which nothing speaks.
 
 use postrider_email::message::MessageId;
-use postrider_health::{Availability, ChainCondition, FailureKind, Rank};
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_shared_health::{Availability, ChainCondition, FailureKind, Rank};
 use postrider_store::{Backlog, Statistics};
 use time::{Duration, OffsetDateTime};
 

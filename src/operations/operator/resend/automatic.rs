@@ -17,8 +17,8 @@ use postrider_email::{
     },
     message::{MessageId, RecipientIndex},
 };
-use postrider_health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory};
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory};
 use postrider_store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError};
 use time::OffsetDateTime;
 use tokio::time::Instant;

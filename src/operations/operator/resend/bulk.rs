@@ -10,8 +10,8 @@ use postrider_email::{
     delivery::{DeliveryEventKind, ProviderName, Status},
     message::{MessageId, Priority, RecipientIndex},
 };
-use postrider_health::{ProviderMode, ProviderStatus};
 use postrider_monitoring::telemetry::log;
+use postrider_shared_health::{ProviderMode, ProviderStatus};
 use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, MessageStatus, PageCursor};
 
 use super::{

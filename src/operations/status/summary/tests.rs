@@ -4,7 +4,7 @@ use postrider_email::{
     delivery::{Bounce, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, SUPPRESSED, Verdict},
     message::{EmailAddress, RecipientIndex},
 };
-use postrider_health::registry::ProviderRegistry;
+use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{HistoryEntry, HistoryKind};
 use time::macros::datetime;
 

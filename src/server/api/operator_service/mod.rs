@@ -17,13 +17,13 @@ use std::time::Duration;
 
 use postrider_config::ClientScope;
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
-use postrider_health::ProviderMode;
 use postrider_operations::{
     operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
     status::Disclosure,
     suppression_csv::Import,
 };
 use postrider_proto::{v1 as pb, v1::operator_service_server::OperatorService};
+use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditSource, ErasureMode, LaneMode, MessageStatus, Metadata};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};

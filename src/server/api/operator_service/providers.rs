@@ -1,9 +1,9 @@
 //! Converts providers, chains and tests of providers to protobuf.
 
 use postrider_email::delivery::{CheckStep, StepResult};
-use postrider_health::{ChainCondition, Condition, Demotion, DemotionReason};
 use postrider_operations::operator::{ProviderLabel, ProviderSummary, ProviderTest};
 use postrider_proto::v1 as pb;
+use postrider_shared_health::{ChainCondition, Condition, Demotion, DemotionReason};
 
 use crate::contract::to_proto;
 

@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 use postrider_email::delivery::Status;
-use postrider_health::ProviderMode;
 use postrider_monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation};
 use postrider_operations::operator::{ProviderLabel, ProviderView, Queue};
+use postrider_shared_health::ProviderMode;
 use postrider_store::{AuditAction, ERASED_ADDRESS};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 

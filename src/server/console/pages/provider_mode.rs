@@ -2,8 +2,8 @@
 //! that it may already have accepted.
 
 use maud::{Markup, html};
-use postrider_health::ProviderMode;
 use postrider_operations::operator::{ProviderLabel, ProviderView};
+use postrider_shared_health::ProviderMode;
 
 use crate::console::{
     error::PageError,

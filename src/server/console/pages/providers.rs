@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 use postrider_config::{self as config, WhenBusy};
-use postrider_health::{DailyUsage, Demotion};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::operator::ProviderView;
+use postrider_shared_health::{DailyUsage, Demotion};
 use postrider_store::{FailedAttempt, Statistics};
 use time::OffsetDateTime;
 

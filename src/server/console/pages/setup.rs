@@ -1,8 +1,8 @@
 //! The steps of a new installation: their list on the overview, and the page with the settings that they need.
 
 use maud::{Markup, html};
-use postrider_health::ChainCondition;
 use postrider_operations::operator::{ProviderSummary, ProviderView};
+use postrider_shared_health::ChainCondition;
 
 use crate::console::{layout::Page, parameters::link, request::PageContext, session::Access};
 

@@ -8,12 +8,12 @@ mod state;
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
-use postrider_health::demotion::{
+use postrider_monitoring::telemetry::log;
+use postrider_primitives::{rfc3339, sha256};
+use postrider_shared_health::demotion::{
     Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
     MAX_EVIDENCE_AGE, MAX_REPORTS, ReportedEvent, SentEmail, decide, domain_of, mailbox_of,
 };
-use postrider_monitoring::telemetry::log;
-use postrider_primitives::{rfc3339, sha256};
 use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};

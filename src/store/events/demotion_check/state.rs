@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::EventCause;
-use postrider_health::demotion::{
+use postrider_shared_health::demotion::{
     AddressResult, DecisionState, DeliveryHistory, DemotionScope, DomainRecord, RecentlyEndedDemotion, ResultWindow,
     Share, UnreportedEmails,
 };
@@ -196,7 +196,7 @@ impl StoredEnd {
 
 #[cfg(test)]
 mod tests {
-    use postrider_health::demotion::EmailFacts;
+    use postrider_shared_health::demotion::EmailFacts;
     use time::{OffsetDateTime, macros::datetime};
 
     use super::*;

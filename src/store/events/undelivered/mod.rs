@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config::Settings;
 use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
-use postrider_health::{
+use postrider_shared_health::{
     demotion::{DeliveryHistory, domain_of},
     undelivered::{REMEMBERED_FOR, UndeliveredAddresses, UndeliveredEmail},
 };

@@ -20,8 +20,8 @@ use postrider_email::{
     delivery::{SkipEnd, Status},
     message::{MessageId, TraceContext},
 };
-use postrider_health::{registry::QueueReason, skip_text};
 use postrider_monitoring::telemetry::{MIN_WAIT, MessageTrace};
+use postrider_shared_health::{registry::QueueReason, skip_text};
 use time::OffsetDateTime;
 use uuid::Uuid;
 

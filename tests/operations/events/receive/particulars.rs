@@ -1,7 +1,7 @@
 //! What only one provider does.
 
 use postrider_email::delivery::ProviderName;
-use postrider_health::ProviderMode;
+use postrider_shared_health::ProviderMode;
 use postrider_test_support::{
     caller::{email_to, until},
     events::{

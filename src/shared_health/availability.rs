@@ -7,8 +7,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Condition, DailyUsage, Demotion, DemotionStrength, Evidence, FailureKind, ProblemOrigin, ProviderHealth,
-    ProviderMode, UnavailableReason,
+    Condition, DailyUsage, Demotion, DemotionStrength, Evidence, FailureKind, ProblemOrigin, ProviderMode,
+    SharedHealth, UnavailableReason,
 };
 
 /// How soon to look again at the mode of a provider that an operator turned off.
@@ -48,7 +48,7 @@ pub enum Rank {
 #[derive(Clone, Copy)]
 pub enum RankPurpose<'a> {
     /// To show the provider to operators, and to choose one for a notice. It is failing if it has any problem.
-    Show(&'a ProviderHealth),
+    Show(&'a SharedHealth),
     /// To order a chain for an email. It is failing only if the email should avoid it (see `avoidance.rs`), so some
     /// emails still reach a provider that is shown as failing, and find out when it has recovered.
     Send {
@@ -64,7 +64,7 @@ impl Availability {
     /// The availability for emails in general, from the state that processes share.
     pub fn from_shared(
         mode: ProviderMode,
-        health: &ProviderHealth,
+        health: &SharedHealth,
         daily_usage: Option<DailyUsage>,
         rank: Rank,
         now: OffsetDateTime,
@@ -79,10 +79,10 @@ impl Availability {
     /// Keeps a provider unavailable after its cooldown or open time has passed, for as long as it still fails.
     /// Otherwise it would be shown as available whenever a probe is due. `failing_after` is from
     /// [`Evidence::failing_after`].
-    pub fn until_recovery(self, health: &ProviderHealth, failing_after: Option<OffsetDateTime>) -> Self {
+    pub fn until_recovery(self, health: &SharedHealth, failing_after: Option<OffsetDateTime>) -> Self {
         // Throttling ends without a probe.
         let cooldown = health.cooldown.clone().filter(|cooldown| cooldown.reason == UnavailableReason::QuotaUsedUp);
-        let lasting = failing_after.and_then(|after| ProviderHealth { cooldown, ..health.clone() }.unavailable(after));
+        let lasting = failing_after.and_then(|after| SharedHealth { cooldown, ..health.clone() }.unavailable(after));
         let lasting = lasting.map(|(reason, until)| Unavailable::recheck_at(until, reason));
         Self { unavailable: self.unavailable.or(lasting), ..self }
     }
@@ -130,7 +130,7 @@ impl Evidence {
 
     /// If the provider fails for emails in general, when it last accepted one, or the epoch if it never has. `None` if
     /// it works, is only demoted, or only refuses a sender.
-    pub fn failing_after(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<OffsetDateTime> {
+    pub fn failing_after(&self, health: &SharedHealth, now: OffsetDateTime) -> Option<OffsetDateTime> {
         let problem = self.assess(health, &[], now).problem?;
         let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
         let other_end = health.unavailable(OffsetDateTime::UNIX_EPOCH).map(|(_, until)| until);

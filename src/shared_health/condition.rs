@@ -6,7 +6,7 @@ use postrider_email::delivery::{
 };
 use time::{Duration, OffsetDateTime};
 
-use super::{Demotion, DemotionStrength, ProviderHealth, ProviderMode, UnavailableReason, with_cause};
+use super::{Demotion, DemotionStrength, ProviderMode, SharedHealth, UnavailableReason, with_cause};
 
 /// A failed email counts as a problem only if the provider has accepted no email for this long. So a busy provider that
 /// fails occasionally is not reported.
@@ -179,7 +179,7 @@ pub struct Assessment {
 
 impl Evidence {
     /// Decides whether the provider works. `health` is the state of its circuit breaker and cooldowns.
-    pub fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
+    pub fn assess(&self, health: &SharedHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
             .or_else(|| self.finding_problem())
@@ -286,7 +286,7 @@ impl Evidence {
         Some(failure.problem(ProblemOrigin::TestEmail, failure.known_cause().to_string()))
     }
 
-    fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
+    fn email_problem(&self, health: &SharedHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
         let failure = self.current_email_failure();
         let describe = |cause: &HealthCause| {
             if cause.is_reply_code() { format!("the provider answers {cause}") } else { cause.to_string() }
@@ -498,7 +498,7 @@ mod tests {
                 _ => unreachable!("{what}"),
             }
         }
-        evidence.assess(&ProviderHealth::default(), &[], at(1_000)).condition
+        evidence.assess(&SharedHealth::default(), &[], at(1_000)).condition
     }
 
     #[test]
@@ -575,7 +575,7 @@ mod tests {
         for (domain, expected) in [(None, Condition::Failing), (Some("example.net".to_owned()), Condition::Working)] {
             let scope = DemotionScope { recipient_domain: domain, sender_domain: None };
             let demotion = Demotion::new(scope, DemotionReason::Silent, at(0), std::time::Duration::ZERO);
-            assert_eq!(evidence.assess(&ProviderHealth::default(), &[demotion], at(2)).condition, expected);
+            assert_eq!(evidence.assess(&SharedHealth::default(), &[demotion], at(2)).condition, expected);
         }
     }
 
@@ -583,7 +583,7 @@ mod tests {
     fn a_provider_with_an_open_circuit_fails_whatever_its_check_says() {
         let evidence = Evidence { passed_at: Some(at(0)), ..Evidence::default() };
         let circuit = Some(OpenCircuit { until: at(5), reopened: 0 });
-        let problem = evidence.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, &[], at(1)).problem;
+        let problem = evidence.assess(&SharedHealth { circuit, ..SharedHealth::default() }, &[], at(1)).problem;
         assert_eq!(problem.unwrap().summary, "emails fail: circuit is open");
     }
 }

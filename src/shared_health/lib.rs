@@ -103,7 +103,7 @@ pub struct Cooldown<T = OffsetDateTime> {
 /// The state of a provider's circuit breaker, cooldown and misconfigurations. An end time stays recorded after it has
 /// passed, until a call shows whether the provider has recovered. `T` is the type of the times; `map` converts it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProviderHealth<T = OffsetDateTime> {
+pub struct SharedHealth<T = OffsetDateTime> {
     /// Its circuit, unless it is closed.
     pub circuit: Option<OpenCircuit<T>>,
     /// Its last cooldown.
@@ -144,7 +144,7 @@ pub struct ProviderStatus {
     /// The mode set by an operator.
     pub mode: ProviderMode,
     /// The shared state of its circuit breaker, cooldown and misconfigurations.
-    pub known: ProviderHealth,
+    pub known: SharedHealth,
     /// Its current demotions: the emails for which it is tried after the other providers.
     pub demotions: Vec<Demotion>,
     /// A counter that increases with each change.
@@ -153,7 +153,7 @@ pub struct ProviderStatus {
     pub reenabled_at_version: i64,
 }
 
-impl<T> Default for ProviderHealth<T> {
+impl<T> Default for SharedHealth<T> {
     fn default() -> Self {
         Self {
             circuit: None,
@@ -190,10 +190,10 @@ impl<T> Cooldown<T> {
     }
 }
 
-impl<T: Copy + Ord> ProviderHealth<T> {
+impl<T: Copy + Ord> SharedHealth<T> {
     /// Converts all times.
-    pub fn map<U>(self, at: impl Fn(T) -> U) -> ProviderHealth<U> {
-        ProviderHealth {
+    pub fn map<U>(self, at: impl Fn(T) -> U) -> SharedHealth<U> {
+        SharedHealth {
             circuit: self.circuit.map(|opened| opened.map(&at)),
             cooldown: self.cooldown.map(|cooldown| cooldown.map(&at)),
             misconfigured_until: self.misconfigured_until.map(&at),
@@ -295,7 +295,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
     }
 
     /// The changes from `before` to `after`. The end of a cooldown is not a change.
-    pub fn changes_since(before: &ProviderHealth<T>, after: &ProviderHealth<T>) -> Self {
+    pub fn changes_since(before: &SharedHealth<T>, after: &SharedHealth<T>) -> Self {
         let mut changes = Self {
             circuit: (before.circuit != after.circuit).then(|| after.circuit.clone()),
             cooldown: after.cooldown.clone().filter(|_| before.cooldown != after.cooldown),
@@ -448,8 +448,8 @@ mod tests {
         UnavailableReason::MisconfiguredForSenderDomain(domain.to_owned())
     }
 
-    fn known() -> ProviderHealth<u32> {
-        ProviderHealth {
+    fn known() -> SharedHealth<u32> {
+        SharedHealth {
             circuit: Some(OpenCircuit { until: 5, reopened: 1 }),
             cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: 7 }),
             misconfigured_until: Some(9),
@@ -478,7 +478,7 @@ mod tests {
             [(domain_reason("a.example"), None), (domain_reason("c.example"), Some(HealthCause::SENDER_NOT_VERIFIED))];
         assert_eq!(changes.causes, BTreeMap::from(causes));
         assert_eq!(
-            HealthChange::changes_since(&known(), &ProviderHealth::default()).cooldown,
+            HealthChange::changes_since(&known(), &SharedHealth::default()).cooldown,
             None,
             "a cooldown ends by itself"
         );
@@ -500,8 +500,8 @@ mod tests {
 
     #[test]
     fn later_changes_replace_earlier_ones() {
-        let mut changes = HealthChange::changes_since(&ProviderHealth::default(), &known());
-        changes.extend(HealthChange::changes_since(&known(), &ProviderHealth::default()));
+        let mut changes = HealthChange::changes_since(&SharedHealth::default(), &known());
+        changes.extend(HealthChange::changes_since(&known(), &SharedHealth::default()));
         assert_eq!((changes.circuit, changes.misconfigured_until), (Some(None), Some(None)));
         assert_eq!(changes.cooldown.map(|cooldown| cooldown.until), Some(7));
         assert!(changes.domains.values().all(Option::is_none));

@@ -11,7 +11,7 @@ use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
 use super::{
-    Availability, DailyUsage, Demotion, ProviderHealth, ProviderMode, ProviderStatus, Rank, UnavailableReason,
+    Availability, DailyUsage, Demotion, ProviderMode, ProviderStatus, Rank, SharedHealth, UnavailableReason,
     open_calls::OpenCalls, with_cause,
 };
 
@@ -19,7 +19,7 @@ use super::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProviderState {
     /// The state of its circuit breaker, cooldown and misconfigurations.
-    pub health: ProviderHealth,
+    pub health: SharedHealth,
     /// The mode set by an operator.
     pub mode: ProviderMode,
     /// Its current demotions: the emails for which it is tried after the other providers.
@@ -206,12 +206,12 @@ mod tests {
 
     fn open(until: OffsetDateTime) -> ProviderState {
         let circuit = Some(OpenCircuit { until, reopened: 0 });
-        ProviderState { health: ProviderHealth { circuit, ..ProviderHealth::default() }, ..ProviderState::default() }
+        ProviderState { health: SharedHealth { circuit, ..SharedHealth::default() }, ..ProviderState::default() }
     }
 
     fn cooling_down(reason: UnavailableReason, until: OffsetDateTime) -> ProviderState {
         let cooldown = Some(Cooldown { reason, until });
-        ProviderState { health: ProviderHealth { cooldown, ..ProviderHealth::default() }, ..ProviderState::default() }
+        ProviderState { health: SharedHealth { cooldown, ..SharedHealth::default() }, ..ProviderState::default() }
     }
 
     #[test]
@@ -255,7 +255,7 @@ mod tests {
             provider: ProviderName::new(provider),
             kind: "http".to_owned(),
             mode,
-            known: ProviderHealth { circuit, ..ProviderHealth::default() },
+            known: SharedHealth { circuit, ..SharedHealth::default() },
             version: 1,
             reenabled_at_version: 0,
             demotions: Vec::new(),
