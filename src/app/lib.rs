@@ -26,12 +26,14 @@ use std::{
     collections::BTreeSet,
     net::{Ipv4Addr, Ipv6Addr, SocketAddr},
     path::PathBuf,
+    sync::Arc,
     time::Duration,
 };
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use postrider_chain::UnknownProvider;
 use postrider_config::{CertificateError, Role, Settings, SettingsSource};
+use postrider_console::{Console, Revocations};
 use postrider_dispatch::MIN_FINAL_WRITE_TIME;
 use postrider_email::delivery::ProviderName;
 use postrider_intake::Intake;
@@ -45,7 +47,6 @@ use postrider_operations::{
 use postrider_provider::registry::BuildError;
 use postrider_server::{
     api::{Api, ApiContext, PublicPaths},
-    console::{Console, Revocations},
     sql_intake::SetupError,
     submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
     web::{LifecycleHandle, WebServer},
@@ -406,7 +407,8 @@ async fn start_console(
 ) -> BoxFuture<'static, ()> {
     let settings = &services.parts.settings;
     let revocations = Revocations::start(settings, context.store.sessions.clone()).await;
-    lifecycle.set_console(Console::new(settings, context.operator.clone()));
+    let console = Arc::new(Console::new(settings, context.operator.clone()));
+    lifecycle.set_console(move |request, process| console.clone().answer(request, process));
     revocations.run().boxed()
 }
 

@@ -6,15 +6,12 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_chain::{Chains, ConfiguredProvider, ManagedProviders};
-use postrider_config::{Changes, Fingerprint, Reloadable, Role, Settings};
+use postrider_config::{Changes, DEFAULT_CLIENT, Fingerprint, Reloadable, Role, Settings};
 use postrider_email::policy::Policies;
 use postrider_intake::IntakeRules;
 use postrider_operations::webhooks::{WebhookWorkers, Webhooks};
 use postrider_provider::ProviderLists;
-use postrider_server::{
-    clients::{ClientDirectory, DEFAULT_CLIENT},
-    event_receiver::EventSources,
-};
+use postrider_server::{clients::ClientDirectory, event_receiver::EventSources};
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Cluster, Member, Notifier, ReloadFailure, Store, content_store::ContentStore};
 use tokio::time::timeout;

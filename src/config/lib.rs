@@ -96,6 +96,9 @@ use reader::{SettingsProblems, SettingsReader, Table, section, source, source::E
 /// The chain of messages that match no route.
 pub const DEFAULT_CHAIN: &str = "default";
 
+/// The client name that is used if a call does not name a client.
+pub const DEFAULT_CLIENT: &str = "default";
+
 section! {
     /// All settings.
     #[derive(Clone, Debug)]

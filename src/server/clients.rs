@@ -16,9 +16,6 @@ use governor::{
 use postrider_config::{self as config, ClientScope, KeyHash, Reloadable};
 use postrider_primitives::sha256;
 
-/// The client name that is used if a call does not name a client.
-pub const DEFAULT_CLIENT: &str = "default";
-
 /// A client that is configured in the settings.
 #[derive(Debug)]
 pub(crate) struct KnownClient {

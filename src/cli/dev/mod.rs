@@ -14,14 +14,13 @@ use std::{
 
 use clap::Args;
 use postrider_app::{App, StartError};
-use postrider_config::{self as config, Client, ClientScope, DevSettings, KeyHash, Settings};
+use postrider_config::{self as config, Client, ClientScope, DEFAULT_CLIENT, DevSettings, KeyHash, Settings};
 use postrider_devtools::sandbox::{
     events::random_secret,
     inbox_server::InboxServer,
     inbox_service::{InboxService, SampleEmail},
 };
 use postrider_monitoring::telemetry::{self, log};
-use postrider_server::clients::DEFAULT_CLIENT;
 use secrecy::SecretString;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};

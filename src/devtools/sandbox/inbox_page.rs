@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use maud::{DOCTYPE, Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use postrider_console::format::Severity;
 use postrider_monitoring::wording::capitalized;
 use postrider_operations::operator::ProviderView;
 use postrider_primitives::{plural::counted, rfc3339};
-use postrider_server::console::format::Severity;
 use time::{OffsetDateTime, macros::format_description};
 use url::{Position, Url};
 
@@ -20,15 +20,12 @@ use super::{
     inbox_view,
 };
 
-pub(super) const STYLE: &str =
-    concat!(include_str!("../../server/console/assets/style.css"), include_str!("inbox_page.css"));
+pub(super) const STYLE: &str = concat!(include_str!("../../console/assets/style.css"), include_str!("inbox_page.css"));
 
-pub(super) const SCRIPT: &str = concat!(
-    include_str!("../../server/console/assets/times.js"),
-    include_str!("../../server/console/assets/script.js")
-);
+pub(super) const SCRIPT: &str =
+    concat!(include_str!("../../console/assets/times.js"), include_str!("../../console/assets/script.js"));
 
-pub(super) const ICON: &str = include_str!("../../server/console/assets/icon.svg");
+pub(super) const ICON: &str = include_str!("../../console/assets/icon.svg");
 
 /// What the inbox page shows.
 pub(super) struct InboxPage<'a> {

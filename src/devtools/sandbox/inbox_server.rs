@@ -12,8 +12,8 @@ use axum::{
     routing::{any, get, post},
 };
 use postrider_config as config;
+use postrider_console::headers::attachment;
 use postrider_primitives::rfc3339;
-use postrider_server::console;
 use serde_json::{Value, json};
 use url::{Url, form_urlencoded};
 
@@ -200,7 +200,7 @@ async fn frame_email(State(shared): State<Arc<Shared>>, Path(number): Path<u64>)
 
 async fn download_attachment(State(shared): State<Arc<Shared>>, Path((number, index)): Path<(u64, usize)>) -> Response {
     match shared.inbox.get(number).and_then(|mail| inbox_view::attachment(&mail, index)) {
-        Some(file) => console::headers::attachment(&file.filename, file.content),
+        Some(file) => attachment(&file.filename, file.content),
         None => StatusCode::NOT_FOUND.into_response(),
     }
 }

@@ -2,12 +2,12 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::{Markup, html};
+use postrider_console::preview::{self, Links};
 use postrider_email::{
     eml,
     message::{Attachment, safe_filename},
     policy::{Draft, DraftAttachment, DraftMailbox},
 };
-use postrider_server::console::preview::{self, Links};
 use serde_json::Value;
 
 use super::inbox::{Mail, MailContent};

@@ -31,7 +31,6 @@ const TARGETS: &[(&str, &str)] = &[
     ("provider::ses::sns", "postrider::provider::events::sns"),
     ("provider::smtp::offer", "postrider::provider::smtp"),
     ("server::api", "postrider::api"),
-    ("server::console", "postrider::console"),
     ("server::event_receiver", "postrider::web::events"),
     ("server::sql_intake", "postrider::sql_intake"),
     ("server::submission", "postrider::submission"),

@@ -7,7 +7,7 @@
 //!
 //! 1. Write a method of [`Operator`] that takes an [`Actor`](postrider_store::Actor) and domain types. The module docs
 //!    of `audit/mod.rs` say how to record it. Text that needs validation is parsed in `input.rs`.
-//! 2. Call it from `server/api/operator_service/`, from a page in `server/console/pages/`, or from both.
+//! 2. Call it from `server/api/operator_service/`, from a page in `console/pages/`, or from both.
 
 mod alert_tests;
 mod audit;

@@ -4,7 +4,7 @@
 //! to the name of the authenticated client. Otherwise callers set that header themselves.
 
 use http::HeaderMap;
-use postrider_config::is_client_name;
+use postrider_config::{DEFAULT_CLIENT, is_client_name};
 use postrider_email::{
     message::{ClientId, MessageId, TraceContext},
     policy::request::is_correlation_id,
@@ -19,7 +19,7 @@ use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 
 use super::errors::{self, IntoStatus as _};
-use crate::{clients::DEFAULT_CLIENT, contract::to_proto};
+use crate::contract::to_proto;
 
 /// The metadata key for the name of the client.
 pub const CLIENT_ID: &str = "x-client-id";

@@ -1,12 +1,12 @@
 //! Authenticates the client of an SMTP session. The credential is looked up again for each command, so that a reload of
 //! the settings applies to open sessions.
 
-use postrider_config::{ClientScope, KeyHash};
+use postrider_config::{ClientScope, DEFAULT_CLIENT, KeyHash};
 use postrider_email::message::ClientId;
 
 use super::reply::ErrorReply;
 use crate::{
-    clients::{ClientDirectory, Credential, DEFAULT_CLIENT, KnownClient},
+    clients::{ClientDirectory, Credential, KnownClient},
     refusal::Refusal,
 };
 

@@ -13,7 +13,7 @@
 //! | `/readyz` | 200 if the process is ready, else 503; with the reasons, and with warnings |
 //! | `/readyz?exclude=writes` | the same, but also 200 while the database only answers queries |
 //! | `/problems` | the problems as JSON; 503 if one is critical, or while the process starts or stops |
-//! | `/console/…` | the pages of [`Console`], while the process runs; `/` leads there |
+//! | `/console/…` | the pages of the console, while the process runs; `/` leads there |
 
 mod probe;
 mod problems;
@@ -30,10 +30,11 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
     routing::{any, get},
 };
+use futures_util::future::BoxFuture;
 use hyper::body::Incoming;
 use parking_lot::Mutex;
 use postrider_monitoring::{
-    readiness::{DatabaseState, Readiness, SharedProcessState},
+    readiness::{DatabaseState, ProcessState, Readiness, SharedProcessState},
     telemetry::{self, log},
 };
 use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, listen, serve_http};
@@ -41,7 +42,6 @@ use postrider_operations::operator::Operator;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tower::ServiceExt as _;
 
-use crate::console::Console;
 pub use probe::{ask_readiness, on_this_machine};
 use problems::ProblemsEndpoint;
 
@@ -171,7 +171,7 @@ async fn console(State(handle): State<LifecycleHandle>, request: Request) -> Res
         let text = "This process has no console: it needs the role api, and console.enabled.\n";
         return (StatusCode::NOT_FOUND, text).into_response();
     };
-    console.answer(request, process).await
+    console(request, process).await
 }
 
 /// The phase of the process, and its readiness.
@@ -185,12 +185,15 @@ enum Lifecycle {
     Stopping,
 }
 
+/// Answers a request for a page of the console.
+type ConsoleHandler = dyn Fn(Request, ProcessState) -> BoxFuture<'static, Response> + Send + Sync;
+
 /// The state of the process from which the handlers answer requests.
 #[derive(Clone, Default)]
 struct WebState {
     lifecycle: Lifecycle,
     process: SharedProcessState,
-    console: Option<Arc<Console>>,
+    console: Option<Arc<ConsoleHandler>>,
     problems: Option<ProblemsEndpoint>,
 }
 
@@ -200,7 +203,10 @@ pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 
 impl LifecycleHandle {
     /// Serves this console while the process runs.
-    pub fn set_console(&self, console: Console) {
+    pub fn set_console(
+        &self,
+        console: impl Fn(Request, ProcessState) -> BoxFuture<'static, Response> + Send + Sync + 'static,
+    ) {
         self.0.lock().console = Some(Arc::new(console));
     }
 

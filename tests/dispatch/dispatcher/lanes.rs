@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use postrider_config::DEFAULT_CLIENT;
 use postrider_devtools::sandbox::{Inbox, http::Fault};
 use postrider_proto::v1::{Attachment, Priority, SendEmailRequest, SetLaneModeRequest, Status};
-use postrider_server::clients::DEFAULT_CLIENT;
 use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, emails, until},

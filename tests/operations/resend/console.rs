@@ -81,8 +81,7 @@ async fn a_suppressed_address_is_pointed_out_and_operate_corrects_or_removes_it(
 
 /// The names in the arms of the `match` of a function that routes requests.
 fn routes(function: &str) -> Vec<&'static str> {
-    let source =
-        include_str!("../../../src/server/console/mod.rs").split_once(&format!("async fn {function}(")).unwrap().1;
+    let source = include_str!("../../../src/console/lib.rs").split_once(&format!("async fn {function}(")).unwrap().1;
     let arms = source.lines().take_while(|line| *line != "}").filter_map(|line| Some(line.split_once(" => ")?.0));
     arms.flat_map(|pattern| pattern.split('"').skip(1).step_by(2)).collect()
 }

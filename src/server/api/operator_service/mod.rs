@@ -15,7 +15,7 @@ mod webhooks;
 
 use std::time::Duration;
 
-use postrider_config::ClientScope;
+use postrider_config::{ClientScope, DEFAULT_CLIENT};
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
 use postrider_operations::{
     operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
@@ -33,10 +33,7 @@ use super::{
     errors::{self, OrStatus as _},
     layers::auth::{HideAddresses, may_operate},
 };
-use crate::{
-    clients::DEFAULT_CLIENT,
-    contract::{from_proto, to_proto},
-};
+use crate::contract::{from_proto, to_proto};
 
 /// How long `ListLanes` waits for the message counts before it answers without them. Counting is slow when millions of
 /// messages are waiting, which is when operators need the list most.

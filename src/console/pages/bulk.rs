@@ -1,0 +1,305 @@
+//! Retries or cancels messages, after showing how many.
+//!
+//! A filter selects only messages that were accepted before the count on the confirmation page. The messages are
+//! counted again when the operator confirms, and if the number has grown, the page asks again. The action changes at
+//! most the confirmed number of messages, unless the operator allows more. Submitting the same form twice runs the
+//! action only once.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use maud::{Markup, html};
+use postrider_email::delivery::Status;
+use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_cancelable};
+use postrider_store::Filter;
+use time::OffsetDateTime;
+use tokio::time::timeout;
+
+use super::{filter, suppressed};
+use crate::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link, safe_return_url},
+    request::PageContext,
+};
+
+/// The timeout for counting the selected messages. It is shorter than the timeout of the whole request. After a slow
+/// count, the operator is therefore told that nothing was changed, and not that the action is still running.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BulkAction {
+    Retry,
+    Cancel,
+}
+
+impl BulkAction {
+    /// The action's verb, which is also the name of its page.
+    fn verb(self) -> &'static str {
+        match self {
+            Self::Retry => "retry",
+            Self::Cancel => "cancel",
+        }
+    }
+}
+
+/// An action and the messages that it applies to.
+struct Plan {
+    action: BulkAction,
+    selection: Selection,
+    /// The parameters that reproduce this plan. They include `counted_at`, the time of the first count, so they also
+    /// identify the form: a later form for the same messages has a different time.
+    parameters: Parameters,
+    /// The page to return to.
+    back: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Count,
+    Change { limit: Option<u64> },
+}
+
+pub(crate) async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
+    let plan = Plan::read(context, action).await?;
+    let counts = plan.count(context).await?;
+    let notice = if action == BulkAction::Retry && counts.messages > 0 {
+        suppressed::retry_warning(context, &plan.selection).await?
+    } else {
+        Markup::default()
+    };
+    Ok(plan.confirmation_page(context, counts, None, notice).await?.into())
+}
+
+pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
+    let plan = Plan::read(context, action).await?;
+    let parameters = context.parameters();
+    let confirmed_count: u64 =
+        parameters.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
+    let sessions = &context.console.sessions;
+    let form_key = plan.parameters.link(action.verb());
+
+    // Check for a duplicate submit before counting again. Otherwise the page could say "Nothing was changed", although
+    // the first submit has made changes.
+    if sessions.has_submitted(&context.session, &form_key).await? {
+        return Ok(plan.already_submitted().into());
+    }
+    let limit = if parameters.has("allow_more") { None } else { Some(confirmed_count) };
+    if limit.is_some() {
+        let counts = plan.count(context).await?;
+        if counts.messages > confirmed_count {
+            let page = plan.confirmation_page(context, counts, Some(confirmed_count), Markup::default()).await?;
+            return Ok(page.with_status(StatusCode::CONFLICT).into());
+        }
+    }
+    if !sessions.record_submitted_form(&context.session, &form_key).await? {
+        return Ok(plan.already_submitted().into());
+    }
+
+    let changed = plan.call(context, Mode::Change { limit }).await?;
+    let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
+    let mut text = format!("{verb} {}.", format::count(changed.messages, "message"));
+    if changed.may_have_been_sent > 0 {
+        text += &format!(" {} of them may have been sent.", format::number(changed.may_have_been_sent));
+    }
+    if changed.messages < confirmed_count {
+        text += &format!(
+            " The status of {} had changed meanwhile.",
+            format::count(confirmed_count - changed.messages, "message")
+        );
+    }
+    let is_complete = changed.messages >= confirmed_count && changed.may_have_been_sent == 0;
+    Ok(PageReply::flash(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
+}
+
+impl Plan {
+    /// Reads the selection from the parameters: either message IDs, or `all` and a filter. Fails if neither is given.
+    async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
+        let parameters = context.parameters().without(&["token", "count", "allow_more"]);
+        let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
+        let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
+        // `include_unknown` makes a retry include messages whose outcome is unknown. Only the value 1 is allowed: other
+        // code tests only whether the parameter is present, so 0 would mean true.
+        parameters.choice("include_unknown", &["1"], |value| value)?;
+        if parameters.choice("all", &["1"], |value| value)?.is_some() {
+            return Self::from_filter(context, action, parameters, counted_at).await;
+        }
+        let message_ids = parameters.message_ids("id")?;
+        if !message_ids.is_empty() {
+            parameters.allow_only(&["id", "back", "include_unknown", "counted_at"])?;
+        }
+        let back = match &message_ids[..] {
+            [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
+            [id] if !parameters.has("back") => link("message", &[("id", &id.to_string())]),
+            _ => safe_return_url(parameters.get("back")),
+        };
+        let selection = Selection::Ids(message_ids);
+        Ok(Self { action, selection, parameters, back })
+    }
+
+    async fn from_filter(
+        context: &PageContext,
+        action: BulkAction,
+        parameters: Parameters,
+        counted_at: OffsetDateTime,
+    ) -> Result<Self, PageError> {
+        let filter_parameters = parameters.without(&["all", "include_unknown", "counted_at"]);
+        let filter = filter::read_for_action(context, &filter_parameters).await?;
+        let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
+        Ok(Self {
+            action,
+            selection: Selection::Filter(Filter { accepted_before, ..filter }.into()),
+            parameters,
+            back: filter_parameters.link("messages"),
+        })
+    }
+
+    async fn count(&self, context: &PageContext) -> Result<BulkCounts, PageError> {
+        let count = async {
+            let permit = match self.selection {
+                Selection::Filter(_) => context.console.count_permit.clone().acquire_owned().await.ok(),
+                Selection::Ids(_) => None,
+            };
+            // The query keeps its connection even if the page is abandoned. So the count runs in its own task, which
+            // holds the permit until the query ends.
+            let call = self.call(context, Mode::Count);
+            let task = tokio::spawn(async move {
+                let _permit = permit;
+                call.await
+            });
+            task.await.map_err(|_| PageError::Internal)?
+        };
+        timeout(COUNT_TIMEOUT, count).await.map_err(|_| PageError::TooSlow)?
+    }
+
+    fn call(&self, context: &PageContext, mode: Mode) -> impl Future<Output = Result<BulkCounts, PageError>> + use<> {
+        let request = BulkRequest {
+            selection: self.selection.clone(),
+            dry_run: mode == Mode::Count,
+            include_outcome_unknown: self.parameters.has("include_unknown"),
+            limit: if let Mode::Change { limit } = mode { limit } else { None },
+        };
+        let console = context.console.clone();
+        let actor = context.session.actor();
+        let action = self.action;
+        async move {
+            Ok(match action {
+                BulkAction::Retry => console.operator.retry(&actor, request).await?,
+                BulkAction::Cancel => console.operator.cancel(&actor, request).await?,
+            })
+        }
+    }
+
+    /// Renders the confirmation page. `confirmed_before` is set if the page asks again because the count has grown. It
+    /// is the count that the operator had confirmed.
+    async fn confirmation_page(
+        &self,
+        context: &PageContext,
+        counts: BulkCounts,
+        confirmed_before: Option<u64>,
+        notice: Markup,
+    ) -> Result<Page, PageError> {
+        let subjects = if counts.messages > 0 { self.subjects(context).await? } else { Markup::default() };
+        let verb = self.action.verb();
+        let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
+        let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
+        let controls = html! {
+            div.stack {
+                @if confirmed_before.is_some() {
+                    label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
+                }
+                (forms::confirm_buttons(if is_safe { "primary" } else { "danger" }, &action, &self.back))
+            }
+        };
+        let body = html! {
+            @if let Some(confirmed) = confirmed_before {
+                p.notice.warning role="alert" {
+                    "Nothing was changed: more messages match than the "
+                    (format::number(confirmed)) " that you confirmed."
+                }
+            }
+            (notice)
+            @match &self.selection {
+                Selection::Filter(filter) => (filter::describe(&self.parameters, filter.lane.as_ref())),
+                Selection::Ids(ids) => {
+                    p { "You selected " (format::count(ids.len() as u64, "message")) "." }
+                }
+            }
+            (subjects)
+            (self.consequences(counts))
+            @if counts.messages == 0 {
+                div.buttons { a.button href=(self.back) { "Go back" } }
+            } @else {
+                @let hidden = self.parameters.clone().with("count", &counts.messages.to_string());
+                (forms::post(&context.session, verb, &hidden, controls))
+            }
+        };
+        let title = if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") };
+        Ok(Page::dialog(&title, body))
+    }
+
+    async fn subjects(&self, context: &PageContext) -> Result<Markup, PageError> {
+        let Selection::Filter(filter) = &self.selection else { return Ok(Markup::default()) };
+        let includes_unknown = self.parameters.has("include_unknown");
+        let statuses = filter.statuses_among(|status| match self.action {
+            BulkAction::Cancel => is_cancelable(status),
+            BulkAction::Retry => status.is_failed() && (includes_unknown || status != Status::FailedOutcomeUnknown),
+        });
+        filter::subjects(context, Filter { statuses, ..Filter::clone(filter) }).await
+    }
+
+    fn already_submitted(&self) -> Page {
+        let body = html! {
+            p {
+                "It was not carried out again. The audit log shows what the first submission did. "
+                "If no entry appears there, nothing was changed."
+            }
+            div.buttons {
+                a.button href="audit" { "Show the audit log" }
+                a.button href=(self.parameters.without(&["counted_at"]).link(self.action.verb())) { "Count again" }
+            }
+        };
+        Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
+    }
+
+    fn consequences(&self, counts: BulkCounts) -> Markup {
+        let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
+        html! {
+            @if self.action == BulkAction::Cancel {
+                p {
+                    "Waiting, scheduled and failed messages are canceled, except those with the status "
+                    "“Failed: outcome unknown”. They get no further attempt. This cannot be undone."
+                }
+                @if counts.may_have_been_sent > 0 {
+                    p.notice.warning {
+                        (format::number(counts.may_have_been_sent)) " of them may have been sent already."
+                    }
+                }
+                @if counts.scheduled > 0 {
+                    p.notice.warning {
+                        "The count includes " (format::count(counts.scheduled, "message")) " scheduled for later."
+                    }
+                }
+            } @else {
+                p {
+                    "Failed messages are retried, except those that have expired or were canceled or erased. "
+                    "Recipients that a provider has accepted do not get the email again."
+                }
+                @if self.parameters.has("include_unknown") {
+                    p.notice.warning {
+                        "Messages with the status “Failed: outcome unknown” are included. They may arrive twice. "
+                        "If the outcome is unknown again, they are resent automatically, and may arrive more often. "
+                        a href=(without_unknown.link("retry")) { "Leave them out" }
+                    }
+                } @else {
+                    p.muted {
+                        "Messages with the status “Failed: outcome unknown” are skipped, since they may arrive twice. "
+                        a href=(without_unknown.with("include_unknown", "1").link("retry")) { "Include them" }
+                    }
+                }
+            }
+        }
+    }
+}

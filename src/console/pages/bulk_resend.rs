@@ -1,0 +1,284 @@
+//! Sends the messages that match a filter again: shows how many, then sends them in steps and shows the progress.
+//!
+//! A step is one POST request. The form holds all the state, so any process can handle the next step, and leaving the
+//! page stops the action. Submitting a form twice is safe, since each recipient gets at most one copy.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use postrider_operations::operator::{BulkResendPage, BulkResendRequest, Operator};
+use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{filter, message_list, resend};
+use crate::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::Parameters,
+    request::PageContext,
+    session::Access,
+};
+
+const PAGE: &str = "resend-all";
+
+/// The time limits for counting, and for one step of sending. A batch of messages that is in progress at the limit is
+/// allowed to finish.
+const COUNT_TIME_LIMIT: Duration = Duration::from_secs(10);
+const STEP_TIME_LIMIT: Duration = Duration::from_secs(5);
+
+/// The value of the form field `count` if counting ran out of time. It means "all messages that match".
+const ALL_MATCHING: &str = "all";
+
+/// The form fields that are not filter conditions, in addition to [`SKIP_FIELDS`]. `not_through` names a provider that
+/// the copies must avoid.
+const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
+
+/// The reasons for skipping a message, and the form fields that count each reason. Both are in the order of
+/// [`skip_counts`].
+const SKIP_REASONS: [&str; 5] = ["already sent again", "delivered", "expired", "sensitive", "for other reasons"];
+const SKIP_FIELDS: [&str; 5] =
+    ["skipped_already_sent", "skipped_delivered", "skipped_expired", "skipped_sensitive", "skipped_other"];
+
+/// The messages that a form selects.
+struct ResendSelection {
+    /// The filter parameters, in the same form as in the URL of the Messages page.
+    parameters: Parameters,
+    /// The parsed filter, limited to messages that were accepted before `counted_at`, the time at which the
+    /// confirmation page counted them.
+    filter: Filter,
+    counted_at: OffsetDateTime,
+}
+
+/// What the steps have done so far.
+struct Progress {
+    /// The count that the operator has confirmed; `None` for all messages that match.
+    confirmed: Option<u64>,
+    sent: u64,
+    /// The number of skipped messages for each of [`SKIP_REASONS`].
+    skipped: [u64; 5],
+}
+
+/// The link to the confirmation page; empty without the scope `operate`.
+pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
+    html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
+}
+
+/// Like [`button`], for the recipients among these that got nothing.
+pub(crate) fn unsent_button(context: &PageContext, filter: &Parameters) -> Markup {
+    let filter = filter.without(&["delivery"]).with("delivery", DeliveryFilter::Unsent.as_str());
+    button(context, &filter, "Send what is unsent…")
+}
+
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+    let selection = ResendSelection::read(context, context.parameters().clone(), context.now).await?;
+    let filter = selection.filter.clone();
+    let request = BulkResendRequest { filter, not_through: None, dry_run: true, from: None, limit: None };
+    let permit = context.console.count_permit.clone().acquire_owned().await.ok();
+    let operator = context.operator().clone();
+    let actor = context.session.actor();
+    // A query keeps its connection even if the page is abandoned. So the count runs in its own task, which holds the
+    // permit until the count ends.
+    let count = tokio::spawn(async move {
+        let _permit = permit;
+        resend_pages(&operator, &actor, request, COUNT_TIME_LIMIT).await
+    });
+    let plan = count.await.map_err(|_| PageError::Internal)??;
+    let choice = resend::provider_choice(context, "The provider that accepted it, if there is another").await?;
+    let subjects = filter::subjects(context, Filter { includes_sent_later: true, ..selection.filter.clone() }).await?;
+    Ok(selection.confirmation_page(context, &plan, choice, subjects).into())
+}
+
+/// Runs one step of the resend, and shows the progress or the final result.
+pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> {
+    let form = context.parameters();
+    let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
+    let selection =
+        ResendSelection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
+    let mut progress = Progress::read(form)?;
+    let request = BulkResendRequest {
+        filter: selection.filter.clone(),
+        not_through: resend::not_through(form),
+        dry_run: false,
+        from: message_list::cursor(context)?,
+        limit: progress.remaining(),
+    };
+    let step = resend_pages(context.operator(), &context.session.actor(), request, STEP_TIME_LIMIT).await?;
+    progress.sent = progress.sent.saturating_add(step.counts.sent);
+    for (total, count) in progress.skipped.iter_mut().zip(skip_counts(&step)) {
+        *total = total.saturating_add(count);
+    }
+    let page = match step.next {
+        Some(next) if progress.remaining() != Some(0) => selection.progress_page(context, &progress, next),
+        _ => selection.result_page(&progress, &step),
+    };
+    Ok(page.into())
+}
+
+/// Resends one batch of messages after another, and adds up the results. Stops after the last batch, at the request's
+/// `limit`, or when `time_limit` has passed.
+async fn resend_pages(
+    operator: &Operator,
+    actor: &Actor,
+    mut request: BulkResendRequest,
+    time_limit: Duration,
+) -> Result<BulkResendPage, PageError> {
+    let started_at = Instant::now();
+    let mut total = BulkResendPage::default();
+    loop {
+        let page = operator.resend_matching(actor, request.clone()).await?;
+        request.from = page.next;
+        request.limit = request.limit.map(|limit| limit.saturating_sub(page.counts.sent));
+        total.append(page);
+        if request.from.is_none() || request.limit == Some(0) || started_at.elapsed() > time_limit {
+            return Ok(total);
+        }
+    }
+}
+
+impl Progress {
+    fn read(form: &Parameters) -> Result<Self, PageError> {
+        let confirmed = if form.get("count") == ALL_MATCHING { None } else { Some(parse_count(form, "count")?) };
+        let sent = if form.has("sent") { parse_count(form, "sent")? } else { 0 };
+        let mut skipped = [0; 5];
+        for (count, field) in skipped.iter_mut().zip(SKIP_FIELDS) {
+            *count = if form.has(field) { parse_count(form, field)? } else { 0 };
+        }
+        Ok(Self { confirmed, sent, skipped })
+    }
+
+    fn remaining(&self) -> Option<u64> {
+        self.confirmed.map(|confirmed| confirmed.saturating_sub(self.sent))
+    }
+}
+
+fn parse_count(form: &Parameters, name: &str) -> Result<u64, PageError> {
+    form.get(name).parse().map_err(|_| PageError::invalid(name, "is not a number"))
+}
+
+impl ResendSelection {
+    async fn read(
+        context: &PageContext,
+        parameters: Parameters,
+        counted_at: OffsetDateTime,
+    ) -> Result<Self, PageError> {
+        if parameters.has("search") {
+            return Err(PageError::invalid("search", "cannot be used to send emails again. Use the filters"));
+        }
+        let mut filter = filter::read_for_action(context, &parameters).await?;
+        let counted_at = counted_at.truncate_to_millisecond();
+        filter.accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
+        Ok(Self { parameters, filter, counted_at })
+    }
+
+    fn confirmation_page(
+        &self,
+        context: &PageContext,
+        plan: &BulkResendPage,
+        provider_choice: Markup,
+        subjects: Markup,
+    ) -> Page {
+        let count = plan.counts.sent;
+        let is_complete = plan.next.is_none();
+        let (emails, confirmed) = if is_complete {
+            (format::count(count, "email"), count.to_string())
+        } else {
+            ("all that match".to_owned(), ALL_MATCHING.to_owned())
+        };
+        let action = format!("Send {emails} again");
+        let back = self.parameters.link("messages");
+        let is_empty = is_complete && count == 0;
+        let hidden = self.parameters.clone().with("counted_at", &filter::write_time(self.counted_at));
+        let controls = html! { div.stack { (provider_choice) (forms::confirm_buttons("primary", &action, &back)) } };
+        let body = html! {
+            (filter::describe(&self.parameters, self.filter.lane.as_ref()))
+            @if !is_empty { (subjects) }
+            @if !is_complete {
+                p.notice.warning {
+                    "There are too many messages to count them all. At least " (format::count(count, "email"))
+                    " would be sent again."
+                }
+            }
+            @if let Some(text) = skipped_text(skip_counts(plan)) { p { (text) } }
+            (warnings(plan))
+            @if is_empty {
+                div.buttons { a.button href=(back) { "Go back" } }
+            } @else {
+                p { "Each copy is a separate message. It goes only to the recipients that match, once at most." }
+                (forms::post(&context.session, PAGE, &hidden.with("count", &confirmed), controls))
+            }
+        };
+        let title = if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") };
+        Page::dialog(&title, body)
+    }
+
+    /// The page between two steps. The console's JavaScript submits its form automatically.
+    fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
+        let unchanged = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
+        let mut hidden = unchanged.with("page", &next.token()).with("sent", &progress.sent.to_string());
+        for (field, count) in SKIP_FIELDS.into_iter().zip(progress.skipped) {
+            hidden = hidden.with(field, &count.to_string());
+        }
+        let buttons = html! {
+            div.buttons {
+                button.primary id="continue" { "Continue" }
+                a.button href=(self.parameters.link("messages")) { "Stop" }
+            }
+        };
+        let body = html! {
+            p role="status" {
+                (format::number(progress.sent))
+                @if let Some(confirmed) = progress.confirmed { " of " (format::number(confirmed)) }
+                " are on their way."
+            }
+            @if let Some(confirmed) = progress.confirmed {
+                progress value=(progress.sent) max=(confirmed) aria-label="Emails sent again" {}
+            }
+            p.muted { "Leaving this page stops it. If you start again, only the remaining emails are sent." }
+            (forms::post(&context.session, PAGE, &hidden, buttons))
+        };
+        Page::dialog("Sending emails again", body)
+    }
+
+    fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
+        let is_below_confirmed = progress.remaining().is_some_and(|remaining| remaining > 0);
+        let severity = if is_below_confirmed { Severity::Warning } else { Severity::Good };
+        // Build a filter that finds the copies. Each copy was accepted after `counted_at`, and shares these fields with
+        // the message that it was made from.
+        let shared_fields =
+            ["client", "recipient", "recipient_domain", "subject", "tag", "correlation_id", "document_type"];
+        let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
+        let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));
+        let body = html! {
+            p.notice.(severity.class()) role="status" {
+                @if progress.sent > 0 { "The copies are on their way. " }
+                @if is_below_confirmed { "That is fewer than you confirmed. " }
+                (skipped_text(progress.skipped).unwrap_or_default())
+            }
+            @if is_below_confirmed || last_step.counts.other > 0 { (warnings(last_step)) }
+            div.buttons {
+                a.button.primary href=(copies.link("messages")) { "Show the copies and later messages" }
+                a.button href=(self.parameters.link(PAGE)) { "Count again" }
+            }
+        };
+        Page::dialog(&format!("Sent {} again", format::count(progress.sent, "email")), body)
+    }
+}
+
+fn skip_counts(page: &BulkResendPage) -> [u64; 5] {
+    let counts = page.counts;
+    [counts.already_sent, counts.delivered, counts.expired, counts.sensitive, counts.other]
+}
+
+/// "Skipped: 2 delivered, 1 sensitive.", or `None` if no message was skipped.
+fn skipped_text(counts: [u64; 5]) -> Option<String> {
+    let reasons = counts.into_iter().zip(SKIP_REASONS).filter(|(count, _)| *count > 0);
+    let reasons: Vec<String> = reasons.map(|(count, reason)| format!("{} {reason}", format::number(count))).collect();
+    (!reasons.is_empty()).then(|| format!("Skipped: {}.", reasons.join(", ")))
+}
+
+fn warnings(page: &BulkResendPage) -> Markup {
+    html! { @for warning in &page.warnings { p.notice.warning { (format::capitalized(warning)) "." } } }
+}

@@ -1,0 +1,323 @@
+//! The page of one message: its status, history and recipients. `content.rs` shows the email itself.
+
+use maud::{Markup, html};
+use postrider_email::{
+    delivery::{
+        DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecipientState, RecordedEvent, Skip, Status,
+        text_after_code,
+    },
+    message::EmailAddress,
+};
+use postrider_operations::{
+    operator::MessageContent,
+    status::{self, Disclosure, HistoryItem, Recipient},
+};
+use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
+
+use super::{content, message_state::MessageState, suppressed};
+use crate::{
+    error::PageError,
+    format::{self, Severity, dl_item},
+    headers,
+    layout::{Page, PageReply},
+    parameters::link,
+    request::PageContext,
+    session::Access,
+};
+
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+    let message = context.operator().message(content::message_id(context)?).await?;
+    let acceptance = context.operator().acceptance(&message).await?;
+    let id = message.id.to_string();
+    let addressees = status::recipients(&message);
+    let suppressed = suppressed::notice(context, &message).await?;
+    // A live update (the page's automatic refresh) does not read the content, so it skips the title and the email: the
+    // content can be large, and each read is audited.
+    let is_live_update = headers::is_live_update(&context.input.headers);
+    let content = if is_live_update { None } else { Some(content::read(context, message.id).await) };
+    let may_be_copied = match &content {
+        Some(Ok(content)) => !content.message.sensitive,
+        Some(Err(PageError::NotFound(_))) => false,
+        // After another error, or in a live update, we do not know whether the message can be sent again, so we render
+        // the button "Send again…". A live update only changes elements that the page already has, so it cannot add the
+        // button by mistake.
+        _ => true,
+    };
+    let body = html! {
+        div.heading {
+            (title(context, content.as_ref().and_then(|read| read.as_ref().ok()), &addressees))
+            div.buttons {
+                @if may_be_copied { div #resend .buttons data-live { (resend_link(context, &id, message.status)) } }
+                div #actions .buttons data-live { (actions(context, &id, &message)) }
+            }
+        }
+        div #state .stack data-live { (summary(context, &message, &addressees)) (suppressed) }
+        div.message {
+            section #history .card data-live { h2 { "History" } (history(context, &message)) }
+            @if let Some(content) = &content { (content::section(context, &id, content)) }
+            section #details .card data-live { h2 { "Details" } (details(context, &message, &acceptance)) }
+        }
+        // The heading, the summary and the history say everything about a single recipient.
+        div #recipients data-live {
+            @if addressees.len() > 1 {
+                section.card { h2 { "Recipients" } (recipients(context, &message, &addressees)) }
+            }
+        }
+    };
+    // Keep the content's memory reserved until the response is sent.
+    let memory = content.and_then(Result::ok).map(|content| content.memory);
+    // The browser title leaves out the subject: browsers keep titles in their history, where Postrider cannot erase
+    // them.
+    Ok(PageReply::from(Page::live("Message", body)).with_memory(memory))
+}
+
+/// The page heading: the subject and the first recipient, if they are stored and the user may see them.
+fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[Recipient<'_>]) -> Markup {
+    let subject = content.map(|content| content.message.email.subject.trim());
+    html! {
+        h1 {
+            @match subject { None => "Message", Some("") => "(no subject)", Some(subject) => { bdi { (subject) } } }
+            @if let Some(first) = recipients.first().filter(|_| context.may(Access::Inspect)) {
+                " " small {
+                    "to " (address(context, first.address))
+                    @if recipients.len() > 1 { " and " (format::number(recipients.len() as u64 - 1)) " more" }
+                }
+            }
+        }
+    }
+}
+
+/// Renders an address as a link to its page. Users with only the scope `monitor` do not see the address.
+fn address(context: &PageContext, address: &EmailAddress) -> Markup {
+    let address = address.as_str();
+    html! {
+        @if context.may(Access::Inspect) && address != ERASED_ADDRESS {
+            a href=(link("address", &[("address", address)])) { (address) }
+        } @else {
+            (context.hide_from_monitor(address))
+        }
+    }
+}
+
+fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
+    let disclosure = if context.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous };
+    let sentence = context.operator().statuses.summary(message, context.now, disclosure);
+    let state = MessageState::of_message(message, status::worst_delivery(recipients));
+    // A rejected recipient is worth a warning even while others still wait. (`min` picks the more serious severity.)
+    let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
+    let severity = state.severity();
+    let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
+    html! {
+        p #summary .notice.(severity.class()) {
+            (state.badge()) " "
+            (format::with_times(context.hide_if_address(&sentence)))
+        }
+    }
+}
+
+fn resend_link(context: &PageContext, id: &str, status: Status) -> Markup {
+    html! {
+        @if context.may(Access::Support) && !status.is_queued() {
+            a.button href=(link("resend", &[("id", id)])) { "Send again…" }
+        }
+    }
+}
+
+fn actions(context: &PageContext, id: &str, message: &MessageStatus) -> Markup {
+    let status = message.status;
+    let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
+    html! {
+        @if context.may(Access::Support) && !status.is_finished() {
+            @if status.is_failed() && !message.forbids_retry {
+                a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
+            }
+            @if context.may(Access::Operate) && status != Status::FailedOutcomeUnknown {
+                a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
+            }
+        }
+    }
+}
+
+fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
+    let id = message.id.to_string();
+    let client = message.client.as_str();
+    let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
+    // The due time of a message that is being sent is the end of its lease.
+    let is_waiting = message.status.is_queued() && message.status != Status::InProcess;
+    let times = [
+        ("Accepted", Some(message.accepted_at)),
+        ("Next attempt", message.due_at.filter(|at| is_waiting && *at > context.now)),
+        ("Finished", message.finished_at),
+    ];
+    html! {
+        dl {
+            dt { "ID" } dd { code { (id) } }
+            dt { "Client" } dd { a href=(link("messages", &[("client", client)])) { (client) } }
+            (dl_item("Submitted by", if acceptance.is_submitted { "SMTP" } else { "" }))
+            (dl_item("Priority", &format::label(acceptance.priority.as_str())))
+            (dl_item("Chain", &message.chain))
+            @for (name, time) in times {
+                @if let Some(time) = time {
+                    dt { (name) } dd { (format::time_and_age(time, context.now)) }
+                }
+            }
+            @if message.rounds > 0 { (dl_item("Rounds used", &message.rounds.to_string())) }
+            (dl_item("Idempotency key", context.hide_from_monitor(key)))
+            (dl_item("Correlation ID", context.hide_if_address(&message.correlation_id)))
+            (dl_item("Document type", context.hide_if_address(message.document_type.as_deref().unwrap_or_default())))
+        }
+        p { a href=(link("audit", &[("message", &id)])) { "This message in the audit log" } }
+    }
+}
+
+fn history(context: &PageContext, message: &MessageStatus) -> Markup {
+    html! {
+        ol.timeline {
+            li.neutral {
+                strong { "Accepted by Postrider" }
+                @if let Some(first) = message.copy_of { p { "A copy of " (format::message_link(&first.to_string())) } }
+                small { (format::time(message.accepted_at)) }
+            }
+            @for item in status::history(message.events.clone(), message.delivery_events.clone()) {
+                @match item {
+                    HistoryItem::Entry(item) => {
+                        (skipped(context, &item.skipped, item.provider.as_ref())) (entry(context, &item))
+                    }
+                    HistoryItem::Delivery(item) => (delivery_entry(context, &item)),
+                }
+            }
+            (skipped(context, &message.skipped, None))
+            @for copy in &message.copies {
+                li.neutral {
+                    strong { "Sent again as " (format::message_link(&copy.to_string())) }
+                    small { (format::time(copy.time())) }
+                }
+            }
+        }
+    }
+}
+
+/// `tried` is the provider of the attempt that followed. A skip of that provider is only a note, as for a trial.
+fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderName>) -> Markup {
+    html! {
+        @for skip in providers {
+            li.neutral {
+                strong { (skip.provider) @if tried == Some(&skip.provider) { ": Note" } @else { ": Skipped" } }
+                p {
+                    (format::with_times(&format::capitalized(context.hide_if_address(&skip.reason))))
+                    @if let Some(until) = skip.until.time() { " until " (format::time(until)) }
+                    @if let Some(cause) = &skip.cause { " (" (context.hide_if_address(&cause.to_string())) ")" }
+                }
+            }
+        }
+    }
+}
+
+fn entry(context: &PageContext, entry: &HistoryEntry) -> Markup {
+    let (severity, headline) = headline(entry);
+    let [code, detail, id_at_provider] =
+        [&entry.code, &entry.detail, &entry.provider_message_id].map(|text| text.as_deref().unwrap_or_default());
+    html! {
+        li.(severity.class()) {
+            strong { @if let Some(provider) = &entry.provider { (provider) ": " } (headline) }
+            p { (answer(context, code, detail)) }
+            small {
+                (format::time(entry.at))
+                @if let Some(round @ 1..) = entry.round { " · round " (round) }
+                @if let Some(duration) = entry.duration { " · took " (format::duration(duration)) }
+            }
+            @if !id_at_provider.is_empty() {
+                small { "ID at the provider: " (context.hide_from_monitor(id_at_provider)) }
+            }
+        }
+    }
+}
+
+fn headline(entry: &HistoryEntry) -> (Severity, String) {
+    let outcome = format::label(entry.class.map_or("UNSPECIFIED", OutcomeClass::as_str));
+    let severity = match entry.class {
+        Some(OutcomeClass::Accepted) => Severity::Good,
+        Some(OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected) => Severity::Bad,
+        _ => Severity::Warning,
+    };
+    match entry.kind {
+        HistoryKind::Attempt => (severity, outcome),
+        HistoryKind::LateOutcome => (severity, format!("{outcome} (late outcome)")),
+        HistoryKind::Takeover if entry.class == Some(OutcomeClass::OutcomeUnknown) => {
+            (severity, format!("{outcome}; taken over from a dispatcher whose lease had expired"))
+        }
+        HistoryKind::Takeover => (severity, "Taken over from a dispatcher whose lease had expired".to_owned()),
+        HistoryKind::Retried => (Severity::Neutral, "Retried by an operator".to_owned()),
+        HistoryKind::GaveUp => (Severity::Bad, "Given up".to_owned()),
+        kind => (Severity::Neutral, format::label(kind.as_str())),
+    }
+}
+
+fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. }: &RecordedEvent) -> Markup {
+    let (severity, headline) = delivery_event(event);
+    html! {
+        li.(severity.class()) {
+            strong { (event.provider) ": " (headline) }
+            p { (context.hide_from_monitor(event.recipient.as_ref().map_or("", EmailAddress::as_str))) }
+            p { (answer(context, &event.code, &event.detail)) }
+            small { (format::time(*received_at)) }
+        }
+    }
+}
+
+/// The severity and the headline of a delivery event.
+pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
+    let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
+    let cause = match event.cause {
+        Some(EventCause::Ip) => " because of the provider's IP address",
+        Some(EventCause::Authentication) => " because of SPF, DKIM or DMARC",
+        Some(EventCause::Account) => " because of the account at the provider",
+        None => "",
+    };
+    (Severity::for_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default() + cause)
+}
+
+/// Renders the code and the text of a provider's reply.
+pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
+    html! {
+        @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }
+        (context.hide_from_monitor(text_after_code(code, detail)))
+    }
+}
+
+fn recipient_badge(message: &MessageStatus, recipient: &Recipient<'_>) -> Markup {
+    match recipient.state {
+        // Neutral, because the badge of the delivery event has the color.
+        RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
+        RecipientState::Accepted => Severity::Good.badge("Accepted"),
+        RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),
+        RecipientState::Rejected => Severity::Bad.badge("Rejected"),
+        RecipientState::Open if status::is_unsent(message, recipient) => Severity::Bad.badge("Not sent"),
+        RecipientState::Open => Severity::Neutral.badge("Open"),
+    }
+}
+
+fn recipients(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
+    html! {
+        table.rows {
+            thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Answer" } th { "Delivery" } } }
+            tbody {
+                @for recipient in recipients {
+                    tr {
+                        td data-label="Address" { (address(context, recipient.address)) }
+                        td data-label="State" { (recipient_badge(message, recipient)) }
+                        td data-label="Provider" { @if let Some(provider) = recipient.provider { (provider) } }
+                        td data-label="Answer" {
+                            @if let Some(last) = recipient.verdict { (answer(context, &last.code, &last.detail)) }
+                        }
+                        td data-label="Delivery" {
+                            @if let Some((severity, text)) = recipient.delivery.map(delivery_event) {
+                                (severity.badge(&text))
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! The Messages page: search results, filters, and the buttons for bulk actions.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use postrider_email::message::{EmailAddress, MessageId};
+use postrider_operations::operator;
+use postrider_store::{DeliveryFilter, ListQuery, SearchText};
+
+use super::{
+    address, bulk_resend, filter,
+    message_list::{MessageList, Rows},
+    refused,
+};
+use crate::{
+    error::PageError,
+    forms::Fields,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
+};
+
+/// The tabs above the list: the text of each, and its values for the parameters `status` and `delivery`. Other states
+/// can be selected in the filter form.
+const STATE_TABS: [(&str, &str, &str); 7] = [
+    ("All", "", ""),
+    ("Bounced", "", "BOUNCED"),
+    ("Unsent", "", "UNSENT"),
+    ("Failed", filter::FAILED, ""),
+    ("Queued", filter::QUEUED, ""),
+    ("Delivered", "", "DELIVERED"),
+    ("Complained", "", "COMPLAINED"),
+];
+
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+    if let Some(id) = named_message(context).await? {
+        return Ok(PageReply::redirect(&link("message", &[("id", &id.to_string())])));
+    }
+    let (status, invalid, results) = match results(context).await {
+        Ok(results) => (StatusCode::OK, None, results),
+        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(filter::labels())), html! {}),
+    };
+    let values = context.parameters();
+    let body = html! {
+        div.heading {
+            h1 { @if values.has("search") { "Search results" } @else { "Messages" } }
+            (state_tabs(values))
+        }
+        (filter::form(context, &Fields { values, invalid: invalid.as_ref() }))
+        (results)
+    };
+    Ok(Page::new("Messages", body).with_search(values.get("search")).with_status(status).into())
+}
+
+/// The message to redirect to, if the parameter `id` or the search text is a complete message ID.
+async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageError> {
+    let parameters = context.parameters();
+    if let Ok([id]) = parameters.message_ids("id").as_deref() {
+        return Ok(Some(*id));
+    }
+    let Ok(id) = parameters.get("search").parse() else { return Ok(None) };
+    match context.operator().message(id).await {
+        // The text may be an idempotency key or a correlation ID that looks like a message ID, so search for it.
+        Err(operator::Error::NotFound(_)) if context.may(Access::Inspect) => Ok(None),
+        found => Ok(Some(found?.id)),
+    }
+}
+
+fn state_tabs(parameters: &Parameters) -> Markup {
+    let others = parameters.without(&["status", "delivery", "page", "id"]);
+    let has_value = |name, value: &str| parameters.get(name).eq_ignore_ascii_case(value);
+    html! {
+        nav.tabs aria-label="State" {
+            @for (text, status, delivery) in STATE_TABS {
+                a href=(others.clone().with("status", status).with("delivery", delivery).link("messages"))
+                    aria-current=[(has_value("status", status) && has_value("delivery", delivery)).then_some("true")] {
+                    (text)
+                }
+            }
+        }
+    }
+}
+
+async fn results(context: &PageContext) -> Result<Markup, PageError> {
+    let parameters = context.parameters();
+    // This only reports an invalid ID. A single valid one has already caused a redirect.
+    parameters.message_ids("id")?;
+    let query = filter::read_query(context, &parameters.without(&["page"])).await?;
+    let list = MessageList::find(context, &query).await?;
+    let suppression = match searched_address(&query) {
+        Some(searched) => address::summary(context, &searched).await?,
+        None => Markup::default(),
+    };
+    let refused = refused::matching(context, &query, parameters).await?;
+    let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
+    Ok(html! {
+        @if let Some(lane) = &query.filter.lane {
+            p.notice.neutral { "Only unfinished messages in the lane of " (lane.to_string()) "." }
+        }
+        (suppression)
+        (refused)
+        (resend_buttons(context, &query, &list))
+        form.card action="retry" {
+            @if context.may(Access::Operate) { (actions(context, &query, &list)) }
+            (list.render(context, rows))
+        }
+    })
+}
+
+fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
+    if let Some(address) = query.search.as_ref().and_then(SearchText::address) {
+        return Some(address);
+    }
+    EmailAddress::parse(query.filter.recipient.as_deref()?).ok()
+}
+
+/// The buttons for a bulk resend, which takes only a filter and no search text. A search for a complete address is
+/// turned into a recipient filter; any other search gets no button, and nor does a list without a filter.
+fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+    let parameters = context.parameters().without(&["page", "search"]);
+    let filter = match query.search.as_ref().map(SearchText::address) {
+        None if parameters.pairs().next().is_some() => parameters,
+        Some(Some(address)) if !parameters.has("recipient") => parameters.with("recipient", address.as_str()),
+        _ => return Markup::default(),
+    };
+    let (offers_unsent, offers_undelivered) = match query.filter.delivery {
+        Some(DeliveryFilter::Unsent) => (!list.is_empty() || list.has_next_page(), false),
+        Some(_) => (false, list.may_have_undelivered()),
+        None => (list.has_unsent(), list.may_have_undelivered()),
+    };
+    html! {
+        @if offers_unsent || offers_undelivered {
+            div.buttons {
+                @if offers_unsent { (bulk_resend::unsent_button(context, &filter)) }
+                @if offers_undelivered { (bulk_resend::button(context, &filter, "Send all that match again…")) }
+            }
+        }
+    }
+}
+
+/// The bulk action buttons, each of which leads to a confirmation page. The style sheet hides "Retry selected…" and
+/// "Cancel selected…" until a message is selected.
+fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+    let statuses = &query.filter.statuses;
+    let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
+    let may_match_failed = statuses.is_empty() || statuses.iter().any(|status| status.is_failed());
+    let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
+    let filter = context.parameters().without(&["page"]);
+    let offers_all = may_have_unfinished && query.search.is_none() && filter.pairs().next().is_some();
+    // An action takes no search, so a search leads on to the filter that is most like it.
+    let text = query.search.as_ref().filter(|search| list.has_subject_with(search.as_str()) && !filter.has("subject"));
+    let by_subject = text.map(|text| filter.without(&["search"]).with("subject", text.as_str()).link("messages"));
+    let all = filter.with("all", "1");
+    html! {
+        @if list.has_unfinished() || offers_all {
+            input type="hidden" name="back" value=(context.parameters().link("messages"));
+            div.heading.bulk {
+                @if list.has_unfinished() {
+                    label data-needs-script hidden { input #select-all type="checkbox"; " Select this page" }
+                }
+                div.buttons {
+                    @if list.has_unfinished() {
+                        @if may_match_failed { button { "Retry selected…" } }
+                        button formaction="cancel" { "Cancel selected…" }
+                    }
+                    @if let Some(link) = by_subject {
+                        a.button href=(link) { "Filter by this subject, to act on all" }
+                    }
+                    @if offers_all {
+                        @if may_match_failed {
+                            a.button href=(all.link("retry")) { "Retry all that match…" }
+                        }
+                        a.button href=(all.link("cancel")) { "Cancel all that match…" }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! Reads the time period that a page's charts cover, and renders the links that change it.
+
+use maud::{Markup, html};
+
+use crate::{error::PageError, parameters::link, request::PageContext};
+
+/// A period: its value of the parameter `hours`, the number of hours, and its name.
+pub(crate) type Period = (&'static str, u32, &'static str);
+
+/// The periods for which all statistics are kept. The first is the default.
+pub(crate) const UP_TO_A_DAY: &[Period] = UP_TO_A_WEEK.split_at(3).0;
+
+pub(crate) const UP_TO_A_WEEK: &[Period] =
+    &[("1", 1, "1 hour"), ("6", 6, "6 hours"), ("24", 24, "24 hours"), ("168", 168, "7 days")];
+
+/// The period selected by the parameter `hours`.
+pub(crate) fn hours(context: &PageContext, periods: &[Period]) -> Result<u32, PageError> {
+    let (_, hours, _) = context.parameters().choice("hours", periods, |(value, ..)| value)?.unwrap_or(periods[0]);
+    Ok(hours)
+}
+
+/// A heading with a link for each period. The links keep the parameter `client`.
+pub(crate) fn heading(context: &PageContext, title: Markup, hours: u32, periods: &[Period]) -> Markup {
+    let client = context.parameters().get("client");
+    html! {
+        div #activity .heading {
+            (title)
+            nav aria-label="Period" {
+                @for &(value, period_hours, name) in periods {
+                    a href={ (link(&context.input.page, &[("client", client), ("hours", value)])) "#activity" }
+                        aria-current=[(period_hours == hours).then_some("true")] { (name) }
+                }
+            }
+        }
+    }
+}

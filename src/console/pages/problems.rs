@@ -1,0 +1,286 @@
+//! Shows on the overview whether email is going out, and a card for each incident, with buttons for the next steps.
+
+use maud::{Markup, html};
+use postrider_email::delivery::Status;
+use postrider_monitoring::problem::{self, AffectedMessages, Incident, Problem, ProblemCode, Situation};
+use postrider_operations::operator::{ProviderLabel, ProviderView, Queue};
+use postrider_shared_health::ProviderMode;
+use postrider_store::{AuditAction, ERASED_ADDRESS};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use super::{bulk_resend, filter, lanes, provider_mode};
+use crate::{
+    format::{self, Severity},
+    forms,
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
+};
+
+/// How many incidents of one kind are shown. The rest are counted.
+const MAX_PER_KIND: usize = 5;
+
+/// How many problems one card shows. Without a dispatcher, every lane may be delayed.
+const MAX_PER_CARD: usize = 10;
+
+/// The problems that the Providers page is about. A provider's card shows the first of these that it has.
+const PROVIDER_CODES: [ProblemCode; 10] = [
+    ProblemCode::ProviderOff,
+    ProblemCode::ProviderFailing,
+    ProblemCode::ProviderDemoted,
+    ProblemCode::ProviderDailyLimit,
+    ProblemCode::ProviderSlow,
+    ProblemCode::SenderDomainMissing,
+    ProblemCode::MappingMissing,
+    ProblemCode::EventsRefused,
+    ProblemCode::EventsMissing,
+    ProblemCode::NoSecondProvider,
+];
+
+pub(crate) async fn list(
+    context: &PageContext,
+    providers: &[ProviderView],
+    situation: &Situation,
+    incidents: &[Incident<'_>],
+    queues: &[Queue],
+) -> Markup {
+    let untested = providers.iter().filter(|view| view.label == ProviderLabel::Untested);
+    let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
+    let mut incidents = Vec::from_iter(incidents);
+    incidents.sort_by_key(|incident| color(incident.lead));
+    let mut cards = Vec::new();
+    for kind in Vec::from_iter(incidents.chunk_by(|one, other| is_same_kind(one.lead, other.lead))) {
+        let (listed, rest) = kind.split_at(kind.len().min(MAX_PER_KIND));
+        for incident in listed {
+            let recipients = loop_recipients(context, incident.lead).await;
+            cards.push(card(context, incident, recipients.as_deref()));
+        }
+        cards.push(overflow_entry(&Vec::from_iter(rest.iter().map(|incident| incident.lead))));
+    }
+    let severity = match situation.severity {
+        Some(problem::Severity::Critical) => Severity::Bad,
+        Some(problem::Severity::Warning) => Severity::Warning,
+        None => Severity::Good,
+    };
+    html! {
+        p.notice.headline.(severity.class()) {
+            strong { (situation.headline) }
+            @if incidents.is_empty() {
+                " Nothing needs attention."
+                @if untested.is_empty() { " All providers are working." }
+                @if queues.is_empty() { " No lane is paused or delayed." }
+                @if !untested.is_empty() { " " a href="providers" { "Not known to work yet" } ": " (untested) "." }
+            }
+        }
+        (lanes::queue_notices(queues))
+        @if !incidents.is_empty() {
+            h2 { "Needs attention" }
+            ul.problems { @for card in &cards { (card) } }
+        }
+    }
+}
+
+/// The masked recipients of the latest email of a loop. They are not part of the problem, so that they reach neither a
+/// notice nor a monitor.
+async fn loop_recipients(context: &PageContext, problem: &Problem) -> Option<String> {
+    if problem.code != ProblemCode::ManyEmailsToOneAddress || !context.may(Access::Inspect) {
+        return None;
+    }
+    let message = Box::pin(context.operator().message(problem.example?)).await.ok()?;
+    let mut masked = Vec::new();
+    for address in message.recipients.iter().filter(|address| address.as_str() != ERASED_ADDRESS) {
+        masked.push(format!("{}…@{}", address.local().chars().next()?, address.domain()));
+    }
+    match &masked[..] {
+        [] => None,
+        [only] => Some(format!("The address is {only}.")),
+        [first, others @ ..] => Some(format!("The latest email went to {first} and {} more.", others.len())),
+    }
+}
+
+/// Failed and bounced emails are shown in red, although they are not critical problems.
+fn color(problem: &Problem) -> Severity {
+    let is_lost = matches!(problem.code, ProblemCode::MessagesFailed | ProblemCode::ManyBounces);
+    if is_lost || problem.severity == problem::Severity::Critical { Severity::Bad } else { Severity::Warning }
+}
+
+/// Whether two problems belong in the same group. Problems about different message statuses are in different groups, so
+/// that `MAX_PER_KIND` cannot hide a status completely.
+fn is_same_kind(one: &Problem, other: &Problem) -> bool {
+    one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
+}
+
+fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>) -> Markup {
+    let others = incident.problems().skip(MAX_PER_CARD).count();
+    html! {
+        li.notice.stack.(color(incident.lead).class()) {
+            @for problem in incident.problems().take(MAX_PER_CARD) {
+                (entry(context, problem, recipients))
+            }
+            @if others > 0 { p { "And " (others) " more, which " code { "postrider problems" } " lists." } }
+        }
+    }
+}
+
+/// One problem. The sentences of its next step that have a command are folded away, below the buttons.
+fn entry(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
+    let commands = Vec::from_iter(steps(problem).filter(|step| step.command.is_some()));
+    html! {
+        div.heading {
+            div { (description(context, problem, recipients)) }
+            div.buttons { (buttons(context, problem)) }
+            @if !commands.is_empty() {
+                details {
+                    summary { "Commands" }
+                    @for step in &commands {
+                        p { (with_code(&step.text)) }
+                        p.command { code { (step.command.as_deref().unwrap_or_default()) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn description(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
+    html! {
+        strong { (problem.summary) }
+        p {
+            (format::with_times(context.hide_if_address(&problem.detail)))
+            @if let Some(recipients) = recipients { " " (recipients) }
+            @if !problem.reply.is_empty() {
+                " Reply: " (context.hide_from_monitor(problem.reply.trim_end_matches('.'))) "."
+            }
+        }
+        @if let Some(since) = problem.since {
+            small { "Since " (format::time_and_age(since, context.now)) }
+        }
+        p.next-step { @for step in steps(problem).filter(|step| step.command.is_none()) { (with_code(&step.text)) } }
+    }
+}
+
+/// The sentences of the next step.
+fn steps(problem: &Problem) -> impl Iterator<Item = problem::Step> {
+    problem.next_step.split_inclusive(". ").flat_map(problem::steps)
+}
+
+/// The problem that says most about the state of a provider.
+pub(crate) fn of_provider<'a>(problems: &'a [Problem], name: &str) -> Option<&'a Problem> {
+    let own = problems.iter().filter(|problem| problem.subject.provider.as_deref() == Some(name));
+    let ranked =
+        own.filter_map(|problem| Some((PROVIDER_CODES.iter().position(|code| *code == problem.code)?, problem)));
+    ranked.min_by_key(|(rank, _)| *rank).map(|(_, problem)| problem)
+}
+
+/// A problem on the card of its provider.
+pub(crate) fn notice(context: &PageContext, problem: &Problem) -> Markup {
+    html! { div.notice.(color(problem).class()) { (description(context, problem, None)) } }
+}
+
+/// Renders the parts of a text that are between backticks as code.
+fn with_code(text: &str) -> Markup {
+    html! {
+        @for (index, part) in text.split('`').enumerate() {
+            @if index % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
+}
+
+/// Counts the problems of one kind that are not shown, and links to their list if there is one.
+fn overflow_entry(rest: &[&Problem]) -> Markup {
+    let Some(first) = rest.first() else { return Markup::default() };
+    let status = first.subject.status.as_deref();
+    let (noun, list) = match first.code {
+        ProblemCode::MessagesFailed => ("more group", status.map(|status| link("messages", &[("status", status)]))),
+        ProblemCode::LanePaused | ProblemCode::LaneDelayed => ("more lane", Some("lanes".to_owned())),
+        ProblemCode::ProviderDemoted => ("more demotion", Some("providers".to_owned())),
+        _ if PROVIDER_CODES.contains(&first.code) => ("more provider problem", Some("providers".to_owned())),
+        _ => ("similar problem", None),
+    };
+    let messages = rest.iter().filter_map(|problem| problem.messages.as_ref()).map(|messages| messages.count).sum();
+    html! {
+        li.notice.heading.(color(first).class()) {
+            div {
+                strong { "And " (format::count(rest.len() as u64, noun)) }
+                @if let Some(status) = status {
+                    p { (format::count(messages, "message")) " " (format::label(status).to_lowercase()) "." }
+                }
+            }
+            div.buttons { @if let Some(list) = list { a.button href=(list) { "Show all" } } }
+        }
+    }
+}
+
+fn buttons(context: &PageContext, problem: &Problem) -> Markup {
+    let selected = problem.messages.as_ref().map(filter_parameters).unwrap_or_default();
+    html! {
+        @if problem.messages.is_some() {
+            a.button href=(selected.link("messages")) { "Show messages" }
+        } @else if let Some(id) = problem.example {
+            a.button href=(link("message", &[("id", &id.to_string())])) { "Show the latest" }
+        }
+        @match problem.code {
+            ProblemCode::MessagesFailed => (retry_and_cancel(context, problem, &selected)),
+            ProblemCode::ProviderDemoted | ProblemCode::EmailsNotDelivered => {
+                @if problem.messages.as_ref().is_some_and(|messages| messages.should_resend) {
+                    (bulk_resend::button(context, &selected, "Send again…"))
+                }
+            }
+            ProblemCode::LanePaused => {
+                a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
+                (lanes::resume_button(context, &problem.subject))
+            }
+            ProblemCode::ManyEmailsToOneAddress => (lanes::pause_client_button(context, &problem.subject)),
+            ProblemCode::ProviderFailing | ProblemCode::ProviderOff => {
+                @let mode = if problem.code == ProblemCode::ProviderOff { ProviderMode::Off } else { ProviderMode::On };
+                a.button href="providers" { "Show providers" }
+                (provider_mode::main_button(context, problem.subject.provider.as_deref().unwrap_or_default(), mode))
+            }
+            ProblemCode::EmailsRefused | ProblemCode::RecentRefusals => {
+                @if let Some(client) = &problem.subject.client {
+                    a.button href=(link("refused", &[("client", client.as_str())])) { "Show refused emails" }
+                    @if problem.code == ProblemCode::RecentRefusals && context.may(Access::Operate) {
+                        @let hidden = Parameters::from_pairs(&[("client", client.as_str())]);
+                        (forms::post(&context.session, "mark-seen", &hidden, html! { button { "Mark as seen" } }))
+                    }
+                }
+            }
+            ProblemCode::WebhooksFailed => {
+                @if context.may(Access::Inspect) { a.button href="webhooks" { "Show webhooks" } }
+            }
+            _ => {
+                @if PROVIDER_CODES.contains(&problem.code) { a.button href="providers" { "Show providers" } }
+            }
+        }
+    }
+}
+
+fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Parameters) -> Markup {
+    // A partly sent message is finished, so it can be neither retried nor canceled.
+    if problem.subject.status.as_deref() == Some(Status::SuccessSent.as_str()) {
+        return bulk_resend::unsent_button(context, selected);
+    }
+    let is_unknown = problem.subject.status.as_deref() == Some(Status::FailedOutcomeUnknown.as_str());
+    let is_retryable = problem.messages.as_ref().is_some_and(|messages| messages.retryable > 0);
+    let all = selected.clone().with("all", "1");
+    let retry = all.clone().with("include_unknown", if is_unknown { "1" } else { "" });
+    html! {
+        // The buttons select messages by the outcome of their last attempt. If the problem's messages have no such
+        // outcome, no filter selects exactly those messages, so there are no buttons.
+        @if context.may(Access::Operate) && problem.subject.outcome.is_some() {
+            @if is_retryable { a.button href=(retry.link("retry")) { "Retry…" } }
+            @if !is_unknown { a.button href=(all.link("cancel")) { "Cancel…" } }
+        }
+    }
+}
+
+fn filter_parameters(messages: &AffectedMessages) -> Parameters {
+    let mut parameters = Parameters::default();
+    for (name, value) in &messages.filter {
+        parameters = match OffsetDateTime::parse(value, &Rfc3339) {
+            Ok(time) => parameters.with(name, &filter::write_time(time)),
+            Err(_) => parameters.with(name, value),
+        };
+    }
+    parameters
+}

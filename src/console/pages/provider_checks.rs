@@ -1,0 +1,94 @@
+//! Shows whether providers work: the failed attempts on each provider's card, and the page that tests a provider.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use postrider_email::delivery::StepResult;
+use postrider_operations::operator::ProviderTest;
+use postrider_store::FailedAttempt;
+
+use crate::{
+    error::PageError,
+    format::{self, Severity},
+    forms::{self, Fields},
+    layout::{Page, PageReply},
+    parameters::{InvalidField, Parameters},
+    request::PageContext,
+};
+
+pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
+    html! {
+        @if !attempts.is_empty() {
+            h3 { "Last failed attempts" }
+            ol.timeline {
+                @for attempt in attempts {
+                    li.bad {
+                        p { (context.hide_from_monitor(&attempt.reply)) }
+                        small {
+                            (format::time(attempt.at)) " · message "
+                            (format::message_link(&attempt.message_id.to_string()))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub(crate) fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
+    let name = context.parameters().get("provider");
+    let fields = Fields { values: context.parameters(), invalid };
+    let controls = html! {
+        div.stack {
+            (fields.error())
+            p {
+                "Postrider connects and logs in. With both addresses, it also sends an email through this provider "
+                "alone. Only that shows whether the account and the sender may send."
+            }
+            (fields.text("from", "From (optional)"))
+            (fields.text("to", "To (optional)"))
+            (forms::confirm_buttons("primary", "Test now", "providers"))
+        }
+    };
+    let hidden = Parameters::from_pairs(&[("provider", name)]);
+    let title = if name.is_empty() { "Test all providers".to_owned() } else { format!("Test provider {name}") };
+    Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
+}
+
+pub(crate) async fn test(context: &PageContext) -> Result<PageReply, PageError> {
+    let [provider, from, to] = ["provider", "from", "to"].map(|name| context.parameters().get(name));
+    match context.operator().test_providers(&context.session.actor(), provider, from, to).await {
+        Ok(tests) => {
+            let body = html! {
+                @for test in &tests { (steps(test)) }
+                div.buttons { a.button href="providers" { "Show providers" } }
+            };
+            Ok(Page::dialog("Result of the test", body).into())
+        }
+        Err(error) => {
+            let invalid = PageError::from(error).into_field()?.labeled([("from", "From"), ("to", "To")]);
+            Ok(test_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into())
+        }
+    }
+}
+
+fn severity(result: StepResult) -> Severity {
+    match result {
+        StepResult::Passed => Severity::Good,
+        StepResult::Failed => Severity::Bad,
+        StepResult::Inconclusive => Severity::Neutral,
+    }
+}
+
+fn steps(test: &ProviderTest) -> Markup {
+    html! {
+        h2 { (test.provider) }
+        ol.timeline {
+            @for step in &test.steps {
+                li.(severity(step.result).class()) {
+                    strong { (format::capitalized(&step.name)) ": " (step.result.as_str().to_lowercase()) }
+                    p { (step.detail) }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! A provider's buttons, and the actions that turn it on or off, or drain it. A draining provider gets only messages
+//! that it may already have accepted.
+
+use maud::{Markup, html};
+use postrider_operations::operator::{ProviderLabel, ProviderView};
+use postrider_shared_health::ProviderMode;
+
+use crate::{
+    error::PageError,
+    format::Severity,
+    forms,
+    layout::{Page, PageReply},
+    parameters::{Parameters, link},
+    request::PageContext,
+    session::Access,
+};
+
+/// Turns on a provider that is not, and tests any other.
+pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode) -> Markup {
+    html! {
+        @if context.may(Access::Operate) {
+            @if mode == ProviderMode::On {
+                (test_button(name))
+            } @else {
+                (mode_form(context, &mode_parameters(name, ProviderMode::On), html! { button.primary { "Turn on" } }))
+            }
+        }
+    }
+}
+
+fn test_button(name: &str) -> Markup {
+    html! { a.button href=(link("test-provider", &[("provider", name)])) { "Test…" } }
+}
+
+pub(crate) fn other_buttons(context: &PageContext, view: &ProviderView) -> Markup {
+    use ProviderLabel::{AtDailyLimit, Available, Untested};
+    let (name, mode) = (&view.provider.name, view.provider.mode);
+    html! {
+        @if mode != ProviderMode::On {
+            (test_button(name))
+        } @else if ![Available, Untested, AtDailyLimit].contains(&view.label) {
+            @let reset = mode_parameters(name, ProviderMode::On).with("only_if_on", "1");
+            (mode_form(context, &reset, html! { button { "Try it again" } }))
+        }
+        @for (other, text) in [(ProviderMode::Drain, "Drain…"), (ProviderMode::Off, "Turn off…")] {
+            @if other != mode { a.button href=(mode_parameters(name, other).link("provider-mode")) { (text) } }
+        }
+    }
+}
+
+fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
+    Parameters::from_pairs(&[("provider", provider), ("mode", mode.as_str())])
+}
+
+fn mode_form(context: &PageContext, hidden: &Parameters, button: Markup) -> Markup {
+    forms::post(&context.session, "provider-mode", hidden, button)
+}
+
+fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
+    let modes = [ProviderMode::On, ProviderMode::Off, ProviderMode::Drain];
+    let mode = context.parameters().choice("mode", &modes, ProviderMode::as_str)?;
+    Ok((context.parameters().get("provider"), mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?))
+}
+
+/// The confirmation page for turning off or draining a provider. It shows which providers would be left in each chain.
+pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
+    let (name, mode) = read_mode(context)?;
+    let views = context.operator().provider_views().await?;
+    if !views.iter().any(|view| view.provider.name == name) {
+        return Err(PageError::invalid("provider", "is not a provider of any process"));
+    }
+    let (verb, effect) = match mode {
+        ProviderMode::On => return Ok(PageReply::redirect("providers")),
+        ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
+        ProviderMode::Drain => ("Drain", "It gets no new messages, only those that it may already have accepted."),
+    };
+    let action = format!("{verb} {name}");
+    let buttons = forms::confirm_buttons("danger", &action, "providers");
+    let hidden = mode_parameters(name, mode);
+    let effects = context.operator().chain_effects(&views, name, None);
+    let body = html! {
+        p { (effect) " This applies to all processes, until somebody turns it on." }
+        @for effect in effects {
+            @let severity = match effect.fallback {
+                Some(ProviderLabel::Available) => Severity::Good,
+                _ if effect.is_likely_to_fail() => Severity::Bad,
+                _ => Severity::Warning,
+            };
+            p.notice.(severity.class()) {
+                (effect.text) @if effect.fallback.is_none() { " Its messages will wait." }
+            }
+        }
+        (forms::post(&context.session, "provider-mode", &hidden, buttons))
+    };
+    Ok(Page::dialog(&format!("{action}?"), body).into())
+}
+
+pub(crate) async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
+    let (name, mode) = read_mode(context)?;
+    // The button "Try it again" works by setting the mode `on` again. Another operator may have set
+    // `off` or `drain` since the page was loaded, and a reset must not undo that.
+    let is_reset = context.parameters().has("only_if_on");
+    if is_reset {
+        let views = context.operator().provider_views().await?;
+        if views.iter().any(|view| view.provider.name == name && view.provider.mode != ProviderMode::On) {
+            let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
+            return Ok(PageReply::flash("providers", Severity::Warning, &text));
+        }
+    }
+
+    context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
+    if is_reset {
+        let text = format!(
+            "The problems of provider {name} are cleared. The next emails test it. Until they succeed, others may \
+             still go to the next provider."
+        );
+        return Ok(PageReply::flash("providers", Severity::Neutral, &text));
+    }
+    let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
+    Ok(PageReply::flash("providers", Severity::Good, &format!("Provider {name} is {state}.")))
+}

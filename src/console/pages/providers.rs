@@ -1,0 +1,195 @@
+//! The Providers page. It shows each provider's state, limits and calls.
+
+use maud::{Markup, html};
+use postrider_config::{self as config, WhenBusy};
+use postrider_monitoring::problem::Problem;
+use postrider_operations::operator::ProviderView;
+use postrider_shared_health::{DailyUsage, Demotion};
+use postrider_store::{FailedAttempt, Statistics};
+use time::OffsetDateTime;
+
+use super::{period, problems, provider_checks, provider_mode};
+use crate::{
+    charts,
+    error::PageError,
+    format::{self, Severity, dl_item},
+    layout::{Page, PageReply},
+    parameters::link,
+    request::PageContext,
+    session::Access,
+};
+
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+    let hours = period::hours(context, period::UP_TO_A_DAY)?;
+    let providers = context.operator().provider_views().await?;
+    let problems = context.operator().problems().await;
+    let mut cards = Vec::new();
+    for view in &providers {
+        let name = &view.provider.name;
+        let failed_attempts = context.store().checks.failed_attempts(name).await?;
+        cards.push(card(context, view, problems::of_provider(&problems, name), &failed_attempts));
+    }
+    let statistics = context.store().statistics.read(hours).await?;
+    let body = html! {
+        h1 { "Providers" }
+        div #providers .columns data-live {
+            @if providers.is_empty() {
+                p.notice.bad { "No process with the role dispatch has reported its providers." }
+            }
+            @for card in cards { (card) }
+        }
+        @for (name, chain) in &context.settings.chains {
+            p { "Chain " strong { (name) } " tries " (chain_order_text(chain)) "." }
+        }
+        (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_DAY))
+        div #attempts .stack data-live {
+            (charts::failures(&statistics, &charts::provider_order(&context.settings)))
+            (attempts(&statistics))
+        }
+    };
+    Ok(Page::live("Providers", body).into())
+}
+
+/// The table of each provider's attempts in the period; nothing if there were none.
+fn attempts(statistics: &Statistics) -> Markup {
+    let all = statistics.providers.keys().map(|name| (name, statistics.provider_totals(name)));
+    let called = Vec::from_iter(all.filter(|(_, totals)| totals.attempts > 0));
+    html! {
+        @if !called.is_empty() {
+            section.card { table.rows.attempts {
+                thead { tr {
+                    th { "Provider" } th.number { "Sent" } th.number { "Failed attempts" }
+                    th.number { "Median latency" } th.number { "95th percentile" }
+                } }
+                tbody { @for (name, totals) in &called { tr {
+                    td data-label="Provider" { (name) }
+                    td.number data-label="Sent" { (format::number(totals.attempts - totals.failures)) }
+                    td.number data-label="Failed" { (format::number(totals.failures)) }
+                    td.number data-label="Median" { (format::duration(totals.median.unwrap_or_default())) }
+                    td.number data-label="95th perc." { (format::duration(totals.p95.unwrap_or_default())) }
+                } } }
+            } }
+        }
+    }
+}
+
+fn card(context: &PageContext, view: &ProviderView, problem: Option<&Problem>, failed: &[FailedAttempt]) -> Markup {
+    let provider = &view.provider;
+    let badge = Severity::for_provider(view.label).badge(&format::capitalized(view.label.text()));
+    html! {
+        section.card aria-label=(provider.name) {
+            div.stack {
+                div.heading {
+                    div.buttons { h2 { (provider.name) } (badge) }
+                    (provider_mode::main_button(context, &provider.name, provider.mode))
+                }
+                @if let Some(problem) = problem { (problems::notice(context, problem)) }
+            }
+            dl {
+                dt { "Last email accepted" } dd { (time_or(context, provider.accepted_at, "None yet")) }
+                dt { "URL for its events" }
+                @if let Some((url, remark)) = context.settings.events_url(&provider.name) {
+                    dd { code { (url) } @if let Some(remark) = remark { " (" (remark) ")" } }
+                } @else if context.settings.providers.get(&provider.name).is_none_or(|own| own.events.is_some()) {
+                    dd { code { "/events/" (provider.name) } " on the port of " code { "events.listen" } }
+                } @else {
+                    dd { "Events are not set up" }
+                }
+            }
+            details {
+                summary { "More about " (provider.name) }
+                div.stack { (details(context, view)) (provider_checks::failed_attempts(context, failed)) }
+            }
+        }
+    }
+}
+
+/// The part of a card that is folded away.
+fn details(context: &PageContext, view: &ProviderView) -> Markup {
+    let provider = &view.provider;
+    html! {
+        div.buttons {
+            a.button href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" }
+            @if context.may(Access::Operate) { (provider_mode::other_buttons(context, view)) }
+        }
+        dl {
+            @if !provider.reason.is_empty() {
+                dt { "Why it is skipped" }
+                dd { (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) }
+            }
+            @if let Some(since) = view.since { dt { "Since" } dd { (format::time(since)) } }
+            dt { "Last event" } dd { (time_or(context, provider.last_event_at, "None recorded")) }
+            dt { "Last check" }
+            dd {
+                @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }
+                (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
+            }
+            (dl_item("Kind", &provider.kind))
+            @if let Some(usage) = provider.daily_usage { (dl_item("Daily limit", &daily_usage_text(usage))) }
+            @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
+        }
+        @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
+        @if let Some(gap) = &provider.watch.gap { p { small { (gap) } } }
+    }
+}
+
+fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Markup {
+    time.map_or_else(|| html! { (fallback) }, |time| format::time_and_age(time, context.now))
+}
+
+fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
+    let severity = if demotion.is_outage() { Severity::Bad } else { Severity::Warning };
+    html! {
+        div.notice.(severity.class()) {
+            p { "Demoted for " (demotion.emails()) ": " (demotion.evidence()) "." }
+            small { "First email hit: " (format::time_and_age(demotion.since, context.now)) }
+            small { "Demoted since " (format::time_and_age(demotion.demoted_at, context.now)) }
+            small {
+                @if demotion.trial.is_some() {
+                    "A trial is under way."
+                } @else if demotion.is_trial_due(context.now) {
+                    "A trial is due."
+                } @else {
+                    "The next trial is due in " (format::age(demotion.next_trial_at, context.now)) "."
+                }
+            }
+        }
+    }
+}
+
+fn daily_usage_text(usage: DailyUsage) -> String {
+    let used = format!("{} of {} used today (UTC)", format::number(usage.recipients), format::number(usage.limit));
+    if usage.is_reached() {
+        format!("{used}: it gets no more emails")
+    } else if usage.stops_bulk() {
+        format!("{used}: it gets no more BULK emails")
+    } else {
+        used
+    }
+}
+
+fn limits(settings: &config::Provider) -> Markup {
+    let rate = settings.rate_per_second.map_or("no rate limit".to_owned(), |rate| format!("{rate} per second"));
+    html! {
+        (dl_item("Limits", &format!("{} at a time, {rate}", settings.concurrency)))
+        (dl_item("At a limit", match settings.when_busy {
+            WhenBusy::Wait => "Messages wait",
+            WhenBusy::Next => "Messages go to the next provider",
+        }))
+    }
+}
+
+/// Describes the order of a chain, for example "east (weight 3) or west (weight 1), then relay".
+fn chain_order_text(chain: &config::Chain) -> String {
+    chain.positions().iter().map(position_text).collect::<Vec<_>>().join(", then ")
+}
+
+/// Describes one position in a chain: a single provider, or several that share the messages by weight.
+fn position_text(position: &config::Position) -> String {
+    match position.weighted() {
+        [(only, _)] => only.clone(),
+        members => {
+            members.iter().map(|(name, weight)| format!("{name} (weight {weight})")).collect::<Vec<_>>().join(" or ")
+        }
+    }
+}

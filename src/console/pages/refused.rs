@@ -1,0 +1,120 @@
+//! Lists refused emails: on a page of their own, and above the messages that a search finds. Operators can mark
+//! them as seen.
+
+use maud::{Markup, html};
+use postrider_operations::operator::input;
+use postrider_store::{ListQuery, RefusedEmail};
+use uuid::Uuid;
+
+use super::{PAGE_SIZE, filter};
+use crate::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    layout::{Page, PageReply},
+    parameters::Parameters,
+    request::PageContext,
+};
+
+/// How many refusals are shown above the messages of a search.
+const MAX_IN_SEARCH: usize = 5;
+
+pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
+    let parameters = context.parameters();
+    let query = filter::read_query(context, &parameters.without(&["page"])).await?;
+    if !query.filter.applies_to_refusals() {
+        return Err(PageError::invalid("filter", "has a condition that only messages can meet"));
+    }
+    let below = parameters.all("page").next().map(str::parse::<Uuid>).transpose();
+    let below = below.map_err(|_| PageError::invalid("page", "is not a page of this list"))?;
+    let (emails, next) = context.operator().refused_emails(&query, below, Some(PAGE_SIZE)).await?;
+    let body = html! {
+        h1 { "Refused emails" }
+        section.card {
+            @if emails.is_empty() { p { "No refused email matches." } } @else { (table(context, &emails)) }
+            (forms::page_links("refused", parameters, next.map(|id| id.to_string())))
+        }
+    };
+    Ok(Page::new("Refused emails", body).into())
+}
+
+pub(crate) async fn mark_seen(context: &PageContext) -> Result<PageReply, PageError> {
+    let parameters = context.parameters();
+    parameters.allow_only(&["token", "client"])?;
+    let client = input::client("client", parameters.get("client"))?;
+    let client = client.ok_or_else(|| PageError::invalid("client", "is missing"))?;
+    let count = context.operator().mark_refused_emails_seen(&context.session.actor(), &client).await?;
+    let text = format!("Marked {} of client {client} as seen.", format::count(count, "refused email"));
+    Ok(PageReply::flash("./", Severity::Good, &text))
+}
+
+/// The newest matching refusals, if the query looks for a certain email. `parameters` are those of the query.
+pub(crate) async fn matching(
+    context: &PageContext,
+    query: &ListQuery,
+    parameters: &Parameters,
+) -> Result<Markup, PageError> {
+    let ListQuery { filter, search } = query;
+    let names_an_email = search.is_some() || filter.recipient.is_some() || filter.correlation_id.is_some();
+    if !names_an_email || !filter.applies_to_refusals() || context.parameters().has("page") {
+        return Ok(Markup::default());
+    }
+    let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_IN_SEARCH)).await?;
+    Ok(html! {
+        @if !emails.is_empty() {
+            section.card {
+                div.heading {
+                    h2 { "Refused emails" }
+                    @if next.is_some() { a.button href=(parameters.link("refused")) { "Show all" } }
+                }
+                (table(context, &emails))
+            }
+        }
+    })
+}
+
+fn table(context: &PageContext, emails: &[RefusedEmail]) -> Markup {
+    html! {
+        table.messages {
+            thead { tr {
+                th { "State" } th { "Subject" } th { "To" } th { "Client" } th { "Refused" } th { "Reason" }
+            } }
+            tbody { @for email in emails { (row(context, email)) } }
+        }
+    }
+}
+
+fn row(context: &PageContext, email: &RefusedEmail) -> Markup {
+    let recipients = email.recipients.join(", ");
+    html! {
+        tr {
+            td data-label="State" { (state(email)) }
+            td data-label="Subject" {
+                span.subject { (context.hide_from_monitor(&email.subject)) }
+                small { (context.hide_from_monitor(&email.idempotency_key)) }
+                small { (context.hide_from_monitor(&email.message_id_header)) }
+                small { (context.hide_if_address(&email.correlation_id)) }
+            }
+            td data-label="To" {
+                (context.hide_from_monitor(&recipients))
+                @if !email.sender.is_empty() { small { "from " (context.hide_from_monitor(&email.sender)) } }
+            }
+            td data-label="Client" { (email.client) small { (email.protocol) } }
+            td data-label="Refused" { (format::time(email.refused_at)) }
+            td data-label="Reason" { span.code { (email.reason) } " " small { (context.hide_from_monitor(&email.detail)) } }
+        }
+    }
+}
+
+fn state(email: &RefusedEmail) -> Markup {
+    html! {
+        @if let Some(id) = email.accepted_as {
+            @let label = if email.is_key_reused() { "Accepted earlier" } else { "Accepted later" };
+            (Severity::Neutral.badge(label)) " " small { "Probably as " (format::message_link(&id.to_string())) }
+        } @else if email.is_temporary {
+            (Severity::Warning.badge("Refused for now")) " " small { "The application may retry it." }
+        } @else {
+            (Severity::Bad.badge("Refused"))
+        }
+    }
+}
