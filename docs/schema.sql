@@ -5,7 +5,7 @@
 --  - a partition of `message` and of `event` for each day (src/store/outbox/partitions.rs)
 --  - the indexes for searches, on each partition (src/store/outbox/indexes.rs)
 --  - `_sqlx_migrations`, the list of applied migrations
---  - the schema `postrider_intake` with `send_email`, in an application's database (src/server/sql_intake/)
+--  - the schema `postrider_intake` with `send_email`, in an application's database (src/sql_intake/)
 
 CREATE SCHEMA postrider;
 

@@ -47,11 +47,11 @@ use postrider_operations::{
 use postrider_provider::registry::BuildError;
 use postrider_server::{
     api::{Api, ApiContext, PublicPaths},
-    sql_intake::SetupError,
     submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
     web::{LifecycleHandle, WebServer},
 };
 use postrider_shared_health::registry::ProviderRegistry;
+use postrider_sql_intake::SetupError;
 use postrider_store::{FaultKind, Outbox, Store, StoreError};
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};

@@ -24,8 +24,9 @@ use postrider_operations::{
     status::StatusLookup,
 };
 use postrider_primitives::backoff;
-use postrider_server::{api::ApiContext, event_receiver::EventEndpoints, sql_intake::Readers};
+use postrider_server::{api::ApiContext, event_receiver::EventEndpoints};
 use postrider_shared_health::registry::ProviderRegistry;
+use postrider_sql_intake::Readers;
 use postrider_store::{Notifier, PartitionStatus, Store, StoreError, content_store::ContentStore};
 use secrecy::SecretString;
 use tokio::sync::watch;

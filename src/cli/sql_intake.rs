@@ -6,7 +6,7 @@ use std::env;
 use clap::{Args, Subcommand, ValueEnum};
 use postrider_config::{self as config, IntakeReader, Settings};
 use postrider_primitives::rfc3339;
-use postrider_server::sql_intake::{self, ResumeResult, SetupError};
+use postrider_sql_intake::{self as sql_intake, ResumeResult, SetupError};
 
 use super::{CommandError, ConfigFile, ExitStatus, config_file::settings_error, output};
 

@@ -43,7 +43,7 @@ impl Traffic {
         let key = random_secret();
         let setup = setup.set("events.listen", "127.0.0.1:0").set("providers.primary.events.secret", key.as_str());
         let setup = setup.set("intake.shop.reader", "table").submission();
-        postrider_server::sql_intake::install(&setup.settings(&database), "shop").await.expect("the SQL function");
+        postrider_sql_intake::install(&setup.settings(&database), "shop").await.expect("the SQL function");
         let service = Process::start(&database, &more(setup.set("retention.interval", "200ms"))).await;
         let web = WebPort::of(&service).await;
         service.set_provider_mode("spare", ProviderMode::Off).await.expect("it can be switched off");

@@ -9,7 +9,7 @@ use postrider_devtools::sandbox::{
 };
 use postrider_monitoring::problem::{Problem, ProblemCode, Severity};
 use postrider_proto::v1::{ProblemSeverity, ProviderMode, Status, email_service_client::EmailServiceClient};
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_store::Member;
 use postrider_test_support::{
     app::TestApp,

@@ -2,7 +2,7 @@
 
 use postrider_config::KeyHash;
 use postrider_proto::v1::SendEmailRequest;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::{email_to, until},
     json_caller::{JsonAnswer, JsonCaller, email},

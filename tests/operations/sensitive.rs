@@ -8,7 +8,7 @@ use postrider_proto::v1::{
     Attachment, EraseMessagesRequest, GetMessageRequest, GetMessageResponse, Header, SendEmailRequest, Status,
     operator_service_client::OperatorServiceClient,
 };
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},

@@ -6,7 +6,7 @@ use std::{
 };
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::until,

@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use postrider_devtools::sandbox::postgres::Postgres;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use sqlx::{AssertSqlSafe, PgPool, postgres::PgPoolOptions};
 use tokio::process::Command;
 use uuid::Uuid;

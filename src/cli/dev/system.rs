@@ -15,7 +15,8 @@ use postrider_devtools::sandbox::{
     postgres::{Mode, Postgres, PostgresOptions},
     smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
 };
-use postrider_server::{sql_intake, web::on_this_machine};
+use postrider_server::web::on_this_machine;
+use postrider_sql_intake as sql_intake;
 use url::Url;
 
 use super::{CommandError, Dev, example_client};

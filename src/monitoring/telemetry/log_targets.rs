@@ -32,7 +32,6 @@ const TARGETS: &[(&str, &str)] = &[
     ("provider::smtp::offer", "postrider::provider::smtp"),
     ("server::api", "postrider::api"),
     ("server::event_receiver", "postrider::web::events"),
-    ("server::sql_intake", "postrider::sql_intake"),
     ("server::submission", "postrider::submission"),
     ("server::web", "postrider::web"),
     ("store::content_store", "postrider::content_store"),

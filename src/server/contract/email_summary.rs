@@ -13,7 +13,7 @@ const MAX_JSON_BYTES: usize = 2 << 20;
 const MAX_REQUESTS: usize = 1_000;
 
 /// Summarizes a request, valid or not.
-pub(crate) fn of_request(request: &pb::SendEmailRequest, call_correlation_id: Option<&str>) -> EmailSummary {
+pub fn of_request(request: &pb::SendEmailRequest, call_correlation_id: Option<&str>) -> EmailSummary {
     let correlation_id = match request.correlation_id.as_str() {
         "" => call_correlation_id.unwrap_or_default(),
         own => own,
@@ -35,7 +35,7 @@ pub(crate) fn of_request(request: &pb::SendEmailRequest, call_correlation_id: Op
 
 /// Reads what it can of the JSON of a request or a batch that does not fit the contract. Returns nothing for a text that
 /// is not JSON, or is too large. `default_key` is the idempotency key of a single request that has none.
-pub(crate) fn lenient_requests(json: &[u8], default_key: &str) -> Vec<pb::SendEmailRequest> {
+pub fn lenient_requests(json: &[u8], default_key: &str) -> Vec<pb::SendEmailRequest> {
     let short = json_text::shortened(json);
     let json = short.as_deref().unwrap_or(json);
     if json.len() > MAX_JSON_BYTES || json_text::count_values(json) > json_request::MAX_VALUES {

@@ -1,7 +1,7 @@
 //! Converts between the protobuf types of the API contract (`proto/`) and domain types. The gRPC API, the SQL function
 //! and the command line all use these conversions.
 
-pub(crate) mod email_summary;
+pub mod email_summary;
 pub mod from_proto;
 pub mod json_request;
 pub(crate) mod json_text;

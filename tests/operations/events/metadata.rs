@@ -11,7 +11,7 @@ use postrider_proto::v1::{
     EraseMessagesRequest, ResendMessageRequest, SendEmailRequest, StreamEventsRequest,
     operator_service_client::OperatorServiceClient,
 };
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},

@@ -10,7 +10,7 @@ use postrider_devtools::sandbox::{
     smtp::{SmtpOptions, SmtpServer},
 };
 use postrider_proto::v1::Status;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::{PATIENCE, until},
     dev::Dev,

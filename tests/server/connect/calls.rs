@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider_proto::v1::{SendEmailResponse, Status};
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},

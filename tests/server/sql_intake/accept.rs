@@ -11,7 +11,7 @@ use postrider_dispatch::{ExpressPath, ExpressReceiver};
 use postrider_email::message::{ClientId, MessageId};
 use postrider_intake::{Intake, IntakeRules};
 use postrider_proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient};
-use postrider_server::sql_intake::{Acceptor, SqlRequest};
+use postrider_sql_intake::{Acceptor, SqlRequest};
 use postrider_store::{Notifier, RetentionJob};
 use postrider_test_support::{
     app::TestApp,

@@ -5,7 +5,7 @@ use std::{process::Stdio, sync::Arc};
 use postrider_config::IntakeReader;
 use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
 use postrider_proto::{DESCRIPTORS, v1::Status};
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::until,

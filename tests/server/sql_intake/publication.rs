@@ -1,7 +1,7 @@
 //! A publication that is dropped and created again. Postgres before 18 cannot decode what was written in between.
 
 use postrider_config::IntakeReader;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},

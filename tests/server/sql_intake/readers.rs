@@ -4,7 +4,7 @@ use std::{fs, os::unix::fs::MetadataExt as _, path::Path};
 
 use postrider_config as config;
 use postrider_devtools::sandbox::postgres::Mode;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::until,
     certificates::TestCa,

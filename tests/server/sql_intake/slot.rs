@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use postrider_config::IntakeReader;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},

@@ -2,7 +2,7 @@
 
 use postrider_config::Pooling;
 use postrider_devtools::sandbox::postgres::Mode;
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     caller::until,
     intake_source::{ORDER, Shop, reports, reports_nothing},

@@ -19,7 +19,7 @@ use postrider_proto::v1::{
     GetMessageRequest, GetMessageResponse, ResendMessageRequest, SendEmailRequest, Status,
     operator_service_client::OperatorServiceClient,
 };
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, history, until},

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use postrider_config::{IntakeReader, IntakeSource};
-use postrider_server::sql_intake;
+use postrider_sql_intake as sql_intake;
 use tokio::time::{Instant, sleep};
 
 use super::latency::KEEP_ARRIVAL_TIMES;

@@ -12,7 +12,7 @@ use super::{
 };
 
 /// A snapshot of a source's installation and replication slot.
-pub(super) struct SourceState {
+pub(crate) struct SourceState {
     /// Whether the SQL function was installed for the log reader, which takes requests from the write-ahead log. The
     /// other choice is the table reader, which takes them from a table.
     pub uses_log: bool,
@@ -28,7 +28,7 @@ pub(super) struct SourceState {
 }
 
 /// The replication slot of a source.
-pub(super) struct Slot {
+pub(crate) struct Slot {
     pub name: String,
     /// Identifies the slot across servers and databases: the server's system identifier and the slot's name.
     pub identity: String,

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 /// A kind of fault. The most serious come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Reason {
+pub(crate) enum Reason {
     SlotLost,
     SlotAdvanced,
     SlotStuck,
@@ -139,7 +139,7 @@ impl Reason {
 
 /// A fault of a source. The detail holds no part of a request.
 #[derive(Clone, Debug)]
-pub(super) struct SourceFault {
+pub(crate) struct SourceFault {
     pub reason: Reason,
     pub detail: String,
 }
@@ -169,7 +169,7 @@ impl From<intake::Error> for SourceFault {
 /// The loop that found a fault: the reader of the source's table, the reader of its write-ahead log, or the monitor
 /// that checks it periodically. The same loop reports when the fault ends.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Reporter {
+pub(crate) enum Reporter {
     Table,
     Log,
     Monitor,
@@ -177,7 +177,7 @@ pub(super) enum Reporter {
 
 /// The faults and measurements of all sources. Clones share them.
 #[derive(Clone)]
-pub(super) struct SourceHealth {
+pub(crate) struct SourceHealth {
     sources: Arc<Mutex<BTreeMap<String, SourceRecord>>>,
     /// Publishes the description of the most serious fault of any source.
     warning: watch::Sender<Option<&'static str>>,

@@ -27,7 +27,7 @@ use super::{
 const READ_ONLY: &str = "25006";
 
 /// A database from which requests are read.
-pub(super) struct Source {
+pub(crate) struct Source {
     pub name: String,
     pub settings: IntakeSource,
     pub servers: Arc<Servers>,
@@ -90,7 +90,7 @@ impl Source {
 }
 
 /// A connection that is closed at any failure, which rolls its transaction back, and opened again when needed.
-pub(super) struct SourceConnection<'a> {
+pub(crate) struct SourceConnection<'a> {
     pub source: &'a Source,
     open: Option<OpenConnection>,
 }
@@ -169,11 +169,11 @@ impl SourceConnection<'_> {
 }
 
 /// Fails if the source does not answer in time.
-pub(super) async fn within<T>(limit: Duration, answer: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
+pub(crate) async fn within<T>(limit: Duration, answer: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     timeout(limit, answer).await.unwrap_or_else(|_| Err(no_answer(limit)))
 }
 
-pub(super) fn no_answer(limit: Duration) -> sqlx::Error {
+pub(crate) fn no_answer(limit: Duration) -> sqlx::Error {
     io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {}", humantime::format_duration(limit))).into()
 }
 

@@ -41,7 +41,7 @@ enum Poll {
 }
 
 /// Polls the table until the process stops.
-pub(super) async fn run(context: &ReaderContext) {
+pub(crate) async fn run(context: &ReaderContext) {
     let source = &context.source;
     let max_delay = match source.settings.reader {
         IntakeReader::Table => source.settings.poll_longest,

@@ -15,7 +15,7 @@ use super::{
 };
 
 /// The state that the readers and the monitor of one source share.
-pub(super) struct ReaderContext {
+pub(crate) struct ReaderContext {
     pub source: Source,
     pub acceptor: Acceptor,
     /// How far the write-ahead log of each source has been read.

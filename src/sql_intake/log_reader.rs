@@ -40,7 +40,7 @@ const MAX_BATCH_BYTES: usize = 4 << 20;
 const RETRY_PERIOD_IN_DELAYS: u32 = 3;
 
 /// Reads the log whenever its slot is free, until the process stops.
-pub(super) async fn run(context: &ReaderContext) {
+pub(crate) async fn run(context: &ReaderContext) {
     let mut reader = LogReader { context, connection: context.source.connection(), failed_to_decode: false };
     while !context.stop.is_cancelled() {
         let result = reader.read_if_free().await;

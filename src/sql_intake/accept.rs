@@ -4,9 +4,8 @@ use bytes::Bytes;
 use postrider_email::message::{ClientId, MessageId};
 use postrider_intake::{self as intake, Intake, Protocol, RefusalCode, RefusedCall};
 use postrider_monitoring::telemetry::{self, log};
+use postrider_server::contract::{email_summary, json_request};
 use postrider_store::RefusedRequest;
-
-use crate::contract::{email_summary, json_request};
 
 /// The maximum number and total size of the requests that are decoded and stored in one chunk. These requests wait in
 /// the same group commit queue as `SendEmail` calls, so a backlog from a source must not fill that queue.

@@ -28,7 +28,7 @@ const TEMPORARY_ERRORS: [&str; 6] = ["08", "40", "53", "55", "57", "58030"];
 
 /// A decoded event of the replication stream.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::sql_intake) enum LogEvent {
+pub(crate) enum LogEvent {
     Begin,
     /// The content of a transactional message with our prefix.
     Message(Bytes),

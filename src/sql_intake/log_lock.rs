@@ -21,7 +21,7 @@ const END_OF_LOG: &str = "select
     (pg_current_wal_flush_lsn() - '0/0')::bigint as end_lsn";
 
 /// The lock of one session of the reader. Closing the connection releases it.
-pub(super) struct LogLock {
+pub(crate) struct LogLock {
     /// The PID of the walsender that reads the slot. The PID is part of the lock's key, so the SQL function ignores a
     /// lock that a frozen connection still holds for an earlier walsender.
     ///
