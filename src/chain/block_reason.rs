@@ -12,9 +12,10 @@ use tokio::time::Instant;
 
 use super::{
     Chain, DemotionPolicy, Offer,
+    call_context::{CallContext, Sender},
     decision::{self, Answer, Candidate, Situation, Trial},
     demotions::{DemotedProviders, tolerates_trial},
-    managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
+    managed_provider::ManagedProvider,
 };
 
 /// How many of the messages that wait for the same block reason may be claimed at the moment.
@@ -47,10 +48,10 @@ impl Chain {
         // Messages are still claimed for a chain with an excluded provider (see `findings.rs`), so the reason must not
         // say that the whole chain is unavailable. One that names a sender domain never says that.
         let is_about_sender =
-            capable.clone().any(|provider| provider.health.refuses_sender(call) || self.excludes(provider, call));
+            capable.clone().any(|provider| provider.health.view(call).refuses_sender || self.excludes(provider, call));
         let exceeds_daily_limit = capable.any(|provider| {
-            provider.health.fits_daily_limit(call).is_err()
-                && provider.health.fits_daily_limit(CallContext::ANY_MESSAGE).is_ok()
+            provider.admission.daily.fits(call).is_err()
+                && provider.admission.daily.fits(CallContext::ANY_MESSAGE).is_ok()
         });
         let mut unavailable = candidates.iter().filter_map(|candidate| candidate.availability.unavailable.as_ref());
         let is_at_reserve = unavailable.any(|unavailable| unavailable.reason == UnavailableReason::DailyReserve);
@@ -98,15 +99,13 @@ impl Chain {
         for (index, candidate) in candidates.iter().enumerate() {
             let Some(provider) = self.provider(&candidate.name) else { continue };
             let room = match reason.demotion_wait {
-                Some(_) if provider.health.calls_left().is_none() => {
-                    provider.free_places(&demoted, call.priority, policy)
-                }
+                Some(_) if provider.calls_left().is_none() => provider.free_places(&demoted, call.priority, policy),
                 _ => provider.free_capacity(),
             };
             match decision::answer(&candidates, index, &situation) {
                 Answer::AsTrial => probes += 1,
-                Answer::Yes if provider.health.refuses_sender(call) => probes += room.min(1),
-                Answer::Yes if provider.health.probe_capacity().is_some() => probes += room,
+                Answer::Yes if provider.health.view(call).refuses_sender => probes += room.min(1),
+                Answer::Yes if provider.probe_capacity().is_some() => probes += room,
                 Answer::Yes => clear += room,
                 Answer::Full | Answer::Withheld | Answer::Unavailable(_) | Answer::Never(_) => {}
             }
@@ -138,7 +137,8 @@ impl Chain {
         let mut candidates = Vec::new();
         for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
             let mut others = self.providers().filter(|other| other.name() != provider.name() && may_get_them(other));
-            let leaves_reserve = reason.daily_demand.is_some() && others.any(|other| other.health.is_sending());
+            let leaves_reserve = reason.daily_demand.is_some()
+                && others.any(|other| other.health.view(call_context_of(reason)).is_sending);
             let call = CallContext { leaves_reserve, ..call_context_of(reason) };
             let mut candidate = self.candidate(provider, position, call, demoted);
             if let Some(suspension) = demoted.suspension(provider.name()) {

@@ -3,15 +3,17 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_config::WhenBusy;
-use postrider_shared_health::{Availability, MODE_RECHECK_DELAY, Rank, UnavailableReason};
+use postrider_shared_health::{Availability, Demotion, MODE_RECHECK_DELAY, Rank, UnavailableReason};
 use tokio::time::Instant;
 
 use super::{
     Chain, Offer,
+    call_context::CallContext,
     clock_pair::ClockPair,
     decision::{Candidate, Preference, Trial, Turn},
     demotions::DemotedProviders,
-    managed_provider::{ManagedProvider, cooldown::Unavailable, health_tracker::CallContext},
+    health::Unavailable,
+    managed_provider::ManagedProvider,
 };
 
 impl Chain {
@@ -37,18 +39,22 @@ impl Chain {
         call: CallContext<'_>,
         demoted: &DemotedProviders,
     ) -> Candidate {
-        let health = provider.health.for_call(call);
+        let health = provider.health.view(call);
         let is_excluded = self.excludes(provider, call);
         let excluded =
             || Unavailable::recheck_at(Instant::now() + MODE_RECHECK_DELAY, UnavailableReason::Misconfigured);
-        let best_rank = if self.yields_to_backup(provider, call) { Rank::Failing } else { Rank::Working };
+        let yields_to_backup = call.is_urgent && health.announces_delays && self.has_prompt_backup(call);
+        let best_rank = if yields_to_backup { Rank::Failing } else { Rank::Working };
         Candidate {
             name: provider.name().clone(),
             position,
             incapable: None,
             availability: Availability {
-                unavailable: is_excluded.then(excluded).or(health.unavailable),
-                rank: provider.rank(call, demoted.strength(provider.name())).max(best_rank),
+                unavailable: is_excluded
+                    .then(excluded)
+                    .or(health.unavailable)
+                    .or_else(|| provider.admission.daily.fits(call).err()),
+                rank: provider.rank(health.rank, demoted.strength(provider.name())).max(best_rank),
             },
             preference: Preference::Usual,
             turn: Turn::Open,
@@ -65,14 +71,12 @@ impl Chain {
         }
     }
 
-    /// Whether the call is urgent, the provider announces delays, and another is known to work without them.
-    fn yields_to_backup(&self, provider: &ManagedProvider, call: CallContext<'_>) -> bool {
-        let is_usable = |other: &ManagedProvider| other.health.is_on() && !self.excludes(other, call);
-        call.is_urgent
-            && provider.announces_delays()
-            && self
-                .providers()
-                .any(|other| !other.announces_delays() && other.health.is_proven_backup() && is_usable(other))
+    /// Whether a provider is known to work, and announces no delays.
+    fn has_prompt_backup(&self, call: CallContext<'_>) -> bool {
+        self.providers().any(|other| {
+            let health = other.health.view(call);
+            !health.announces_delays && health.is_proven_backup && health.is_on && !self.excludes(other, call)
+        })
     }
 
     /// When a blocked or slow provider may get the message; `None` for any other provider.
@@ -84,7 +88,7 @@ impl Chain {
     ) -> Option<Instant> {
         let demotion = demoted.get(provider.name()).filter(|demotion| !demotion.is_suspension())?;
         let better = self.providers().filter(|other| demoted.strength(other.name()) < Some(demotion.strength()));
-        let progress_at = better.filter_map(|other| other.health.accepted_at()).max();
+        let progress_at = better.filter_map(|other| other.health.view(CallContext::ANY_MESSAGE).accepted_at).max();
         let clocks = ClockPair::now(&self.clock);
         let slow_after = offer.demotion_policy.slow_after;
         Some(clocks.to_instant(offer.times.wait_end(demotion, progress_at, slow_after, clocks.time)))
@@ -92,7 +96,10 @@ impl Chain {
 
     /// Whether ordinary emails go past this provider, because a better one is available.
     pub(crate) fn bypasses(&self, provider: &ManagedProvider) -> bool {
-        let rank_of = |one: &ManagedProvider| one.rank(CallContext::ANY_MESSAGE, one.health.demotion_for_all());
+        let rank_of = |one: &ManagedProvider| {
+            let demotion = one.health.read(|health| Demotion::strongest_for_all(health.demotions()));
+            one.rank(one.health.rank(CallContext::ANY_MESSAGE), demotion)
+        };
         let rank = rank_of(provider);
         let is_better =
             |other: &Arc<ManagedProvider>| rank_of(other) < rank && !self.excludes(other, CallContext::ANY_MESSAGE);

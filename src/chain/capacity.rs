@@ -15,8 +15,7 @@ use postrider_shared_health::{Rank, UnavailableReason, open_calls::ClaimLimit};
 use tokio::time::Instant;
 
 use super::{
-    Chain, ChainPosition,
-    managed_provider::{ManagedProvider, health_tracker::CallContext},
+    Chain, ChainPosition, call_context::CallContext, health::ProviderHealth, managed_provider::ManagedProvider,
     reservations::CapacityReservation,
 };
 
@@ -78,7 +77,7 @@ impl Chain {
             }
             None => {
                 let unavailable =
-                    self.providers().filter_map(|provider| provider.health.admits(CallContext::ANY_MESSAGE).err());
+                    self.providers().filter_map(|provider| provider.admission.admits(CallContext::ANY_MESSAGE).err());
                 let until = unavailable.map(|unavailable| unavailable.until).min();
                 ChainCapacity::UnavailableUntil(until.unwrap_or_else(Instant::now))
             }
@@ -116,8 +115,9 @@ impl Chain {
         let mut ready = providers.filter(|provider| self.should_claim_for(provider));
         let Some(first) = ready.next().filter(|first| first.admission.is_limited_by_rate()) else { return 0 };
         let call = CallContext { is_urgent: true, ..call };
-        let working = ready
-            .filter(|other| other.rank(call, None) == Rank::Working && other.health.fits_daily_limit(call).is_ok());
+        let working = ready.filter(|other| {
+            other.rank(other.health.rank(call), None) == Rank::Working && other.admission.daily.fits(call).is_ok()
+        });
         let room: usize = working.map(|other| other.free_capacity()).sum();
         room.min((first.capacity() + MAX_PASSING_RATE_LIMIT).saturating_sub(first.admission.load()))
     }
@@ -195,7 +195,7 @@ impl<'a> PositionCapacity<'a> {
         for (provider, weight) in ready {
             let free = provider.free_capacity();
             position.free += free;
-            position.probes += provider.health.probe_capacity().map_or(0, |probes| provider.unreserved(probes));
+            position.probes += provider.probe_capacity().map_or(0, |probes| provider.unreserved(probes));
             position.capacity += provider.capacity();
             if !provider.overflows() {
                 position.overflows = false;
@@ -212,19 +212,26 @@ impl<'a> PositionCapacity<'a> {
 
 impl ClaimLimit for ManagedProvider {
     fn reached(&self) -> Option<UnavailableReason> {
-        let is_full = self.health.calls_left().is_none() && self.free_capacity() == 0;
+        let is_full = self.calls_left().is_none() && self.free_capacity() == 0;
         is_full.then(|| self.admission.tighter_limit())
     }
 }
 
 impl ManagedProvider {
+    /// `Some` while the provider may get only a few calls: it is being probed, or is in slow start after a cooldown.
+    pub(crate) fn calls_left(&self) -> Option<usize> {
+        self.health.read(ProviderHealth::calls_left)
+    }
+
+    /// `Some` while the provider is being probed.
+    pub(crate) fn probe_capacity(&self) -> Option<usize> {
+        self.health.read(ProviderHealth::probe_capacity)
+    }
+
     /// The maximum number of messages to claim for this provider.
-    ///
-    /// `calls_left` is `Some` while the provider may get only a few calls: it is being probed, or is in slow start
-    /// after a cooldown.
     fn capacity(&self) -> usize {
         let capacity = self.admission.capacity();
-        match self.health.calls_left() {
+        match self.calls_left() {
             Some(calls) => calls.min(capacity),
             // No messages queue for this provider, so leave out the half of the capacity that would wait.
             None if self.when_busy() == WhenBusy::Next => capacity.div_ceil(2),
@@ -234,7 +241,7 @@ impl ManagedProvider {
 
     /// How many more messages can currently be claimed.
     pub(crate) fn free_capacity(&self) -> usize {
-        match self.health.calls_left() {
+        match self.calls_left() {
             Some(calls) => self.unreserved(calls),
             None => self.capacity().saturating_sub(self.admission.load()),
         }
@@ -249,6 +256,6 @@ impl ManagedProvider {
 
     /// Whether further messages go to the next provider.
     fn overflows(&self) -> bool {
-        self.health.calls_left().is_some() || self.when_busy() == WhenBusy::Next
+        self.calls_left().is_some() || self.when_busy() == WhenBusy::Next
     }
 }

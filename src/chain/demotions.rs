@@ -51,7 +51,8 @@ impl DemotedProviders {
     pub(crate) fn find(chain: &Chain, offer: &Offer) -> Self {
         let providers = chain.providers().filter(|provider| !offer.avoids(provider.name()));
         let demoted = providers.filter_map(|provider| {
-            Some((provider.name().clone(), provider.health.demotion_for(&offer.message.email, &offer.open)?))
+            let demotion = provider.health.read(|health| health.demotion_for(&offer.message.email, &offer.open))?;
+            Some((provider.name().clone(), demotion))
         });
         Self(demoted.collect())
     }
@@ -61,7 +62,10 @@ impl DemotedProviders {
         let keys = wait.into_iter().flat_map(|wait| wait.demotions.iter().cloned());
         let demoted = keys.filter_map(|DemotionKey { provider, sender_domain, recipient_domain }| {
             let scope = DemotionScope { recipient_domain, sender_domain };
-            let demotion = chain.provider(&provider)?.health.demotion_with_scope(&scope)?;
+            let demotion = chain.provider(&provider)?.health.read(|health| {
+                let matching = health.demotions().iter().filter(|demotion| demotion.scope == scope);
+                matching.max_by_key(|demotion| demotion.strength()).cloned()
+            })?;
             Some((provider, demotion))
         });
         Self(demoted.collect())

@@ -20,15 +20,16 @@ use postrider_email::{
 };
 use postrider_monitoring::telemetry::{self, log};
 use postrider_provider::{CallProgress, ConversionCache, Patience, SendRequest};
+use postrider_shared_health::Rank;
 use tokio::time::{Instant, sleep};
 use tower::Service;
 
 use super::{
     Chain, Offer, Proceed,
-    daily_limit::DailyCharge,
+    call_context::CallContext,
     decision::{self, Candidate, Preference, Queue, Situation, Step, Trial, Turn},
     demotions::DemotedProviders,
-    managed_provider::{ManagedProvider, admission::Permits, health_tracker::CallContext},
+    managed_provider::{ManagedProvider, admission::Permits},
     undelivered::PassedOver,
 };
 
@@ -220,9 +221,9 @@ impl FailoverRound {
                 || attempt.outcome.signal == ProviderSignal::Deferring
         };
         let was_put_off = (*has_failed || self.attempts_at(provider).any(asks_to_wait))
-            && !provider.health.refuses_sender(CallContext::for_message(&self.offer.message))
             && self.attempts_at(provider).all(asks_to_wait);
-        *turn == Turn::Busy || (*turn == Turn::Over && was_put_off && provider.health.is_sending())
+        let health = provider.health.view(CallContext::for_message(&self.offer.message));
+        *turn == Turn::Busy || (*turn == Turn::Over && was_put_off && !health.refuses_sender && health.is_sending)
     }
 
     /// The attempts of this round at one provider.
@@ -236,7 +237,7 @@ impl FailoverRound {
             return Some("this copy must go through another provider".to_owned());
         }
         let missing = self.conversion.missing(&self.offer.message, provider.capabilities(), offered);
-        let exceeds_limit = || provider.never_fits_daily_limit(self.offer.message.priority, offered.len());
+        let exceeds_limit = || provider.admission.daily.never_fits(self.offer.message.priority, offered.len());
         missing.map(|missing| missing.to_string()).or_else(exceeds_limit)
     }
 
@@ -285,7 +286,8 @@ impl FailoverRound {
             Some((Err(unavailable), index, ..)) => {
                 // If it has turned out to be failing, it keeps its turn, and the next step puts it last.
                 let provider = &self.providers[candidates[index].position].provider;
-                let is_failing = queue.has_alternative && provider.health.is_avoided(self.call_context(provider));
+                let is_failing =
+                    queue.has_alternative && provider.health.rank(self.call_context(provider)) == Rank::Failing;
                 if !is_failing {
                     self.skip_unavailable(candidates[index].position, &unavailable);
                 }
@@ -307,7 +309,7 @@ impl FailoverRound {
     /// Calls the provider, unless its daily limit has no room or the attempt log ends the round.
     async fn attempt(&mut self, position: usize, permits: Permits, patience: Patience) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
-        let charge = match DailyCharge::add(&provider, self.call_context(&provider), &*log).await {
+        let charge = match provider.admission.daily.charge(self.call_context(&provider), &*log).await {
             Ok(charge) => charge,
             Err(Some(unavailable)) => return self.skip_unavailable(position, &unavailable),
             Err(None) => return self.stop(provider.name(), "the round was ended"),
@@ -316,7 +318,7 @@ impl FailoverRound {
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         if log.before_attempt(&self.round.attempts, &open, provider.name()).await == Proceed::Stop {
-            charge.refund(&provider, None, &*log).await;
+            provider.admission.daily.refund(charge, None, &*log).await;
             return self.stop(provider.name(), "the round was ended");
         }
 
@@ -341,7 +343,7 @@ impl FailoverRound {
             never = self.watch_other_providers(position, &progress), if is_last_of_several => match never {},
         };
         self.add_attempt(position, attempt);
-        charge.refund(&provider, self.round.attempts.last(), &*log).await;
+        provider.admission.daily.refund(charge, self.round.attempts.last(), &*log).await;
     }
 
     /// Tells the call to the last provider when another one is worth another try.
@@ -351,7 +353,8 @@ impl FailoverRound {
         while progress.is_unsent() && !progress.has_alternative() {
             let candidates = self.candidates();
             for (index, other) in candidates.iter().enumerate().filter(|(_, other)| other.position != position) {
-                let has_recovered = self.providers[other.position].provider.health.has_recovered_since(since);
+                let health = &self.providers[other.position].provider.health;
+                let has_recovered = health.read(|health| health.has_recovered_since(since));
                 if decision::is_worth_another_try(&candidates, index, has_recovered, &self.situation()) {
                     progress.report_alternative();
                 }
@@ -378,8 +381,9 @@ impl FailoverRound {
         let refuses_with_another = attempt.has_class(OutcomeClass::RecipientRejected)
             && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
         let earlier = self.attempts_at(&provider).count();
-        let is_throttled =
-            provider.health.throttle().is_brief(&attempt.outcome) && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
+        let is_throttled = attempt.has_class(OutcomeClass::Throttled)
+            && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED
+            && provider.health.read(|health| health.is_brief_throttle(&attempt.outcome, Instant::now()));
         let progress = &mut self.providers[position];
         progress.turn = match attempt.outcome.signal {
             _ if refuses_with_another => Turn::Open,
@@ -391,7 +395,7 @@ impl FailoverRound {
         progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.is_provider_failure());
         // The email is asked again after a brief throttle, so only the throttle that ends its turn is judged.
         if is_throttled && attempt.outcome.is_unconfirmed_refusal() {
-            provider.health.suspect(&self.offer.message);
+            provider.health.apply(|health, now| health.on_throttled_retry(&self.offer.message, now.instant));
             attempt.outcome.verdicts.iter_mut().for_each(|(_, verdict)| verdict.is_unconfirmed = false);
         }
 
@@ -407,7 +411,8 @@ impl FailoverRound {
     /// its daily limit, is not broken; the next provider then counts as the first.
     fn log_failover(&self, accepted_by: &ProviderName) {
         let is_in_use = |provider: &ManagedProvider| {
-            provider.health.is_on() && provider.health.fits_daily_limit(self.call_context(provider)).is_ok()
+            let call = self.call_context(provider);
+            provider.health.view(call).is_on && provider.admission.daily.fits(call).is_ok()
         };
         let mut earlier = self.providers.iter().take_while(|progress| progress.provider.name() != accepted_by);
         let Some(Progress { provider, has_failed: true, .. }) = earlier.find(|first| is_in_use(&first.provider)) else {

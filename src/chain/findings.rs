@@ -14,7 +14,8 @@ use postrider_email::{
 
 use super::{
     Chain, ManagedProviders,
-    managed_provider::{ManagedProvider, cooldown::Sender, health_tracker::CallContext},
+    call_context::{CallContext, Sender},
+    managed_provider::ManagedProvider,
 };
 
 impl ManagedProviders {
@@ -27,7 +28,7 @@ impl ManagedProviders {
 
 impl ManagedProvider {
     fn discard_cause(&self, call: CallContext<'_>) -> Option<HealthCause> {
-        if self.settings.may_discard_emails() { self.health.finding_for(call) } else { None }
+        if self.settings.may_discard_emails() { self.health.view(call).finding } else { None }
     }
 }
 
@@ -38,7 +39,7 @@ impl Chain {
         let has_better = if cause == HealthCause::SANDBOX {
             self.providers().any(|other| other.discard_cause(call) != Some(HealthCause::SANDBOX))
         } else {
-            self.providers().any(|other| other.health.is_on() && other.health.finding_for(call).is_none())
+            self.providers().map(|other| other.health.view(call)).any(|other| other.is_on && other.finding.is_none())
         };
         has_better.then_some(cause)
     }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use postrider_email::delivery::{ProviderName, ProviderSignal};
+use postrider_email::delivery::ProviderName;
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{Provider, guarded_check};
 use postrider_shared_health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus};
@@ -16,7 +16,8 @@ use tokio::time::sleep;
 use super::{
     ManagedProviders,
     clock_pair::ClockPair,
-    managed_provider::{ManagedProvider, cooldown::MIN_SHARED_COOLDOWN},
+    health::{MIN_SHARED_COOLDOWN, ProviderHealth},
+    managed_provider::ManagedProvider,
 };
 
 impl ManagedProviders {
@@ -44,7 +45,7 @@ impl ManagedProviders {
         let providers = self.providers.get();
         let mut unshared = Vec::new();
         for (name, provider) in providers.iter() {
-            let mut changes = provider.health.take_unshared();
+            let mut changes = provider.health.apply(|health, _| health.take_unshared());
             if changes.cooldown.as_ref().is_some_and(|cooldown| cooldown.until <= clocks.instant + MIN_SHARED_COOLDOWN)
             {
                 changes.forget_cooldown();
@@ -59,11 +60,8 @@ impl ManagedProviders {
 
     /// Puts back changes that could not be shared, so that `take_unshared` yields them again.
     pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
-        let clocks = ClockPair::now(&self.context.clock);
-        if let Some(provider) = self.get(provider) {
-            provider.health.restore_unshared(changes.map(|time| clocks.to_instant(time)));
-            self.context.changed.notify_one();
-        }
+        let Some(provider) = self.get(provider) else { return };
+        provider.health.apply(|health, now| health.on_failed_sharing(changes.map(|time| now.to_instant(time))));
     }
 
     /// Merges the shared status of all providers. A process without providers has nothing to merge into, so it copies
@@ -79,37 +77,25 @@ impl ManagedProviders {
 
     /// Merges the shared status of a provider and the mode set by an operator. Outdated versions are ignored.
     pub fn merge(&self, status: ProviderStatus) {
-        let clocks = ClockPair::now(&self.context.clock);
-        if let Some(provider) = self.get(&status.provider) {
-            let known = status.known.map(|time| clocks.to_instant(time));
-            provider.health.merge(known, status.demotions, status.mode, status.version, status.reenabled_at_version);
-        }
+        let Some(provider) = self.get(&status.provider) else { return };
+        provider.health.apply(|health, now| {
+            health.on_shared_status(status, now);
+            provider.trial_pacing.retain(health.demotions());
+        });
     }
 
     /// Applies the result of a check that was made outside this module. It can end a misconfiguration, or correct the
     /// recorded cause. It never starts or extends one.
     pub fn record_check(&self, adapter: &Arc<dyn Provider>, finished: FinishedCheck<'_>) {
         let Some(provider) = self.with_adapter(adapter) else { return };
-        provider.health.update_evidence(|evidence| evidence.record_check(finished));
-        let check = finished.check;
-        match check.signal {
-            ProviderSignal::Healthy => provider.health.finish_account_check(check.signal, None),
-            ProviderSignal::Misconfigured => provider.health.correct_account_cause(check.cause.clone()),
-            _ => {}
-        }
+        provider.health.apply(|health, now| health.on_check(finished, now));
     }
 
     /// Merges the stored results of a provider's checks and emails, and returns them with those of this process.
     pub fn merge_evidence(&self, adapter: &Arc<dyn Provider>, stored: Evidence) -> Evidence {
         let Some(provider) = self.with_adapter(adapter) else { return stored };
         let is_stuck = provider.admission.is_stuck();
-        provider.health.update_evidence(|evidence| {
-            evidence.merge(stored);
-            if is_stuck {
-                evidence.record_stuck(provider.now());
-            }
-            evidence.clone()
-        })
+        provider.health.apply(|health, now| health.on_stored_evidence(stored, is_stuck, now))
     }
 
     /// The number of calls to the current providers.
@@ -145,18 +131,19 @@ impl ManagedProviders {
 }
 
 async fn check_account(provider: &ManagedProvider) {
-    let health = &provider.health;
     let checks_per_delay = if provider.settings.check_allowance().is_some() { 1 } else { CHECKS_PER_DELAY };
     let delay = (provider.settings.login_delay() / checks_per_delay).max(MIN_CHECK_DELAY);
     loop {
         sleep(delay).await;
         // One of the processes that share the account checks it and tells the others.
-        if !provider.admission.concurrency.share().is_first() || !health.wants_account_check() {
+        if !provider.admission.concurrency.share().is_first()
+            || !provider.health.read(ProviderHealth::wants_account_check)
+        {
             continue;
         }
         match guarded_check(&*provider.adapter).await {
             Ok(check) => {
-                health.finish_account_check(check.signal, check.cause);
+                provider.health.apply(|health, now| health.on_account_check(check.signal, check.cause, now.instant));
                 if let Some(backoff) = check.backoff {
                     sleep(backoff).await;
                 }

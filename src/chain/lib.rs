@@ -1,5 +1,6 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
 //! `decision.rs` has the rules, and `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
+//! `health/mod.rs` has all that its result changes.
 //!
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
@@ -9,6 +10,7 @@
 //! A chain needs no database, so its tests run in paused time.
 
 mod block_reason;
+mod call_context;
 mod candidates;
 mod capacity;
 mod clock_pair;
@@ -17,6 +19,7 @@ mod decision;
 mod demotions;
 mod failover;
 mod findings;
+mod health;
 mod health_sync;
 mod managed_provider;
 mod reload;

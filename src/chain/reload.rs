@@ -71,9 +71,7 @@ impl ManagedProviders {
             None => {
                 telemetry::record_provider_added(adapter.name());
                 telemetry::init_circuit_change_counters(adapter.name(), CircuitState::ALL.map(CircuitState::label));
-                let added = ManagedProvider::new(adapter, settings, self.context.clone());
-                added.health.set_initial_mode(mode);
-                Arc::new(added)
+                Arc::new(ManagedProvider::new(adapter, settings, mode, &self.context))
             }
         }
     }

@@ -17,10 +17,8 @@ use postrider_primitives::rfc3339;
 use postrider_shared_health::{Rank, undelivered::UndeliveredEmail};
 
 use super::{
-    CapacityReservation, Chain, Offer,
-    decision::Preference,
-    demotions::DemotedProviders,
-    managed_provider::{ManagedProvider, health_tracker::CallContext},
+    CapacityReservation, Chain, Offer, call_context::CallContext, decision::Preference, demotions::DemotedProviders,
+    managed_provider::ManagedProvider,
 };
 
 /// The providers that an email passes over because of its address.
@@ -42,7 +40,7 @@ impl Chain {
             return Some(usual);
         }
         let available = self.provider_order(message.id).filter(|provider| self.should_claim_for(provider));
-        let working = available.filter(|provider| provider.health.is_proven_backup());
+        let working = available.filter(|provider| provider.health.view(CallContext::ANY_MESSAGE).is_proven_backup);
         let best = working.min_by_key(|provider| self.undelivered_by(provider.name(), message).map(|email| email.at));
         Some(best.map_or(usual, |provider| provider.name().clone()))
     }
@@ -101,7 +99,7 @@ impl Chain {
         let availability = self.candidate(provider, 0, call, demoted).availability;
         availability.unavailable.is_none()
             && availability.rank == Rank::Working
-            && provider.health.is_proven_backup()
+            && provider.health.view(call).is_proven_backup
             && offer.preference(provider.name()) != Preference::Last
             && !offer.avoids(provider.name())
             && provider.free_places(demoted, offer.message.priority, offer.demotion_policy) > 0

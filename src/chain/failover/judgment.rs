@@ -3,7 +3,7 @@
 use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
 
 use super::{FailoverRound, Progress};
-use crate::managed_provider::takeovers::FirstAttempt;
+use crate::{call_context::CallContext, health::FirstAttempt};
 
 impl FailoverRound {
     /// Decides whose fault the round's unconfirmed refusals are (see `blame.rs`), and returns whether there were any.
@@ -24,7 +24,14 @@ impl FailoverRound {
                 verdict.is_unconfirmed = false;
             }
             let attempt = &mut self.round.attempts[index];
-            let judgment = provider.health.judge_refusal(&self.offer.message, attempt.outcome.clone(), has_failed_over);
+            let judgment = provider.health.apply(|health, now| {
+                health.on_unconfirmed_refusal(
+                    &self.offer.message,
+                    attempt.outcome.clone(),
+                    has_failed_over,
+                    now.instant,
+                )
+            });
             // Record a possible fault of the account for operators, even if it is too uncertain to start a cooldown.
             let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;
             if is_believed || (is_only_refusal && !judgment.is_message_specific) {
@@ -41,7 +48,7 @@ impl FailoverRound {
         let is_throttle = |verdict: &Verdict| verdict.class == OutcomeClass::Throttled;
         for Progress { provider, .. } in &self.providers {
             if self.attempts_at(provider).any(|attempt| attempt.outcome.recipients_with(is_throttle).any(is_accepted)) {
-                provider.health.throttle().confirm();
+                provider.health.apply(|health, now| health.on_confirmed_throttle(now.instant));
             }
         }
     }
@@ -54,7 +61,8 @@ impl FailoverRound {
         for Progress { provider, .. } in &self.providers {
             let Some(first) = self.attempts_at(provider).next() else { continue };
             // Throttling is routine at a provider that takes other emails.
-            let is_busy = first.has_class(OutcomeClass::Throttled) && provider.health.is_sending();
+            let is_busy =
+                first.has_class(OutcomeClass::Throttled) && provider.health.view(CallContext::ANY_MESSAGE).is_sending;
             let fate = if first.outcome.is_acceptance() {
                 FirstAttempt::Accepted
             } else if !is_busy && self.has_failed_over(first, Verdict::is_open_refusal) {
@@ -62,7 +70,7 @@ impl FailoverRound {
             } else {
                 FirstAttempt::Other
             };
-            if provider.health.count_first_attempt(fate) {
+            if provider.health.apply(|health, now| health.on_first_attempt(fate, now)) {
                 self.offer.attempt_log.after_refusal_of_all(first);
             }
         }
@@ -91,7 +99,9 @@ impl FailoverRound {
             }
             if let Some(Progress { provider, .. }) =
                 self.providers.iter().find(|one| attempt.used_provider(one.provider.name()))
-                && let Some(judged) = provider.health.judge_invalid(&self.offer.message, attempt, has_failed_over)
+                && let Some(judged) = provider.health.apply(|health, now| {
+                    health.on_refusal_as_invalid(&self.offer.message, attempt, has_failed_over, now.instant)
+                })
             {
                 self.offer.attempt_log.after_judgment(&judged);
             }

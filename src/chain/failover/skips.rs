@@ -8,7 +8,7 @@ use super::{
     FailoverRound,
     decision::{Answer, Candidate, Preference, Turn, Wait},
 };
-use crate::{clock_pair::ClockPair, demotions::describe, managed_provider::cooldown::Unavailable};
+use crate::{call_context::CallContext, clock_pair::ClockPair, demotions::describe, health::Unavailable};
 
 impl FailoverRound {
     pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
@@ -57,7 +57,7 @@ impl FailoverRound {
             provider: provider.name().clone(),
             reason: unavailable.reason.to_string(),
             until: if unavailable.has_known_end { end } else { SkipEnd::Unknown },
-            cause: exclusion.or_else(|| provider.health.cause(&unavailable.reason)),
+            cause: exclusion.or_else(|| provider.health.read(|health| health.cause(&unavailable.reason).cloned())),
         });
     }
 
@@ -79,7 +79,12 @@ impl FailoverRound {
             let reason = match self.demoted.get(&earlier.name) {
                 Some(demotion) => describe(demotion),
                 None if earlier.availability.rank != Rank::Failing => continue,
-                None if self.providers[earlier.position].provider.announces_delays() => {
+                None if self.providers[earlier.position]
+                    .provider
+                    .health
+                    .view(CallContext::ANY_MESSAGE)
+                    .announces_delays =>
+                {
                     "announces delays, so it is asked last".to_owned()
                 }
                 None => "failing, so it is asked last".to_owned(),

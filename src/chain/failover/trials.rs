@@ -21,7 +21,7 @@ impl FailoverRound {
         let candidates = self.candidates();
         for (index, candidate) in candidates.iter().enumerate() {
             let Some(demotion) = self.demoted.get(&candidate.name) else { continue };
-            let diverted = self.providers[candidate.position].provider.health.count_demoted_email(&demotion.scope);
+            let diverted = self.providers[candidate.position].provider.trial_pacing.count_email(&demotion.scope);
             let would_get_it = candidate.trial == Trial::Due && candidate.availability.unavailable.is_none();
             let is_asking_again = self.chain.undelivered_by(&candidate.name, &self.offer.message).is_some();
             if would_get_it && diverted >= EMAILS_PER_TRIAL && tolerates_trial(&self.offer) && !is_asking_again {
@@ -41,12 +41,12 @@ impl FailoverRound {
         let Some(demotion) = self.demoted.get(name) else { return };
         let is_claimed = incapable.is_none()
             && self.prepare(&provider).await
-            && provider.health.reserve_trial_claim(&demotion.scope)
+            && provider.trial_pacing.reserve_claim(&demotion.scope)
             && self.offer.attempt_log.claim_trial(name, &demotion.scope).await;
         if !is_claimed {
             return;
         }
-        provider.health.record_trial(&demotion.scope);
+        provider.trial_pacing.record_trial(&demotion.scope);
         self.providers[*position].trial = Some(Trial::Claimed);
 
         // Note the trial in the message's history only if it changes where the message goes.

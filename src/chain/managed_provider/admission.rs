@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 use postrider_config as config;
 use postrider_email::{
     delivery::ProviderName,
-    message::{ClientId, Clock, Priority},
+    message::{ClientId, Priority},
 };
-use postrider_shared_health::{LimitShare, UnavailableReason, open_calls::OpenCall};
+use postrider_shared_health::{LimitShare, Rank, UnavailableReason, open_calls::OpenCall};
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
@@ -23,13 +23,17 @@ use tokio::{
 
 use super::{
     concurrency_limit::{ConcurrencyLimit, ConcurrencyPermit},
-    cooldown::Unavailable,
-    health_tracker::{CallContext, HealthPermit, HealthTracker},
+    health_tracker::{HealthPermit, HealthTracker, TrackerContext},
     prefetch::Prefetch,
     rate_limit::RateLimit,
     upload_limit::{UploadLimit, is_large},
 };
-use crate::reservations::{Counter, Reservations};
+use crate::{
+    call_context::CallContext,
+    daily_limit::DailyLimit,
+    health::Unavailable,
+    reservations::{Counter, Reservations},
+};
 
 /// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
 /// the rest.
@@ -43,9 +47,15 @@ pub(crate) struct Permits {
 }
 
 pub(crate) struct Admission {
+    provider: ProviderName,
+    context: TrackerContext,
     health: HealthTracker,
     rate: RateLimit,
-    clock: Clock,
+    pub(crate) daily: DailyLimit,
+    /// Held by the first call that waits for its turn after a throttle, so that calls start in order.
+    head_of_line: tokio::sync::Mutex<()>,
+    /// The calls in progress that have become slow.
+    pub(super) slow_calls: Counter,
     pub(super) uploads: UploadLimit,
     pub(crate) concurrency: ConcurrencyLimit,
     /// The limits of the account, for all processes together.
@@ -69,13 +79,17 @@ impl Admission {
         provider: &ProviderName,
         health: HealthTracker,
         settings: &config::Provider,
-        clock: Clock,
+        context: &TrackerContext,
     ) -> Self {
         let concurrency = settings.concurrency.max(1);
         Self {
+            provider: provider.clone(),
+            context: context.clone(),
             health,
             rate: RateLimit::new(settings.rate_per_second),
-            clock,
+            daily: DailyLimit::new(provider, settings, context),
+            head_of_line: tokio::sync::Mutex::new(()),
+            slow_calls: Counter::default(),
             uploads: UploadLimit::default(),
             concurrency: ConcurrencyLimit::new(provider.clone(), concurrency),
             account_concurrency: concurrency,
@@ -91,21 +105,15 @@ impl Admission {
     /// Creates the admission for the same provider with reloaded settings. It shares slots and rate limit with this
     /// one, so the calls of both together stay within the limits.
     pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
-        let concurrency = settings.concurrency.max(1);
-        self.concurrency.set_configured(concurrency);
+        self.concurrency.set_configured(settings.concurrency.max(1));
         let next = Self {
-            health,
             rate: self.rate.successor(settings.rate_per_second),
-            clock: self.clock.clone(),
             uploads: self.uploads.clone(),
             concurrency: self.concurrency.clone(),
-            account_concurrency: concurrency,
-            account_rate: settings.rate_per_second,
             reservations: self.reservations.clone(),
             waiting: self.waiting.clone(),
             diverted: self.diverted.clone(),
-            lane_queues: Mutex::default(),
-            prefetch: Mutex::new(Prefetch::new()),
+            ..Self::new(&self.provider, health, settings, &self.context)
         };
         next.set_share(self.concurrency.share());
         next
@@ -117,26 +125,29 @@ impl Admission {
         self.concurrency.set_share(share);
         if let Some(rate) = self.account_rate {
             let slots = self.account_concurrency;
-            self.rate.set_rate(share.rate(rate, slots), share.phase(slots), &self.clock);
+            self.rate.set_rate(share.rate(rate, slots), share.phase(slots), &self.context.clock);
         }
     }
 
     /// Whether the search for the provider's rate holds calls back more than `rate_per_second` does.
     pub(super) fn is_limited_by_search(&self) -> bool {
-        let throttle = self.health.throttle();
-        if !throttle.is_searching() {
+        if !self.health.read(|health| health.is_searching_for_rate(Instant::now())) {
             return false;
         }
         let minute = Duration::from_mins(1);
         let Some(allowed) = self.rate.calls_within(minute) else { return true };
-        throttle.calls_within(minute).is_some_and(|paced| paced < allowed)
+        self.paced_calls_within(minute).is_some_and(|paced| paced < allowed)
+    }
+
+    fn paced_calls_within(&self, time: Duration) -> Option<usize> {
+        self.health.read(|health| health.paced_calls_within(time, Instant::now()))
     }
 
     /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate
     /// allows in [`CLAIM_AHEAD`].
     pub(crate) fn capacity(&self) -> usize {
         let wanted = self.concurrency.local_slots() * 2 + self.prefetch();
-        let paced = self.health.throttle().calls_within(CLAIM_AHEAD);
+        let paced = self.paced_calls_within(CLAIM_AHEAD);
         match self.rate.calls_within(CLAIM_AHEAD).into_iter().chain(paced).min() {
             Some(calls) => wanted.min(calls.max(1)),
             None => wanted,
@@ -177,13 +188,19 @@ impl Admission {
 
     /// Whether slow calls hold all its slots. They can outlast the fault that caused them by minutes.
     pub(crate) fn is_stuck(&self) -> bool {
-        let slow_calls = self.health.slow_calls();
+        let slow_calls = self.slow_calls.get();
         slow_calls > 0 && slow_calls >= self.concurrency.local_slots()
     }
 
     /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
     pub(crate) fn load(&self) -> usize {
         self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
+    }
+
+    /// Whether the provider's health and its daily limit would admit a call.
+    pub(crate) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
+        self.health.read(|health| health.admits(call, Instant::now()))?;
+        self.daily.fits(call)
     }
 
     /// Admits a call. Waits until the deadline for our own limits, and for nothing else.
@@ -193,11 +210,12 @@ impl Admission {
     /// health is examined too.
     pub(crate) async fn admit(&self, call: CallContext<'_>, deadline: Instant) -> Result<Permits, Unavailable> {
         let waiting = self.waiting.add_one();
-        let open_call = self.health.open_call(call);
+        // Statuses and traces say by this entry what the call waits for.
+        let open_call = self.context.registry.calls.open(call.message, &self.provider);
         let slot = open_call.wait(UnavailableReason::ConcurrencyLimit, self.acquire_slot(call));
         let concurrency = self.wait_for(slot, UnavailableReason::ConcurrencyLimit, call, deadline).await?;
         drop(waiting);
-        let turn = open_call.wait(UnavailableReason::Throttled, self.health.throttle().acquire(call));
+        let turn = open_call.wait(UnavailableReason::Throttled, self.acquire_turn(call));
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
         let turn = open_call.wait(UnavailableReason::RateLimit, self.rate.acquire());
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
@@ -206,6 +224,17 @@ impl Admission {
         let health = self.health.start_call(call, self.reservations.below(call.priority))?;
         self.prefetch.lock().count_call();
         Ok(Permits { health, concurrency, open_call })
+    }
+
+    /// Waits until the pace after a throttle lets one call start.
+    async fn acquire_turn(&self, call: CallContext<'_>) {
+        if self.health.apply(|health, now| health.on_turn_request(!call.was_tried, now.instant)).is_ok() {
+            return;
+        }
+        let _first = self.head_of_line.lock().await;
+        while let Err(turn_at) = self.health.apply(|health, now| health.on_turn_request(false, now.instant)) {
+            sleep_until(turn_at).await;
+        }
     }
 
     /// Waits for a slot. Only one call of each lane is in the queue for slots, so lanes take turns: a single message
@@ -244,8 +273,8 @@ impl Admission {
         let mut changes = self.health.changes();
         let mut limit = pin!(limit);
         loop {
-            self.health.admits(call)?;
-            if call.has_alternative && self.health.is_avoided(call) {
+            self.admits(call)?;
+            if call.has_alternative && self.health.rank(call) == Rank::Failing {
                 return Err(Unavailable::recheck_at(Instant::now(), reason));
             }
             tokio::select! {

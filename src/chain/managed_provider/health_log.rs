@@ -1,44 +1,75 @@
 //! Logs each change of a provider's health once.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{HealthCause, ProviderName};
 use postrider_monitoring::telemetry::{self, log};
 use postrider_shared_health::{CircuitState, ProviderMode, UnavailableReason};
 use tokio::time::Instant;
 
-use super::cooldown::Unavailable;
+use crate::health::{HealthSummary, ProviderHealth, Unavailable};
 
-/// The state that was last logged.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct LoggedHealth {
-    pub(super) circuit: CircuitState,
-    /// Why the provider is unavailable for every sender domain.
-    pub(super) unavailable: Option<Unavailable>,
-    /// Whether the account is misconfigured, even if it is being probed.
-    pub(super) is_misconfigured: bool,
-    pub(super) mode: ProviderMode,
-    /// The provider's error that showed the account to be misconfigured, if it is.
-    pub(super) account_cause: Option<HealthCause>,
-    /// Whether the misconfiguration was found before this process started or reloaded its settings, and no call or
-    /// check has confirmed it since.
-    pub(super) is_misconfiguration_inherited: bool,
-    /// Why the circuit is not closed, if it is not.
-    pub(super) circuit_cause: Option<HealthCause>,
+/// An outage ends at the first success that comes at least this long after the last failover.
+const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
+
+/// What the log has said about one provider.
+pub(super) struct HealthLog {
+    logged: HealthSummary,
+    /// When a message was last sent through another provider in the current outage.
+    last_failover_at: Option<Instant>,
 }
 
-impl LoggedHealth {
-    pub(super) const HEALTHY: Self = Self {
-        circuit: CircuitState::Closed,
-        unavailable: None,
-        is_misconfigured: false,
-        mode: ProviderMode::On,
-        account_cause: None,
-        is_misconfiguration_inherited: false,
-        circuit_cause: None,
-    };
+/// A change to log.
+pub(super) struct Transition {
+    before: HealthSummary,
+    after: HealthSummary,
+    causes: BTreeMap<UnavailableReason, HealthCause>,
+}
 
-    pub(super) fn is_healthy(&self) -> bool {
+impl HealthLog {
+    pub(super) fn new() -> Self {
+        let logged = HealthSummary {
+            circuit: CircuitState::Closed,
+            unavailable: None,
+            is_misconfigured: false,
+            mode: ProviderMode::On,
+            account_cause: None,
+            is_misconfiguration_inherited: false,
+            circuit_cause: None,
+        };
+        Self { logged, last_failover_at: None }
+    }
+
+    /// The log of the same provider after a reload.
+    pub(super) fn successor(&self) -> Self {
+        Self { logged: self.logged.clone(), last_failover_at: None }
+    }
+
+    /// Takes the current summary of `health`. Returns the change, if there is one.
+    pub(super) fn advance(&mut self, after: HealthSummary, health: &ProviderHealth) -> Option<Transition> {
+        if after == self.logged {
+            return None;
+        }
+        if after.is_healthy() {
+            self.last_failover_at = None;
+        }
+        let before = std::mem::replace(&mut self.logged, after.clone());
+        Some(Transition { before, after, causes: health.shared().causes })
+    }
+
+    /// Returns whether it is the first failover of an outage, which is the only one that is logged.
+    pub(super) fn record_failover(&mut self, now: Instant) -> bool {
+        self.last_failover_at.replace(now).is_none()
+    }
+
+    /// If the circuit never opened, no change of health marks the end of an outage. So a success does.
+    pub(super) fn record_success(&mut self, now: Instant) {
+        self.last_failover_at.take_if(|last| *last + OUTAGE_ENDS_AFTER <= now);
+    }
+}
+
+impl HealthSummary {
+    fn is_healthy(&self) -> bool {
         self.circuit == CircuitState::Closed && self.unavailable.is_none() && !self.is_misconfigured
     }
 
@@ -51,51 +82,47 @@ impl LoggedHealth {
     }
 }
 
-/// Logs the differences between `before` and `after`. A misconfigured account is logged as an error, because only a
-/// person can fix it. While the misconfiguration lasts, it is logged again only if its cause changes or it is confirmed
-/// after a start or reload.
-pub(super) fn log_changes(
-    name: &ProviderName,
-    before: &LoggedHealth,
-    after: &LoggedHealth,
-    causes: &BTreeMap<UnavailableReason, HealthCause>,
-    now: Instant,
-) {
-    let provider = name.as_str();
-    let for_ms = after.unavailable.as_ref().and_then(|unavailable| remaining_ms(unavailable, now));
+impl Transition {
+    /// A misconfigured account is logged as an error, because only a person can fix it. While the misconfiguration
+    /// lasts, it is logged again only if its cause changes or it is confirmed after a start or reload.
+    pub(super) fn log(&self, name: &ProviderName, now: Instant) {
+        let Self { before, after, causes } = self;
+        let provider = name.as_str();
+        let for_ms = after.unavailable.as_ref().and_then(|unavailable| remaining_ms(unavailable, now));
 
-    if before.mode != after.mode {
-        log::info!(provider, mode = after.mode.as_str(), "provider mode changed");
-    }
+        if before.mode != after.mode {
+            log::info!(provider, mode = after.mode.as_str(), "provider mode changed");
+        }
 
-    if before.circuit != after.circuit {
-        telemetry::count_circuit_change(name, after.circuit.label());
-        match after.circuit {
-            CircuitState::Open => {
-                let cause = causes.get(&UnavailableReason::CircuitOpen).map(HealthCause::as_str);
-                log::warn!(provider, for_ms, cause, "circuit opened");
+        if before.circuit != after.circuit {
+            telemetry::count_circuit_change(name, after.circuit.label());
+            match after.circuit {
+                CircuitState::Open => {
+                    let cause = causes.get(&UnavailableReason::CircuitOpen).map(HealthCause::as_str);
+                    log::warn!(provider, for_ms, cause, "circuit opened");
+                }
+                CircuitState::HalfOpen => log::info!(provider, "circuit is half-open"),
+                CircuitState::Closed => log::info!(provider, "circuit closed"),
             }
-            CircuitState::HalfOpen => log::info!(provider, "circuit is half-open"),
-            CircuitState::Closed => log::info!(provider, "circuit closed"),
+        } else if before.circuit_cause != after.circuit_cause
+            && let Some(cause) = &after.circuit_cause
+        {
+            log::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
         }
-    } else if before.circuit_cause != after.circuit_cause
-        && let Some(cause) = &after.circuit_cause
-    {
-        log::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
-    }
 
-    log_account(provider, before, after, for_ms);
+        log_account(provider, before, after, for_ms);
 
-    match after.cooldown() {
-        Some(cooldown) if before.cooldown() != Some(cooldown) => {
-            let reason = &cooldown.reason;
-            let cause = causes.get(reason).map(HealthCause::as_str);
-            log::warn!(provider, %reason, for_ms, cause, "provider left out");
+        match after.cooldown() {
+            Some(cooldown) if before.cooldown() != Some(cooldown) => {
+                let reason = &cooldown.reason;
+                let cause = causes.get(reason).map(HealthCause::as_str);
+                log::warn!(provider, %reason, for_ms, cause, "provider left out");
+            }
+            None if before.is_unavailable() && !after.is_unavailable() => {
+                log::info!(provider, "provider available again")
+            }
+            _ => {}
         }
-        None if before.is_unavailable() && !after.is_unavailable() => {
-            log::info!(provider, "provider available again")
-        }
-        _ => {}
     }
 }
 
@@ -103,7 +130,7 @@ fn remaining_ms(unavailable: &Unavailable, now: Instant) -> Option<u64> {
     u64::try_from(unavailable.until.saturating_duration_since(now).as_millis()).ok()
 }
 
-fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
+fn log_account(provider: &str, before: &HealthSummary, after: &HealthSummary, for_ms: Option<u64>) {
     let has_another_cause = after.account_cause.is_some() && after.account_cause != before.account_cause;
     let is_confirmed = before.is_misconfiguration_inherited && !after.is_misconfiguration_inherited;
     let is_already_logged = before.is_misconfigured && !has_another_cause && !is_confirmed;

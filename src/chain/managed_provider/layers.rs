@@ -9,8 +9,9 @@
 //!   daily limit                   counts the recipients in the database, or refuses (daily_limit.rs)
 //!   AttemptLog::before_attempt    records that the attempt begins
 //!   ProviderStack                 the tower service that `stack` builds; it refuses nothing
-//!     TraceLayer                  runs the call in the span of the attempt
-//!     CircuitBreakerReportLayer   decides whose fault a failure is, and tells the circuit breaker and the cooldowns
+//!     RecordService               counts the attempt in the metrics, and logs a refusal
+//!     TraceService                runs the call in the span of the attempt
+//!     HealthService               makes the attempt, and reports it to the provider's health (health/mod.rs)
 //!     call_adapter                calls `Provider::send`, and turns a panic into an outcome
 //! ```
 //!
@@ -30,16 +31,22 @@ use std::{
 
 use futures_util::{FutureExt, future::BoxFuture};
 use postrider_email::{
-    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
-    message::RecipientIndex,
+    delivery::{Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
+    message::{Clock, RecipientIndex},
 };
 use postrider_monitoring::telemetry::{self, log};
 use postrider_provider::{AdapterPanicked, CallProgress, Provider, SendRequest, guarded_send};
 use tokio::time::{Instant, sleep_until};
-use tower::{Layer, Service, ServiceBuilder, util::BoxCloneSyncService};
+use tower::{Service, ServiceBuilder, util::BoxCloneSyncService};
 use tracing::Instrument;
 
-use super::{admission::Permits, concurrency_limit::ConcurrencyPermit};
+use super::{
+    admission::{Admission, Permits},
+    concurrency_limit::ConcurrencyPermit,
+    provider_refusals::ProviderRefusalLog,
+    upload_limit::UploadLimit,
+};
+use crate::reservations::Counter;
 
 /// The cooldown of a provider if other users of the account hold all the connections that the provider allows. It
 /// is longer than a brief throttle, so messages go to the next provider.
@@ -49,118 +56,152 @@ const NO_SLOT_DELAY: Duration = Duration::from_secs(3);
 pub(super) struct Call {
     pub(super) permits: Permits,
     pub(super) request: SendRequest,
-    /// The providers that were skipped since the previous attempt. They are recorded in the trace.
+    /// The providers that were skipped since the previous attempt.
     pub(super) skipped: Vec<Skip>,
 }
 
-/// An adapter with its layers. It is always ready, and has no error: every failure is an outcome.
-pub(super) type ProviderStack = BoxCloneSyncService<Call, Outcome, Infallible>;
+/// An adapter with its layers. It is always ready, and has no error: every failure is the outcome of an attempt.
+pub(super) type ProviderStack = BoxCloneSyncService<Call, Attempt, Infallible>;
 
-type OutcomeFuture = BoxFuture<'static, Result<Outcome, Infallible>>;
+type Reply<T> = BoxFuture<'static, Result<T, Infallible>>;
 
 /// Builds the tower layers around an adapter, outermost first.
 pub(super) fn stack(
     provider: Arc<dyn Provider>,
-) -> impl Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture> + Clone + Send + Sync + 'static
-{
+    admission: &Admission,
+    clock: Clock,
+) -> impl Service<Call, Response = Attempt, Error = Infallible, Future = Reply<Attempt>> + Clone + Send + Sync + use<> {
+    let name = provider.name().clone();
+    let recorder = Arc::new(Recorder { provider: name.clone(), refusals: ProviderRefusalLog::new() });
+    let context = Arc::new(AttemptContext {
+        provider: name.clone(),
+        recognizes_key_for: provider.capabilities().idempotency,
+        clock,
+        slow_calls: admission.slow_calls.clone(),
+        uploads: admission.uploads.clone(),
+    });
     ServiceBuilder::new()
-        // Outermost, so that the span of the attempt covers all logs of the call.
-        .layer(TraceLayer { provider: provider.name().clone() })
+        // Above the health, so that it sees whose fault a failure is.
+        .layer_fn(move |inner| RecordService { recorder: recorder.clone(), inner })
+        // Above the health too, so that the span of the attempt covers what the call makes it log.
+        .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
         // Around the adapter, so that it holds the permits exactly while the adapter is busy.
-        .layer(CircuitBreakerReportLayer)
+        .layer_fn(move |inner| HealthService { context: context.clone(), inner })
         // Innermost, so that the layers above also get an outcome if the adapter panics or omits a recipient.
         .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
 }
 
-/// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
-/// provider, the skipped providers and the outcome, never a recipient.
-struct TraceLayer {
-    provider: ProviderName,
+/// Counts each attempt in the metrics, and logs a refusal.
+#[derive(Clone)]
+struct RecordService<S> {
+    recorder: Arc<Recorder>,
+    inner: S,
 }
 
-impl<S> Layer<S> for TraceLayer {
-    type Service = TraceService<S>;
+struct Recorder {
+    provider: ProviderName,
+    refusals: ProviderRefusalLog,
+}
 
-    fn layer(&self, inner: S) -> Self::Service {
-        TraceService { provider: self.provider.clone(), inner }
+impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call> for RecordService<S> {
+    type Response = Attempt;
+    type Error = Infallible;
+    type Future = Reply<Attempt>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, call: Call) -> Reply<Attempt> {
+        let recorder = self.recorder.clone();
+        let message = call.request.message.clone();
+        let running = self.inner.call(call);
+        Box::pin(async move {
+            let attempt = running.await?;
+            telemetry::record_attempt(&recorder.provider, &attempt.outcome, attempt.duration);
+            recorder.refusals.record(&recorder.provider, &message, &attempt.outcome);
+            Ok(attempt)
+        })
     }
 }
 
+/// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
+/// provider, the skipped providers and the outcome, never a recipient.
 #[derive(Clone)]
 struct TraceService<S> {
     provider: ProviderName,
     inner: S,
 }
 
-impl<S> Service<Call> for TraceService<S>
-where
-    S: Service<Call, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
-{
-    type Response = Outcome;
+impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call> for TraceService<S> {
+    type Response = Attempt;
     type Error = Infallible;
-    type Future = OutcomeFuture;
+    type Future = Reply<Attempt>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         self.inner.poll_ready(cx)
     }
 
-    fn call(&mut self, mut call: Call) -> OutcomeFuture {
+    fn call(&mut self, mut call: Call) -> Reply<Attempt> {
         let span = telemetry::attempt_span(&call.request.message, &self.provider);
         telemetry::record_skips(&span, &call.skipped);
         call.request.traceparent = telemetry::traceparent(&span, &call.request.message);
-        let outcome = span.in_scope(|| self.inner.call(call));
-        let attempt = span.clone();
+        let running = span.in_scope(|| self.inner.call(call));
+        let own_span = span.clone();
         let traced = async move {
-            let outcome = telemetry::with_server(&attempt, outcome).await?;
-            telemetry::end_attempt(&attempt, &outcome);
-            Ok(outcome)
+            let attempt = telemetry::with_server(&own_span, running).await?;
+            telemetry::end_attempt(&own_span, &attempt.outcome);
+            Ok(attempt)
         };
         Box::pin(traced.instrument(span))
     }
 }
 
-/// Rewrites the outcome of a call by whether the provider or the message is at fault, and reports it to the health
-/// tracker, which holds the circuit breaker and the cooldowns. It also returns the call's slot. A slow call is reported
-/// while it runs, and continues. A call that is dropped reports nothing.
-struct CircuitBreakerReportLayer;
-
-impl<S> Layer<S> for CircuitBreakerReportLayer {
-    type Service = CircuitBreakerReportService<S>;
-
-    fn layer(&self, inner: S) -> Self::Service {
-        CircuitBreakerReportService { inner }
-    }
-}
-
+/// Makes an attempt of each call, and reports it to the provider's health, which adjusts its outcome to whose fault it
+/// is. It also returns the call's permits. A slow call is reported while it runs, and continues. A call that is dropped
+/// reports nothing.
 #[derive(Clone)]
-struct CircuitBreakerReportService<S> {
+struct HealthService<S> {
+    context: Arc<AttemptContext>,
     inner: S,
 }
 
-impl<S> Service<Call> for CircuitBreakerReportService<S>
-where
-    S: Service<SendRequest, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
-{
-    type Response = Outcome;
+struct AttemptContext {
+    provider: ProviderName,
+    recognizes_key_for: Option<Duration>,
+    clock: Clock,
+    slow_calls: Counter,
+    uploads: UploadLimit,
+}
+
+impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Service<Call> for HealthService<S> {
+    type Response = Attempt;
     type Error = Infallible;
-    type Future = OutcomeFuture;
+    type Future = Reply<Attempt>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         self.inner.poll_ready(cx)
     }
 
-    fn call(&mut self, Call { permits, request, .. }: Call) -> OutcomeFuture {
+    fn call(&mut self, Call { permits, request, skipped }: Call) -> Reply<Attempt> {
         let Permits { mut health, mut concurrency, open_call } = permits;
-        let slow_at = Instant::now() + health.slow_after();
+        let context = self.context.clone();
+        let started_at = context.clock.now();
+        let start = Instant::now();
         let progress = request.progress.clone();
         let message = request.message.clone();
+        let is_large = concurrency.upload.is_some();
+        if let Some(permit) = &concurrency.upload {
+            progress.release_after_upload(permit);
+        }
         let mut running = self.inner.call(request);
         Box::pin(async move {
             let mut outcome = tokio::select! {
                 biased;
                 outcome = &mut running => outcome?,
-                () = becomes_slow(slow_at, &progress) => {
-                    let _counted = health.report_slow();
+                () = becomes_slow(start + health.slow_after, &progress) => {
+                    let _counted = context.slow_calls.add_one();
+                    health.report_slow();
                     concurrency.report_hanging();
                     running.await?
                 }
@@ -168,10 +209,18 @@ where
             drop(open_call);
             // Return the slot before reporting the outcome, because the report may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
-            health.upload_time = progress.upload_time();
-            let outcome = health.assign_blame(&message, outcome);
-            health.finish(&outcome);
-            Ok(outcome)
+            if is_large {
+                context.uploads.record(&outcome, &progress);
+            }
+            let attempt = Attempt {
+                provider: Some(context.provider.clone()),
+                started_at,
+                duration: start.elapsed(),
+                recognizes_key_for: context.recognizes_key_for,
+                outcome,
+                skipped,
+            };
+            Ok(health.finish(&message, attempt, progress.upload_time()))
         })
     }
 }

@@ -2,22 +2,15 @@
 //! layers around each call. `layers.rs` shows the whole stack. All chains that name the provider share one instance.
 
 pub(super) mod admission;
-mod announced_delays;
-mod blame;
-mod circuit_breaker;
 mod concurrency_limit;
-pub(super) mod cooldown;
-mod foreign_answers;
 mod health_log;
-pub(super) mod health_tracker;
+mod health_tracker;
 mod layers;
 mod prefetch;
 mod provider_refusals;
 mod rate_limit;
 mod rate_turns;
-mod slow_start;
-pub(super) mod takeovers;
-mod throttle;
+mod trial_pacing;
 mod upload_limit;
 
 use std::{
@@ -30,27 +23,26 @@ use std::{
 
 use postrider_config::{self as config, Reloadable, WhenBusy};
 use postrider_email::{
-    delivery::{Attempt, Outcome, ProviderName, Skip},
+    delivery::{Attempt, ProviderName, Skip},
     message::Clock,
 };
-use postrider_monitoring::{
-    problem::{Problem, ProblemSource},
-    telemetry,
-};
+use postrider_monitoring::problem::{Problem, ProblemSource};
 use postrider_provider::{Capabilities, Provider, SendRequest};
-use postrider_shared_health::{DemotionStrength, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses};
+use postrider_shared_health::{
+    DemotionStrength, ProviderMode, Rank, registry::ProviderRegistry, undelivered::UndeliveredAddresses,
+};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tower::ServiceExt;
 
+pub(crate) use self::health_tracker::TrackerContext;
 use self::{
     admission::{Admission, Permits},
-    announced_delays::AnnouncedDelays,
-    foreign_answers::ForeignAnswers,
-    health_tracker::{CallContext, HealthTracker, TrackerContext},
+    health_tracker::HealthTracker,
     layers::{Call, ProviderStack},
-    provider_refusals::ProviderRefusalLog,
+    trial_pacing::TrialPacing,
 };
+use crate::call_context::CallContext;
 
 /// All providers with their admission and layers, by name. Clones share them, so every clone sees a reload.
 ///
@@ -91,7 +83,7 @@ impl ManagedProviders {
             TrackerContext { registry: registry.clone(), clock: clock.clone(), changed: Arc::default(), random };
         let mut by_name = BTreeMap::new();
         for (adapter, settings) in providers {
-            let provider = ManagedProvider::new(adapter, settings, context.clone());
+            let provider = ManagedProvider::new(adapter, settings, ProviderMode::On, &context);
             by_name.insert(provider.name().clone(), Arc::new(provider));
         }
         Self { providers: Reloadable::new(by_name), context, undelivered: UndeliveredAddresses::default() }
@@ -130,9 +122,7 @@ impl ProblemSource for ManagedProviders {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (name, provider) in self.providers.get().iter() {
-            problems.extend(provider.announced_delays.problem(name, now));
-            problems.extend(provider.foreign_answers.problem(name, now));
-            problems.extend(provider.health.large_takeover_share(now).map(|share| share.problem(name)));
+            problems.extend(provider.health.read(|health| health.problems(name, now)).into_iter().flatten());
         }
         problems
     }
@@ -149,35 +139,37 @@ pub(super) struct ManagedProvider {
     stack: ProviderStack,
     clock: Clock,
     pub(super) call_count: AtomicU64,
-    refusal_log: ProviderRefusalLog,
-    foreign_answers: ForeignAnswers,
-    announced_delays: AnnouncedDelays,
+    pub(super) trial_pacing: TrialPacing,
 }
 
 impl ManagedProvider {
-    pub(super) fn new(provider: Arc<dyn Provider>, settings: config::Provider, context: TrackerContext) -> Self {
-        let clock = context.clock.clone();
-        let health = HealthTracker::new(provider.name().clone(), settings.clone(), context);
-        let admission = Admission::new(provider.name(), health.clone(), &settings, clock.clone());
-        Self::with_admission(provider, &settings, admission, health, clock)
+    /// `mode` applies until the shared status is merged.
+    pub(super) fn new(
+        provider: Arc<dyn Provider>,
+        settings: config::Provider,
+        mode: ProviderMode,
+        context: &TrackerContext,
+    ) -> Self {
+        let settings = Arc::new(settings);
+        let health = HealthTracker::new(provider.name().clone(), settings.clone(), mode, context.clone());
+        let admission = Admission::new(provider.name(), health.clone(), &settings, context);
+        Self::with_admission(provider, settings, admission, health, context.clock.clone())
     }
 
-    /// Its rank for a call. `demotion` is the strongest one that covers the email.
-    pub(super) fn rank(&self, call: CallContext<'_>, demotion: Option<DemotionStrength>) -> Rank {
-        self.health.rank(call, self.admission.is_stuck(), demotion)
-    }
-
-    /// Whether it has lately said that it may deliver late.
-    pub(super) fn announces_delays(&self) -> bool {
-        self.announced_delays.are_recent(self.now())
+    /// Its rank for an email. `by_health` is the rank of its [view](HealthTracker::view), and `demotion` the strongest
+    /// one that covers the email.
+    pub(super) fn rank(&self, by_health: Rank, demotion: Option<DemotionStrength>) -> Rank {
+        let by_slots = if self.admission.is_stuck() { Rank::Failing } else { Rank::Working };
+        demotion.map_or(by_health.max(by_slots), Rank::Demoted)
     }
 
     /// Creates the successor of this provider for a reloaded adapter and settings, and retires this one.
     pub(super) fn replace_with(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
         self.retire();
+        let settings = Arc::new(settings);
         let health = self.health.successor(settings.clone());
         let admission = self.admission.successor(health.clone(), &settings);
-        Self::with_admission(provider, &settings, admission, health, self.clock.clone())
+        Self::with_admission(provider, settings, admission, health, self.clock.clone())
     }
 
     /// Retires the provider after a reload. Rounds in progress still use it, but it stops publishing and logging health
@@ -189,23 +181,21 @@ impl ManagedProvider {
 
     fn with_admission(
         provider: Arc<dyn Provider>,
-        settings: &config::Provider,
+        settings: Arc<config::Provider>,
         admission: Admission,
         health: HealthTracker,
         clock: Clock,
     ) -> Self {
         Self {
+            stack: ProviderStack::new(layers::stack(provider.clone(), &admission, clock.clone())),
             admission,
             health,
-            settings: Arc::new(settings.clone()),
-            account_hash: config::AccountFingerprint::from_provider(settings).identity,
+            account_hash: config::AccountFingerprint::from_provider(&settings).identity,
+            settings,
             created_at: Instant::now(),
-            stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,
             call_count: AtomicU64::new(0),
-            refusal_log: ProviderRefusalLog::new(),
-            foreign_answers: ForeignAnswers::default(),
-            announced_delays: AnnouncedDelays::default(),
+            trial_pacing: TrialPacing::default(),
             adapter: provider,
         }
     }
@@ -229,37 +219,13 @@ impl ManagedProvider {
 
     /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
     pub(super) fn is_ready(&self) -> bool {
-        self.health.admits(CallContext::ANY_MESSAGE).is_ok()
+        self.admission.admits(CallContext::ANY_MESSAGE).is_ok()
     }
 
     /// Makes one attempt. `skipped` are the providers skipped since the last attempt.
     pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
-        let started_at = self.clock.now();
-        let start = Instant::now();
         self.call_count.fetch_add(1, Ordering::Relaxed);
-        let message = request.message.clone();
-        let upload = permits.concurrency.upload.is_some().then(|| request.progress.clone());
-        if let Some(permit) = &permits.concurrency.upload {
-            request.progress.release_after_upload(permit);
-        }
-        let call = Call { permits, request, skipped: skipped.clone() };
-        let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
-        if let Some(progress) = upload {
-            self.admission.uploads.record(&outcome, &progress);
-        }
-        telemetry::record_attempt(self.name(), &outcome, start.elapsed());
-        self.refusal_log.record(self.name(), &message, &outcome);
-        self.foreign_answers.record(message.id, &outcome, started_at);
-        self.announced_delays.record(&outcome, started_at);
-        let attempt = Attempt {
-            provider: Some(self.name().clone()),
-            started_at,
-            duration: start.elapsed(),
-            recognizes_key_for: self.capabilities().idempotency,
-            outcome,
-            skipped,
-        };
-        self.health.update_evidence(|evidence| evidence.record_attempt(&attempt));
+        let Ok(attempt) = self.stack.clone().oneshot(Call { permits, request, skipped }).await;
         attempt
     }
 

@@ -17,7 +17,7 @@ use postrider_email::delivery::{Outcome, OutcomeClass};
 use postrider_provider::CallProgress;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::health_tracker::CallContext;
+use crate::call_context::CallContext;
 
 const INITIAL_PERMITS: usize = 4;
 /// This allows a second for the writes, since [`CallProgress::upload_time`] adds as much for the buffers.

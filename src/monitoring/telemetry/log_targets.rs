@@ -8,7 +8,6 @@
 const TARGETS: &[(&str, &str)] = &[
     ("devtools::sandbox", "postrider::sandbox"),
     ("app::services", "postrider::app::cell"),
-    ("chain::managed_provider::health_tracker::permit", "postrider::chain::managed_provider::health_tracker"),
     ("chain::managed_provider::provider_refusals", "postrider::chain::managed_provider::refusal_log"),
     ("dispatch", "postrider::dispatcher"),
     ("dispatch::settler::postpone", "postrider::dispatcher::send"),

@@ -21,10 +21,11 @@ fn nesting<T>(_: &T) -> Vec<&'static str> {
     name.split(['<', '>', ',']).filter_map(|part| part.trim().rsplit("::").next()).filter(|n| !n.is_empty()).collect()
 }
 
-#[test]
-fn the_layers_are_in_order() {
-    let provider: Arc<dyn Provider> = Arc::new(MockProvider::new("a"));
-    assert_eq!(nesting(&stack(provider))[..3], ["TraceService", "CircuitBreakerReportService", "ServiceFn"]);
+#[tokio::test]
+async fn the_layers_are_in_order() {
+    let provider = TestChain::with_names(["a"]).providers.get(&ProviderName::new("a")).unwrap();
+    let stack = stack(provider.adapter.clone(), &provider.admission, Clock::default());
+    assert_eq!(nesting(&stack)[..4], ["RecordService", "TraceService", "HealthService", "ServiceFn"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,19 +14,16 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    hash::{DefaultHasher, Hash, Hasher},
     time::Duration,
 };
 
 use postrider_config as config;
-use postrider_email::{
-    delivery::{Outcome, OutcomeClass, ProviderSignal},
-    message::EmailAddress,
-};
+use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
 use postrider_shared_health::{self as health, Cooldown, SharedHealth, UnavailableReason};
 use tokio::time::Instant;
 
 use super::slow_start::SlowStart;
+use crate::call_context::Sender;
 
 /// Jitter that is added to a cooldown: at most this fraction of it, and at most [`MAX_JITTER`].
 const MAX_JITTER_FRACTION: f64 = 0.1;
@@ -538,39 +535,6 @@ pub(crate) type Unavailable = health::Unavailable<Instant>;
 
 pub(super) fn being_probed(now: Instant) -> Unavailable {
     Unavailable::recheck_at(now + PROBE_RECHECK_DELAY, UnavailableReason::BeingProbed)
-}
-
-/// The From address of a call.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Sender<'a> {
-    pub(crate) domain: &'a str,
-    /// A short hash of the address in lowercase; `None` stands for all addresses of the domain.
-    pub(crate) hash: Option<u32>,
-}
-
-impl<'a> Sender<'a> {
-    pub(crate) fn new(address: &'a EmailAddress) -> Self {
-        Self::from_hash(address.domain(), Some(short_hash(&address.as_str().to_ascii_lowercase())))
-    }
-
-    pub(crate) fn from_hash(domain: &'a str, hash: Option<u32>) -> Self {
-        Self { domain, hash }
-    }
-
-    pub(super) fn whole_domain(domain: &'a str) -> Self {
-        Self::from_hash(domain, None)
-    }
-
-    /// Whether it is this address, which is in lowercase.
-    pub(super) fn is(self, address: &str) -> bool {
-        self.hash == Some(short_hash(address))
-    }
-}
-
-fn short_hash(address: &str) -> u32 {
-    let mut hasher = DefaultHasher::new();
-    address.hash(&mut hasher);
-    hasher.finish() as u32
 }
 
 /// Returns the reason that ends last, ignoring reasons that have already ended.

@@ -11,12 +11,11 @@
 
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use postrider_config::{self as config, WhenBusy};
 use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
-use super::{cooldown::usable_retry_after, health_tracker::CallContext};
+use super::cooldown::usable_retry_after;
 
 /// The longest Retry-After of a brief throttle, and the longest interval.
 const MAX_DELAY: Duration = Duration::from_secs(2);
@@ -46,16 +45,10 @@ const MIN_INTERVAL: Duration = Duration::from_micros(100);
 /// How late a timer may fire. The next call makes up for that.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
 
-pub(crate) struct Throttle {
+pub(super) struct Throttle {
     waits_for_retry_after: bool,
     /// Whether to search for the provider's rate. If `throttle_rest` is set, a throttle starts that cooldown instead.
     may_search: bool,
-    pace: Mutex<Pace>,
-    /// Held by the first waiting call, so that calls start in order.
-    head_of_line: tokio::sync::Mutex<()>,
-}
-
-struct Pace {
     next_call_at: Instant,
     interval: Option<Duration>,
     /// When the first throttle since the last success came.
@@ -69,117 +62,100 @@ struct Pace {
 }
 
 impl Throttle {
-    pub(super) fn new(settings: &config::Provider) -> Self {
-        let pace = Pace {
-            next_call_at: Instant::now(),
+    pub(super) fn new(settings: &config::Provider, now: Instant) -> Self {
+        Self {
+            waits_for_retry_after: settings.when_busy == WhenBusy::Wait,
+            may_search: settings.throttle_rest.is_none(),
+            next_call_at: now,
             interval: None,
             throttled_since: None,
             stretched_at: None,
             resume_interval: None,
             is_tentative: false,
-        };
-        Self {
-            waits_for_retry_after: settings.when_busy == WhenBusy::Wait,
-            may_search: settings.throttle_rest.is_none(),
-            pace: Mutex::new(pace),
-            head_of_line: tokio::sync::Mutex::new(()),
         }
     }
 
     /// Whether the outcome is a brief throttle.
-    pub(crate) fn is_brief(&self, outcome: &Outcome) -> bool {
+    pub(super) fn is_brief(&self, outcome: &Outcome, now: Instant) -> bool {
         let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
         let is_short = usable_retry_after(retry_after)
             .map_or(self.may_search, |delay| self.waits_for_retry_after && delay <= MAX_DELAY);
-        let has_lasted = self.pace.lock().throttled_since.is_some_and(|since| since.elapsed() >= MAX_WITHOUT_SUCCESS);
+        let has_lasted = self.throttled_since.is_some_and(|since| now - since >= MAX_WITHOUT_SUCCESS);
         outcome.has_class(OutcomeClass::Throttled) && is_short && !has_lasted
     }
 
+    /// The interval between two calls; `None` if they are not paced.
+    pub(super) fn interval(&self, now: Instant) -> Option<Duration> {
+        self.interval.filter(|_| !self.is_tentative && !self.is_search_over(now))
+    }
+
     /// Whether the provider's rate is being searched for.
-    pub(super) fn is_searching(&self) -> bool {
-        let pace = self.current_pace();
-        pace.stretched_at.is_some() && !pace.is_tentative
+    pub(super) fn is_searching(&self, now: Instant) -> bool {
+        self.stretched_at.is_some() && !self.is_tentative && !self.is_search_over(now)
     }
 
     /// A throttled email was accepted after all, by this provider or another. A tentative search then begins afresh for
     /// all calls, since the calls that it did not pace have stretched it.
-    pub(crate) fn confirm(&self) {
-        let mut pace = self.pace.lock();
-        if std::mem::take(&mut pace.is_tentative) {
-            pace.next_call_at = Instant::now();
-            pace.begin_search(Instant::now());
+    pub(super) fn confirm(&mut self, now: Instant) {
+        self.end_search_if_over(now);
+        if std::mem::take(&mut self.is_tentative) {
+            self.next_call_at = now;
+            self.begin_search(now);
         }
     }
 
     /// Records how a call ended. Returns whether it was a brief throttle.
-    pub(super) fn record(&self, outcome: &Outcome, started_at: Instant) -> bool {
-        let (is_brief, now) = (self.is_brief(outcome), Instant::now());
-        let mut pace = self.current_pace();
+    pub(super) fn record(&mut self, outcome: &Outcome, started_at: Instant, now: Instant) -> bool {
+        let is_brief = self.is_brief(outcome, now);
+        self.end_search_if_over(now);
         match outcome.signal {
             ProviderSignal::Cooldown { retry_after } if is_brief => {
-                pace.throttled_since.get_or_insert(now);
-                pace.is_tentative = outcome.is_unconfirmed_refusal() && (pace.is_tentative || pace.interval.is_none());
+                self.throttled_since.get_or_insert(now);
+                self.is_tentative = outcome.is_unconfirmed_refusal() && (self.is_tentative || self.interval.is_none());
                 match usable_retry_after(retry_after) {
-                    Some(delay) => pace.restart(now + delay, FIRST_INTERVAL),
-                    None => pace.stretch(started_at, now),
+                    Some(delay) => self.restart(now + delay, FIRST_INTERVAL),
+                    None => self.stretch(started_at, now),
                 }
             }
             // Slow start takes over after the cooldown.
-            ProviderSignal::Cooldown { .. } if pace.stretched_at.is_some() => pace.end_search(),
+            ProviderSignal::Cooldown { .. } if self.stretched_at.is_some() => self.end_search(),
             ProviderSignal::Healthy => {
-                let factor = pace.success_factor();
-                let is_after_series = pace.stretched_at.is_some_and(|at| at <= started_at);
-                let max = pace.resume_interval.take_if(|_| is_after_series).unwrap_or(MAX_DELAY);
-                let shorter = pace.interval.map(|interval| interval.mul_f64(factor).min(max));
-                pace.interval = shorter.filter(|interval| *interval >= MIN_INTERVAL);
-                pace.throttled_since = None;
+                let factor = self.success_factor();
+                let is_after_series = self.stretched_at.is_some_and(|at| at <= started_at);
+                let max = self.resume_interval.take_if(|_| is_after_series).unwrap_or(MAX_DELAY);
+                let shorter = self.interval.map(|interval| interval.mul_f64(factor).min(max));
+                self.interval = shorter.filter(|interval| *interval >= MIN_INTERVAL);
+                self.throttled_since = None;
             }
             _ => {}
         }
         is_brief
     }
 
-    /// How many calls may start in this time; `None` if they are not paced.
-    pub(super) fn calls_within(&self, time: Duration) -> Option<usize> {
-        let pace = self.current_pace();
-        let interval = pace.interval.filter(|_| !pace.is_tentative)?;
-        Some(time.div_duration_f64(interval).ceil() as usize)
-    }
-
-    fn current_pace(&self) -> parking_lot::MutexGuard<'_, Pace> {
-        let mut pace = self.pace.lock();
-        if pace.stretched_at.is_some_and(|at| at.elapsed() >= SEARCH_DURATION) {
-            pace.end_search();
+    /// Counts a call as started, or returns when to try again. A tentative search lets a call pass if it `may_pass`.
+    pub(super) fn take_turn(&mut self, may_pass: bool, now: Instant) -> Result<(), Instant> {
+        self.end_search_if_over(now);
+        if may_pass && self.is_tentative {
+            return Ok(());
         }
-        pace
-    }
-
-    /// Waits until one call may start.
-    pub(super) async fn acquire(&self, call: CallContext<'_>) {
-        let is_exempt = !call.was_tried && self.current_pace().is_tentative;
-        if is_exempt || self.try_start().is_ok() {
-            return;
+        if now < self.next_call_at {
+            return Err(self.next_call_at);
         }
-        let _first = self.head_of_line.lock().await;
-        while let Err(next_call_at) = self.try_start() {
-            sleep_until(next_call_at).await;
-        }
-    }
-
-    /// Counts a call as started, or returns when to try again.
-    fn try_start(&self) -> Result<(), Instant> {
-        let mut pace = self.current_pace();
-        let now = Instant::now();
-        if now < pace.next_call_at {
-            return Err(pace.next_call_at);
-        }
-        let is_on_time = now <= pace.next_call_at + TIMER_RESOLUTION;
-        pace.next_call_at = if is_on_time { pace.next_call_at } else { now } + pace.interval.unwrap_or_default();
+        let is_on_time = now <= self.next_call_at + TIMER_RESOLUTION;
+        self.next_call_at = if is_on_time { self.next_call_at } else { now } + self.interval.unwrap_or_default();
         Ok(())
     }
-}
 
-impl Pace {
+    fn is_search_over(&self, now: Instant) -> bool {
+        self.stretched_at.is_some_and(|at| now - at >= SEARCH_DURATION)
+    }
+
+    fn end_search_if_over(&mut self, now: Instant) {
+        if self.is_search_over(now) {
+            self.end_search();
+        }
+    }
+
     fn restart(&mut self, at: Instant, interval: Duration) {
         self.next_call_at = self.next_call_at.max(at);
         self.interval = Some(interval);

@@ -2,7 +2,6 @@
 //!
 //! That is no failure, so each process keeps it to itself. An email that is accepted as usual ends it.
 
-use parking_lot::Mutex;
 use postrider_email::delivery::{HealthCause, Outcome, ProviderName};
 use postrider_monitoring::problem::Problem;
 use postrider_shared_health::MAX_AVOIDANCE;
@@ -13,7 +12,7 @@ const MAX_AGE: Duration = Duration::HOUR;
 
 /// The current run of one provider's answers that announce a delay.
 #[derive(Default)]
-pub(super) struct AnnouncedDelays(Mutex<Option<Run>>);
+pub(super) struct AnnouncedDelays(Option<Run>);
 
 #[derive(Clone, Copy)]
 struct Run {
@@ -22,23 +21,22 @@ struct Run {
 }
 
 impl AnnouncedDelays {
-    pub(super) fn record(&self, outcome: &Outcome, now: OffsetDateTime) {
+    pub(super) fn record(&mut self, outcome: &Outcome, now: OffsetDateTime) {
         if outcome.cause == Some(HealthCause::DELAY_ANNOUNCED) {
-            let mut run = self.0.lock();
-            let first_at = run.filter(|run| now - run.last_at < MAX_AGE).map_or(now, |run| run.first_at);
-            *run = Some(Run { first_at, last_at: now });
+            let first_at = self.0.filter(|run| now - run.last_at < MAX_AGE).map_or(now, |run| run.first_at);
+            self.0 = Some(Run { first_at, last_at: now });
         } else if outcome.is_acceptance() {
-            *self.0.lock() = None;
+            self.0 = None;
         }
     }
 
     /// Whether the last answer is recent enough for urgent emails to act on it.
     pub(super) fn are_recent(&self, now: OffsetDateTime) -> bool {
-        self.0.lock().is_some_and(|run| now < run.last_at + MAX_AVOIDANCE)
+        self.0.is_some_and(|run| now < run.last_at + MAX_AVOIDANCE)
     }
 
     pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
-        let run = self.0.lock().filter(|run| now - run.last_at < MAX_AGE)?;
+        let run = self.0.filter(|run| now - run.last_at < MAX_AGE)?;
         let detail = "It accepts emails, but answers that their delivery may be delayed. Sending may be paused in your \
             account. Urgent emails prefer a backup that is known to work.";
         Some(Problem {
@@ -59,7 +57,7 @@ mod tests {
         let cause = Some(HealthCause::DELAY_ANNOUNCED);
         let outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Healthy, cause };
-        let delays = AnnouncedDelays::default();
+        let mut delays = AnnouncedDelays::default();
         let start = OffsetDateTime::UNIX_EPOCH;
         delays.record(&outcome, start);
         assert!(delays.are_recent(start + MAX_AVOIDANCE - Duration::SECOND));

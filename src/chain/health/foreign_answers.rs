@@ -3,7 +3,6 @@
 //!
 //! A reload that changes the provider's settings starts afresh, so adding a mapping ends the problem.
 
-use parking_lot::Mutex;
 use postrider_email::{
     delivery::{HealthCause, Outcome, OutcomeClass, ProviderName},
     message::MessageId,
@@ -20,7 +19,7 @@ const MAX_AGE: Duration = Duration::DAY;
 
 /// The recent foreign answers of one provider.
 #[derive(Default)]
-pub(super) struct ForeignAnswers(Mutex<Option<Seen>>);
+pub(super) struct ForeignAnswers(Option<Seen>);
 
 #[derive(Clone, Copy)]
 struct Seen {
@@ -30,18 +29,17 @@ struct Seen {
 }
 
 impl ForeignAnswers {
-    pub(super) fn record(&self, message: MessageId, outcome: &Outcome, now: OffsetDateTime) {
-        let mut seen = self.0.lock();
+    pub(super) fn record(&mut self, message: MessageId, outcome: &Outcome, now: OffsetDateTime) {
         if outcome.cause == Some(HealthCause::FOREIGN_ANSWER) {
-            let first_at = seen.filter(|seen| now - seen.last_at < MAX_AGE).map_or(now, |seen| seen.first_at);
-            *seen = Some(Seen { first_at, last_at: now, last_message: message });
+            let first_at = self.0.filter(|seen| now - seen.last_at < MAX_AGE).map_or(now, |seen| seen.first_at);
+            self.0 = Some(Seen { first_at, last_at: now, last_message: message });
         } else if outcome.has_class(OutcomeClass::Accepted) {
-            seen.take_if(|seen| now - seen.last_at >= MIN_AGE);
+            self.0.take_if(|seen| now - seen.last_at >= MIN_AGE);
         }
     }
 
     pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
-        let seen = self.0.lock().filter(|seen| now - seen.last_at < MAX_AGE)?;
+        let seen = self.0.filter(|seen| now - seen.last_at < MAX_AGE)?;
         let summary = format!("Provider {name} answers with JSON that Postrider does not understand");
         let detail = "Its emails count as sent even if the answer reports an error, so they may be lost.";
         let next_step = format!(

@@ -9,7 +9,7 @@
 //! recipient, and a class that a gateway names itself, are final and do not count either.
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     hash::{DefaultHasher, Hash, Hasher},
 };
 
@@ -18,6 +18,8 @@ use postrider_email::{
     message::{Email, Message, MessageId, RecipientIndex},
 };
 use tokio::time::Instant;
+
+use crate::call_context::{OwnedSender, Sender};
 
 /// The account counts as misconfigured once this many different emails get an unclear refusal in a row.
 const MISCONFIGURED_THRESHOLD: usize = 3;
@@ -28,7 +30,7 @@ const DEFERRALS_OF_AN_OUTAGE: usize = 5;
 /// If more messages than this fail in a row, that was an outage, and it singles out none of them.
 const MAX_SUSPECTS: usize = 8;
 
-/// The maximum length of each list in [`Blame`].
+/// The maximum length of each list in [`Blame`], and the number of senders in [`BlameBySender`].
 const MAX_REMEMBERED: usize = 1000;
 
 /// The messages that have failed at one provider.
@@ -43,6 +45,11 @@ pub(super) struct Blame {
     /// The messages that were singled out, once for each time.
     singled_out: VecDeque<MessageId>,
 }
+
+/// The blame for refusals that depend on the sender, which only an accepted email of the same sender can clear.
+/// Unconfirmed refusals are kept under the whole domain.
+#[derive(Default)]
+pub(super) struct BlameBySender(BTreeMap<OwnedSender, Blame>);
 
 #[derive(Debug)]
 struct FailedMessage {
@@ -265,6 +272,28 @@ impl Blame {
             refused.was_refused_again = false;
         }
         true
+    }
+}
+
+impl BlameBySender {
+    pub(super) fn of(&mut self, sender: Sender<'_>) -> &mut Blame {
+        if self.0.len() > MAX_REMEMBERED {
+            self.0.clear();
+        }
+        self.0.entry(sender.into_owned()).or_default()
+    }
+
+    /// Records an accepted call for its sender and for the sender's domain.
+    pub(super) fn record_acceptance(&mut self, sender: Sender<'_>, started_at: Instant) {
+        for (known, blame) in &mut self.0 {
+            if known.domain == sender.domain && (known.hash.is_none() || known.hash == sender.hash) {
+                blame.record_acceptance(started_at);
+            }
+        }
+    }
+
+    pub(super) fn failed_lately(&self, sender: Sender<'_>, message: MessageId) -> Option<Instant> {
+        self.0.get(&sender.into_owned())?.failed_lately(message)
     }
 }
 

@@ -1,6 +1,5 @@
 //! The circuit breaker of one provider. It has no lock and no clock: callers pass the time, and report how each call
-//! ended. It refuses calls as a part of admission (`admission.rs`), and learns their results from a layer
-//! (`layers.rs`).
+//! ended. It is a part of [`ProviderHealth`](super::ProviderHealth).
 //!
 //! ```text
 //!         failure ratio of the window reached,
@@ -68,7 +67,7 @@ enum State {
 
 /// A counter that grows with each change of state. The result of a call counts only if the generation has not changed
 /// since the call was admitted: a success from before the circuit opened must not close it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Generation(u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

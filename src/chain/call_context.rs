@@ -1,0 +1,111 @@
+//! What a provider's admission and health need to know about the message of a call.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use postrider_email::message::{ClientId, EmailAddress, Message, MessageId, Priority};
+
+/// The facts about a message that decide whether a provider admits a call for it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CallContext<'a> {
+    pub(crate) message: Option<MessageId>,
+    /// `None` ignores refused senders.
+    pub(crate) sender: Option<Sender<'a>>,
+    /// The client of the message; `None` if only availability is checked.
+    pub(crate) client: Option<&'a ClientId>,
+    pub(crate) priority: Priority,
+    /// How many recipients must fit into the daily limit; 1 if the number is not known.
+    pub(crate) recipients: u64,
+    /// Whether the last fifth of the daily limit is kept from the message: nobody waits for it, and another provider
+    /// is merely busy.
+    pub(crate) leaves_reserve: bool,
+    /// Whether this provider is to be tried again before any other, because it may already have the message.
+    pub(crate) is_retry: bool,
+    pub(crate) is_urgent: bool,
+    pub(crate) content_bytes: u64,
+    /// Whether the message stops waiting for our own limits if the provider turns out to be failing.
+    pub(crate) has_alternative: bool,
+    /// Whether another provider of the chain could send the message, at present or later.
+    pub(crate) has_backup: bool,
+    /// Whether the message's round has already made an attempt at this provider.
+    pub(crate) was_tried: bool,
+}
+
+impl<'a> CallContext<'a> {
+    /// The context of a first call for any message. It ignores refused senders.
+    pub(crate) const ANY_MESSAGE: Self = Self {
+        message: None,
+        sender: None,
+        client: None,
+        priority: Priority::Normal,
+        recipients: 1,
+        leaves_reserve: false,
+        is_retry: false,
+        is_urgent: false,
+        content_bytes: 0,
+        has_alternative: false,
+        has_backup: false,
+        was_tried: false,
+    };
+
+    /// The context of the first call for this message.
+    pub(crate) fn for_message(message: &'a Message) -> Self {
+        Self {
+            message: Some(message.id),
+            sender: Some(Sender::new(&message.email.from.address)),
+            client: Some(&message.client),
+            priority: message.priority,
+            content_bytes: message.email.content_bytes(),
+            ..Self::ANY_MESSAGE
+        }
+    }
+}
+
+/// The From address of a call.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sender<'a> {
+    pub(crate) domain: &'a str,
+    /// A short hash of the address in lowercase; `None` stands for all addresses of the domain.
+    pub(crate) hash: Option<u32>,
+}
+
+/// A [`Sender`] that outlives its message.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct OwnedSender {
+    pub(crate) domain: String,
+    pub(crate) hash: Option<u32>,
+}
+
+impl<'a> Sender<'a> {
+    pub(crate) fn new(address: &'a EmailAddress) -> Self {
+        Self::from_hash(address.domain(), Some(short_hash(&address.as_str().to_ascii_lowercase())))
+    }
+
+    pub(crate) fn from_hash(domain: &'a str, hash: Option<u32>) -> Self {
+        Self { domain, hash }
+    }
+
+    pub(crate) fn whole_domain(domain: &'a str) -> Self {
+        Self::from_hash(domain, None)
+    }
+
+    /// Whether it is this address, which is in lowercase.
+    pub(crate) fn is(self, address: &str) -> bool {
+        self.hash == Some(short_hash(address))
+    }
+
+    pub(crate) fn into_owned(self) -> OwnedSender {
+        OwnedSender { domain: self.domain.to_owned(), hash: self.hash }
+    }
+}
+
+impl OwnedSender {
+    pub(crate) fn as_sender(&self) -> Sender<'_> {
+        Sender::from_hash(&self.domain, self.hash)
+    }
+}
+
+fn short_hash(address: &str) -> u32 {
+    let mut hasher = DefaultHasher::new();
+    address.hash(&mut hasher);
+    hasher.finish() as u32
+}

@@ -1,0 +1,257 @@
+//! Reads the health of a provider. A round reads one [`HealthView`] for each step. Admission, the dispatcher's claims
+//! and the tracker read the single facts below it.
+
+use std::time::Duration;
+
+use postrider_email::{
+    delivery::{HealthCause, Outcome, ProviderName},
+    message::{Email, RecipientIndex},
+};
+use postrider_monitoring::problem::Problem;
+use postrider_shared_health::{
+    CircuitState, Condition, Demotion, MODE_RECHECK_DELAY, ProviderMode, Rank, RankPurpose, SharedHealth,
+    UnavailableReason, registry::ProviderState,
+};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{ProviderHealth, Unavailable};
+use crate::{
+    call_context::{CallContext, OwnedSender, Sender},
+    clock_pair::ClockPair,
+};
+
+/// The default of `breaker.slow_call`.
+const SLOW_CALL: Duration = Duration::from_secs(15);
+
+/// When probing begins, a message that has failed at the provider lets others go first for this long. After a short
+/// cooldown it is a quarter of that cooldown.
+const MAX_YIELD: Duration = Duration::from_secs(2);
+
+/// A provider that has accepted an email this lately and then throttles or defers is merely busy.
+const BUSY_WINDOW: Duration = Duration::from_secs(120);
+
+/// The health of a provider for one call, at one moment. [`crate::decision::Candidate`] explains its fields of the
+/// same names.
+pub(crate) struct HealthView {
+    pub(crate) unavailable: Option<Unavailable>,
+    /// Its rank by its failures, leaving demotions aside.
+    pub(crate) rank: Rank,
+    pub(crate) down_for: Duration,
+    pub(crate) failing_for: Duration,
+    pub(crate) is_down: bool,
+    pub(crate) yields_until: Option<Instant>,
+    pub(crate) is_on: bool,
+    /// Whether emails may be moved to it: it has passed a check or accepted an email, and nothing has failed since.
+    pub(crate) is_proven_backup: bool,
+    /// Whether it has accepted an email lately, and nothing but throttling keeps it from taking more.
+    pub(crate) is_sending: bool,
+    /// Whether it has lately said that it may deliver late.
+    pub(crate) announces_delays: bool,
+    /// Whether the call's sender is known to be refused, even if it is being probed.
+    pub(crate) refuses_sender: bool,
+    /// Why checks say that its account cannot send the email.
+    pub(crate) finding: Option<HealthCause>,
+    /// When it last accepted an email.
+    pub(crate) accepted_at: Option<OffsetDateTime>,
+}
+
+/// The part of the health whose changes are published and logged.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct HealthSummary {
+    pub(crate) circuit: CircuitState,
+    /// Why the provider is unavailable for every sender domain.
+    pub(crate) unavailable: Option<Unavailable>,
+    /// Whether the account is misconfigured, even if it is being probed.
+    pub(crate) is_misconfigured: bool,
+    pub(crate) mode: ProviderMode,
+    /// The provider's error that showed the account to be misconfigured, if it is.
+    pub(crate) account_cause: Option<HealthCause>,
+    /// Whether the misconfiguration was found before this process started or reloaded its settings, and no call or
+    /// check has confirmed it since.
+    pub(crate) is_misconfiguration_inherited: bool,
+    /// Why the circuit is not closed, if it is not.
+    pub(crate) circuit_cause: Option<HealthCause>,
+}
+
+impl ProviderHealth {
+    pub(crate) fn view(&self, call: CallContext<'_>, now: ClockPair) -> HealthView {
+        let sender = self.sender_of(call);
+        HealthView {
+            unavailable: self.admits(call, now.instant).err(),
+            rank: self.rank(call.is_urgent, now),
+            down_for: self.breaker.down_since().map(|since| now.instant - since).unwrap_or_default(),
+            failing_for: self.evidence.failing_for(),
+            is_down: self.breaker.is_down(),
+            yields_until: self.yields_until(call).filter(|until| *until > now.instant),
+            is_on: self.mode == ProviderMode::On,
+            is_proven_backup: self.evidence.assess(&SharedHealth::default(), &[], now.time).condition
+                == Condition::Working,
+            is_sending: self.is_sending(now),
+            announces_delays: self.announced_delays.are_recent(now.time),
+            refuses_sender: sender.is_some_and(|sender| self.cooldowns.refuses(sender)),
+            finding: match sender {
+                Some(sender) => self.evidence.finding_for(sender.domain, |address| sender.is(address)),
+                None => self.evidence.finding_for_all(),
+            },
+            accepted_at: self.evidence.accepted_at,
+        }
+    }
+
+    /// Whether a call would be admitted.
+    pub(crate) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
+        let is_retry_while_draining = self.mode == ProviderMode::Drain && call.is_retry;
+        if !is_retry_while_draining && let Some(reason) = self.mode.unavailable_reason() {
+            return Err(Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
+        }
+
+        let circuit = self.breaker.check(now);
+        // If both refuse the call, report the reason that ends later.
+        match (circuit, self.cooldowns.admits(self.sender_of(call), now)) {
+            (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
+            (Err(circuit), Ok(())) => Err(circuit),
+            (_, cooldown) => cooldown,
+        }
+    }
+
+    /// Its rank for an email, leaving demotions aside. After a costly failure, one email at a time probes the provider.
+    pub(crate) fn rank(&self, is_urgent: bool, now: ClockPair) -> Rank {
+        let max_avoidance = self.settings.breaker.open_longest;
+        let probe_time = max_avoidance.unwrap_or(Duration::MAX).min(self.slow_after());
+        let is_occupied = self.evidence.has_costly_outage(now.time)
+            && self.called_at.is_some_and(|at| now.instant - at <= probe_time);
+        self.evidence.rank(RankPurpose::Send { is_urgent, is_occupied, max_avoidance }, None, now.time)
+    }
+
+    pub(crate) fn demotions(&self) -> &[Demotion] {
+        &self.demotions
+    }
+
+    /// The strongest demotion that applies to any of the open recipients. Of equally strong ones, the one that covers
+    /// all emails wins.
+    pub(crate) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
+        let recipients = || open.iter().filter_map(|index| email.recipient(*index));
+        let applicable = self.demotions.iter().filter(|demotion| {
+            let sender = self.sender_for(email);
+            recipients().any(|recipient| demotion.covers(sender.domain, recipient.address.domain()))
+        });
+        applicable.max_by_key(|demotion| (demotion.strength(), demotion.covers_all())).cloned()
+    }
+
+    /// The duration after which a call counts as failed. By default, a provider that is slow and works stays in use.
+    pub(crate) fn slow_after(&self) -> Duration {
+        self.settings.breaker.slow_call.unwrap_or(SLOW_CALL.max(2 * self.success_duration))
+    }
+
+    /// How many more probes may start; `None` if the provider is not being probed.
+    pub(crate) fn probe_capacity(&self) -> Option<usize> {
+        let probes = [self.breaker.probes_left(), self.cooldowns.probe_capacity()];
+        probes.into_iter().flatten().min().map(|probes| probes as usize)
+    }
+
+    /// How many more calls may start while the provider is being probed or is in slow start; `None` at other times.
+    pub(crate) fn calls_left(&self) -> Option<usize> {
+        let slow_start = self.cooldowns.slow_start_capacity().map(|calls| calls as usize);
+        [self.probe_capacity(), slow_start].into_iter().flatten().min()
+    }
+
+    /// How many calls its pace allows in this time; `None` if they are not paced.
+    pub(crate) fn paced_calls_within(&self, time: Duration, now: Instant) -> Option<usize> {
+        self.throttle.interval(now).map(|interval| time.div_duration_f64(interval).ceil() as usize)
+    }
+
+    pub(crate) fn is_searching_for_rate(&self, now: Instant) -> bool {
+        self.throttle.is_searching(now)
+    }
+
+    pub(crate) fn is_brief_throttle(&self, outcome: &Outcome, now: Instant) -> bool {
+        self.throttle.is_brief(outcome, now)
+    }
+
+    /// Whether an email or a check has shown since then that it works again.
+    pub(crate) fn has_recovered_since(&self, since: OffsetDateTime) -> bool {
+        self.evidence.has_recovered_since(since)
+    }
+
+    /// See [`Cooldowns::wants_account_check`](super::Cooldowns::wants_account_check).
+    pub(crate) fn wants_account_check(&self) -> bool {
+        self.cooldowns.wants_account_check()
+    }
+
+    pub(crate) fn cause(&self, reason: &UnavailableReason) -> Option<&HealthCause> {
+        self.causes.get(reason)
+    }
+
+    /// The problems that only this process knows of.
+    pub(crate) fn problems(&self, name: &ProviderName, now: OffsetDateTime) -> [Option<Problem>; 3] {
+        let takeovers = self.takeovers.large_share(now).map(|share| share.problem(name));
+        [self.announced_delays.problem(name, now), self.foreign_answers.problem(name, now), takeovers]
+    }
+
+    /// The state for readers in this process. Its cooldown ends when this process will call again. Because of jitter,
+    /// that is a little later than the provider asked for.
+    pub(crate) fn published(&self, now: ClockPair) -> ProviderState {
+        let mut health = self.shared();
+        if let Some(cooldown) = &mut health.cooldown
+            && let Some(active) = self.cooldowns.active()
+        {
+            cooldown.until = active.until;
+        }
+        let health = health.map(|instant| now.to_time(instant));
+        ProviderState { health, mode: self.mode, demotions: self.demotions.clone() }
+    }
+
+    pub(crate) fn shared(&self) -> SharedHealth<Instant> {
+        let mut health = SharedHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.snapshot() };
+        let causes = self.causes.iter().filter(|(reason, _)| health.has_recorded_reason(reason));
+        health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
+        health
+    }
+
+    pub(super) fn summary(&self, now: Instant) -> HealthSummary {
+        let open_circuit = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
+        let reasons = self.cooldowns.unavailable(now).into_iter().chain(open_circuit);
+        let is_misconfigured = self.cooldowns.is_misconfigured();
+        let circuit = self.breaker.circuit_state(now);
+        HealthSummary {
+            account_cause: self.cause(&UnavailableReason::Misconfigured).filter(|_| is_misconfigured).cloned(),
+            is_misconfiguration_inherited: self.is_misconfiguration_inherited && is_misconfigured,
+            circuit_cause: self
+                .cause(&UnavailableReason::CircuitOpen)
+                .filter(|_| circuit != CircuitState::Closed)
+                .cloned(),
+            circuit,
+            unavailable: reasons.max_by_key(|reason| reason.until),
+            is_misconfigured,
+            mode: self.mode,
+        }
+    }
+
+    /// The sender that this provider uses for the call.
+    pub(super) fn sender_of<'a>(&'a self, call: CallContext<'a>) -> Option<Sender<'a>> {
+        call.sender.map(|sender| self.own_sender.as_ref().map_or(sender, OwnedSender::as_sender))
+    }
+
+    /// The address under which this provider sends the email.
+    pub(super) fn sender_for<'a>(&'a self, email: &'a Email) -> Sender<'a> {
+        self.own_sender.as_ref().map_or_else(|| Sender::new(&email.from.address), OwnedSender::as_sender)
+    }
+
+    /// Until when the message leaves the probes to others, because it may itself have caused the failures.
+    fn yields_until(&self, call: CallContext<'_>) -> Option<Instant> {
+        let (message, sender) = call.message.zip(self.sender_of(call))?;
+        let circuit = self.breaker.snapshot().map(|circuit| circuit.until);
+        let probed_from = circuit.into_iter().chain(self.cooldowns.probed_from(sender)).max()?;
+        let failed_at = self.blame.failed_lately(message).or(self.blame_by_sender.failed_lately(sender, message))?;
+        Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 4))
+    }
+
+    fn is_sending(&self, now: ClockPair) -> bool {
+        let cooldown = self.cooldowns.unavailable(now.instant);
+        self.mode == ProviderMode::On
+            && self.probe_capacity().is_none()
+            && cooldown.is_none_or(|cooldown| cooldown.reason == UnavailableReason::Throttled)
+            && !self.evidence.has_recent_failure()
+            && self.evidence.accepted_at.is_some_and(|at| now.time < at + BUSY_WINDOW)
+    }
+}
