@@ -20,6 +20,7 @@ mod reloadable;
 mod reloader;
 mod services;
 mod statistics;
+mod tasks;
 mod undelivered;
 
 use std::{
@@ -30,11 +31,14 @@ use std::{
     time::Duration,
 };
 
-use futures_util::{FutureExt as _, future::BoxFuture};
+use futures_util::{
+    FutureExt as _,
+    future::{BoxFuture, join4},
+};
 use postrider_chain::UnknownProvider;
 use postrider_config::{CertificateError, Role, Settings, SettingsSource};
 use postrider_console::{Console, Revocations};
-use postrider_dispatch::MIN_FINAL_WRITE_TIME;
+use postrider_dispatch::{ExpressPath, MIN_FINAL_WRITE_TIME};
 use postrider_email::delivery::ProviderName;
 use postrider_intake::Intake;
 use postrider_monitoring::telemetry::log;
@@ -53,11 +57,12 @@ use postrider_server::{
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_sql_intake::SetupError;
 use postrider_store::{FaultKind, Outbox, Store, StoreError};
-use tokio::{net::TcpListener, task::JoinHandle};
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
 
 use reloadable::ReloadableParts;
 use services::Services;
+use tasks::Tasks;
 
 pub use connections::test_connections;
 pub use providers::check_providers;
@@ -103,7 +108,7 @@ impl StartError {
     }
 }
 
-/// A running process.
+/// A running process. If it is dropped without [`App::stop`], all parts stop, but nothing waits for them.
 pub struct App {
     address: SocketAddr,
     events_address: Option<SocketAddr>,
@@ -116,25 +121,12 @@ pub struct App {
     /// Everything that a reload of the settings replaces, such as providers, chains and clients. These are not tasks.
     parts: ReloadableParts,
     store: Store,
-    stop: CancellationToken,
-    /// Stops the heartbeats, and the writers of statistics and refused emails. It is canceled after the other parts.
-    stop_last: CancellationToken,
-    sending: JoinHandle<()>,
-    webhooks: JoinHandle<()>,
-    maintenance: JoinHandle<()>,
-    membership: JoinHandle<()>,
-    statistics: JoinHandle<()>,
-    refused_emails: JoinHandle<()>,
-    api: JoinHandle<()>,
-    submission: JoinHandle<()>,
-    events: JoinHandle<()>,
-    sql_intake: JoinHandle<()>,
-    alerts: JoinHandle<()>,
+    tasks: Tasks,
+    /// The heartbeats, and the writers of statistics and refused emails. They stop after the other parts.
+    last_tasks: Tasks,
     failed: CancellationToken,
     intake: Intake,
     operator: Operator,
-    /// If the app is dropped without [`App::stop`], this stops all parts without waiting for them.
-    _stop: DropGuard,
 }
 
 /// Migrates the database, and creates partitions for the days ahead. Returns the number of migrations that were
@@ -197,84 +189,58 @@ impl App {
         let web = if web.is_some() { web } else { open_web(settings, &lifecycle)? };
 
         let services = Services::open(settings).await?;
-        let stop_last = CancellationToken::new();
-        let stop = stop_last.child_token();
+        let mut tasks = Tasks::default();
+        let mut last_tasks = Tasks::default();
+        let stop = tasks.stop.clone();
         let endpoints = services.event_endpoints();
         let (events_address, events) = event_listener::open(settings, endpoints.clone(), stop.clone())?;
+        tasks.add("events", events);
         let clients = services.parts.clients.clone();
         let public_paths = settings.web.is_public.then(|| PublicPaths::new(settings, &lifecycle, endpoints, clients));
-
-        let (express, sending) = services.sending(&stop);
-        let membership = services.membership();
-        let joined = membership.join().await;
-        let checks = services.checks(&stop).await;
+        let express = add_sending(&services, &mut tasks, &mut last_tasks).await;
 
         let maintenance = services.maintenance();
-        maintenance.check_partitions().await;
-        let mut monitor = services.database_monitor(&maintenance);
-        monitor.check().await;
-        let watching_content = services.watch_content_store().await;
-        let mut inputs = services.readiness(&monitor, &maintenance);
-        readiness::observe_database(inputs.clone());
-
+        let (mut inputs, watching) = services.watch_stores(&maintenance).await;
         let intake = services.intake(express);
         services.watch_calls(&intake, &inputs);
-        let sql_intake = services.sql_intake(&intake, &stop)?;
+        tasks.add("sql_intake", services.sql_intake(&intake, &stop)?);
         let context = services.api_context(intake.clone(), lifecycle.process_state());
         let operator = context.operator.clone();
-        let maintenance = maintenance.run(operator.clone()).boxed();
-        let alerts = send_alerts(&services, operator.clone(), outage, &lifecycle, &stop);
+        tasks.add("maintenance", stop.clone().run_until_cancelled_owned(maintenance.run(operator.clone()).boxed()));
+        tasks.add("alerts", send_alerts(&services, operator.clone(), outage, &lifecycle, &stop));
         lifecycle.set_problems(operator.clone());
 
         let context = settings.process.roles.has(Role::Api).then_some(context);
-        let console_context =
-            context.as_ref().filter(|_| (web.is_some() || public_paths.is_some()) && settings.has_console());
-        let revocations = match console_context {
-            Some(context) => start_console(&services, context, &lifecycle).await,
-            None => async {}.boxed(),
-        };
-        let submission = serve_submission(ports, context.as_ref(), &services, stop.clone())?;
+        let has_console = (web.is_some() || public_paths.is_some()) && settings.has_console();
+        let revocations = start_console(&services, context.as_ref().filter(|_| has_console), &lifecycle).await;
+        tasks.add("submission", serve_submission(ports, context.as_ref(), &services, stop.clone())?);
         let api = context.map_or_else(Api::health_only, Api::new).with_problem_sources(services.problems.clone());
         let api = api.with_public_paths(public_paths);
 
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let refusals = services.store.outbox.refused_emails().clone();
-        let credentials =
-            refused_emails::remember_credentials(refusals.clone(), services.parts.clients.clone()).boxed();
-        let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations, credentials) };
-        let watching = stop.clone().run_until_cancelled_owned(watching);
-        let api = serve_api(api, listener, services.parts.clone(), stop.clone());
-
-        let refused_emails = refused_emails::run(refusals, stop_last.clone());
+        let credentials = refused_emails::remember_credentials(refusals, services.parts.clients.clone()).boxed();
+        let watching = stop.clone().run_until_cancelled_owned(join4(watching, readiness, revocations, credentials));
+        tasks.add("api", with_background(serve_api(api, listener, services.parts.clone(), stop), watching));
 
         let failed = CancellationToken::new();
+        tasks.spawn(&failed);
+        last_tasks.spawn(&failed);
         Ok(Self {
             address,
             events_address,
             submission_addresses,
             web,
-            sending: spawn(with_background(sending, checks), &failed),
-            webhooks: spawn(services.parts.webhooks.clone().run(stop.clone()), &failed),
-            maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance), &failed),
-            api: spawn(with_background(api, watching), &failed),
-            submission: spawn(submission, &failed),
-            events: spawn(events, &failed),
-            sql_intake: spawn(sql_intake, &failed),
-            alerts: spawn(alerts, &failed),
-            membership: spawn(membership.run(joined, stop_last.clone()), &failed),
-            statistics: spawn(statistics::run(services.store.statistics.clone(), stop_last.clone()), &failed),
-            refused_emails: spawn(refused_emails, &failed),
+            lifecycle,
             providers: services.registry,
             parts: services.parts,
             store: services.store,
+            tasks,
+            last_tasks,
+            failed,
             intake,
             operator,
-            failed,
-            lifecycle,
-            stop,
-            _stop: stop_last.clone().drop_guard(),
-            stop_last,
         })
     }
 
@@ -334,31 +300,8 @@ impl App {
     /// Stops the process: finishes sends and calls under way within their time limits, and writes all outcomes.
     pub async fn stop(self) {
         self.lifecycle.set_stopping();
-        self.stop.cancel();
-        let (sending, maintenance, api, submission, events, webhooks) =
-            tokio::join!(self.sending, self.maintenance, self.api, self.submission, self.events, self.webhooks);
-        let (sql_intake, alerts) = tokio::join!(self.sql_intake, self.alerts);
-        self.stop_last.cancel();
-        let (membership, statistics, refused_emails) =
-            tokio::join!(self.membership, self.statistics, self.refused_emails);
-        let parts = [
-            ("dispatcher", sending),
-            ("maintenance", maintenance),
-            ("api", api),
-            ("submission", submission),
-            ("events", events),
-            ("webhooks", webhooks),
-            ("sql_intake", sql_intake),
-            ("alerts", alerts),
-            ("membership", membership),
-            ("statistics", statistics),
-            ("refused_emails", refused_emails),
-        ];
-        for (part, result) in parts {
-            if let Err(error) = result {
-                log::error!(part, %error, "a part of Postrider failed");
-            }
-        }
+        self.tasks.finish().await;
+        self.last_tasks.finish().await;
         self.intake.refusals().flush();
         self.intake.release_quotas().await;
         self.store.close().await;
@@ -399,12 +342,30 @@ fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError
     Ok((listener, address))
 }
 
-/// Serves the console. Returns the part that ends a console session when its API key is removed.
+/// Joins the cluster, and adds the dispatcher, the webhooks and the parts that write what the process has seen. Returns
+/// the dispatcher's express path, if the process sends.
+async fn add_sending(services: &Services<'_>, tasks: &mut Tasks, last_tasks: &mut Tasks) -> Option<ExpressPath> {
+    let (express, sending) = services.sending(&tasks.stop);
+    let membership = services.membership();
+    let joined = membership.join().await;
+    tasks.add("dispatcher", with_background(sending, services.checks(&tasks.stop).await));
+    tasks.add("webhooks", services.parts.webhooks.clone().run(tasks.stop.clone()));
+
+    let stop = last_tasks.stop.clone();
+    last_tasks.add("membership", membership.run(joined, stop.clone()));
+    last_tasks.add("statistics", statistics::run(services.store.statistics.clone(), stop.clone()));
+    last_tasks.add("refused_emails", refused_emails::run(services.store.outbox.refused_emails().clone(), stop));
+    express
+}
+
+/// Serves the console, if there is a context for it. Returns the part that ends a console session when its API key is
+/// removed.
 async fn start_console(
     services: &Services<'_>,
-    context: &ApiContext,
+    context: Option<&ApiContext>,
     lifecycle: &LifecycleHandle,
 ) -> BoxFuture<'static, ()> {
+    let Some(context) = context else { return async {}.boxed() };
     let settings = &services.parts.settings;
     let revocations = Revocations::start(settings, context.store.sessions.clone()).await;
     let console = Arc::new(Console::new(settings, context.operator.clone()));
@@ -454,15 +415,6 @@ fn send_alerts(
         .run(settings.clone(), lifecycle.process_state(), job.fault(), services.notice_sender(), stop.clone())
         .boxed();
     futures_util::future::join(job.run(stop.clone()).boxed(), outage).map(drop).boxed()
-}
-
-/// Runs a part in a task, and cancels `failed` when it ends, even by a panic.
-fn spawn(part: impl Future + Send + 'static, failed: &CancellationToken) -> JoinHandle<()> {
-    let cancel_on_drop = failed.clone().drop_guard();
-    tokio::spawn(async move {
-        part.await;
-        drop(cancel_on_drop);
-    })
 }
 
 /// Runs `main` to its end, and `background` only for that long.

@@ -199,7 +199,7 @@ impl<'a> Services<'a> {
     }
 
     /// Checks the content store, if there is one. Returns the part that checks it periodically.
-    pub(super) async fn watch_content_store(&self) -> BoxFuture<'static, ()> {
+    async fn watch_content_store(&self) -> BoxFuture<'static, ()> {
         let store = self.store.outbox.content_store().cloned();
         let observed = store.clone();
         telemetry::observe_content_store(move || observed.as_ref().map(|store| store.is_up()));
@@ -259,25 +259,28 @@ impl<'a> Services<'a> {
         }
     }
 
-    pub(super) fn database_monitor(&self, maintenance: &Maintenance) -> DatabaseMonitor {
-        DatabaseMonitor {
+    /// Checks the database and the content store. Returns the states from which the readiness of the process is
+    /// computed, and the part that keeps them up to date.
+    pub(super) async fn watch_stores(&self, maintenance: &Maintenance) -> (ReadinessInputs, BoxFuture<'static, ()>) {
+        maintenance.check_partitions().await;
+        let mut monitor = DatabaseMonitor {
             outbox: self.store.outbox.clone(),
             claim_error: self.has(Role::Dispatch).then(|| self.claim_error.subscribe()),
             claims_fail_since: None,
             database: watch::Sender::new(DatabaseState::Healthy),
             partition_missing: maintenance.partition_missing.clone(),
-        }
-    }
-
-    /// Subscribes to the states from which the readiness of the process is computed.
-    pub(super) fn readiness(&self, monitor: &DatabaseMonitor, maintenance: &Maintenance) -> ReadinessInputs {
-        ReadinessInputs {
+        };
+        monitor.check().await;
+        let watching_content = self.watch_content_store().await;
+        let inputs = ReadinessInputs {
             database: monitor.database.subscribe(),
             partitions: maintenance.partitions.subscribe(),
             chains: self.chains_ready.subscribe(),
             sql_intake: self.source_warning.subscribe(),
             content_store: self.content_store_ready.subscribe(),
-        }
+        };
+        readiness::observe_database(inputs.clone());
+        (inputs, join(monitor.run(), watching_content).map(drop).boxed())
     }
 
     /// Builds the intake. In a process without the API, it accepts only copies: messages that send a stored email

@@ -8,6 +8,7 @@
 const TARGETS: &[(&str, &str)] = &[
     ("devtools::sandbox", "postrider::sandbox"),
     ("app::services", "postrider::app::cell"),
+    ("app::tasks", "postrider::app"),
     ("chain::managed_provider::provider_refusals", "postrider::chain::managed_provider::refusal_log"),
     ("dispatch", "postrider::dispatcher"),
     ("dispatch::settler::postpone", "postrider::dispatcher::send"),
