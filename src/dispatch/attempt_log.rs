@@ -6,7 +6,8 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{
-        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, Verdict,
+        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, SkipReason,
+        Verdict,
     },
     message::RecipientIndex,
 };
@@ -94,7 +95,7 @@ impl RoundProgress {
         let untried = chain.provider_names().filter(is_untried).filter(|_| in_flight.is_none());
         let skip = |provider: &ProviderName| Skip {
             provider: provider.clone(),
-            reason: "Postrider stopped".to_owned(),
+            reason: SkipReason::Other("Postrider stopped".to_owned()),
             until: SkipEnd::Unknown,
             cause: None,
         };

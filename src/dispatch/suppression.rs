@@ -3,7 +3,7 @@
 
 use postrider_email::{
     delivery::{
-        Attempt, Next, OutcomeClass, Round, Skip, SkipEnd, Status, SuppressedRecipients, SuppressionEntry,
+        Attempt, Next, OutcomeClass, Round, Skip, SkipEnd, SkipReason, Status, SuppressedRecipients, SuppressionEntry,
         SuppressionReason,
     },
     message::{Message, RecipientIndex},
@@ -116,7 +116,7 @@ impl Sender {
     /// one, which the provider would not deduplicate.
     pub(crate) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: &CheckedRecipients) {
         let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
-        let reason = format!("the request cannot be retried: a recipient {cause}");
+        let reason = SkipReason::Other(format!("the request cannot be retried: a recipient {cause}"));
         let skip = Skip { provider: claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
         let round = Round { skipped: vec![skip], ..Round::default() };
         let next = Next::Failed { status: Status::FailedOutcomeUnknown, open: recipients.open.clone() };

@@ -25,7 +25,7 @@ pub mod undelivered;
 
 use std::{collections::BTreeMap, fmt};
 
-use postrider_email::delivery::{HealthCause, ProviderName, Skip, SkipEnd, named_enum};
+use postrider_email::delivery::{HealthCause, ProviderName, Skip, SkipEnd, SkipReason, named_enum};
 use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
@@ -38,6 +38,7 @@ pub use condition::{
 pub use daily_limit::{DailyCount, DailyUsage, bulk_limit, refused_recipients};
 pub use demotion::{Demotion, DemotionReason, DemotionScope, DemotionStrength};
 pub use limit_share::LimitShare;
+pub use postrider_email::delivery::UnavailableReason;
 
 named_enum! {
     /// Whether a provider gets messages, as set by an operator.
@@ -326,72 +327,6 @@ impl<T: Clone + PartialEq> HealthChange<T> {
     }
 }
 
-/// Why a provider is unavailable. `Display` leaves out the provider's name: "circuit is open".
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum UnavailableReason {
-    /// Too many of its last calls failed.
-    CircuitOpen,
-    /// Its circuit is half-open, or it was misconfigured, and the few calls that may test its recovery (probes) are
-    /// already in progress.
-    BeingProbed,
-    /// It is in a cooldown that it asked for (Retry-After).
-    AskedToWait,
-    /// It throttled us.
-    Throttled,
-    /// Our account's quota is used up.
-    QuotaUsedUp,
-    /// Our account is misconfigured.
-    Misconfigured,
-    /// This sender domain is misconfigured.
-    MisconfiguredForSenderDomain(String),
-    /// An operator turned it off.
-    TurnedOff,
-    /// An operator is draining it.
-    Draining,
-    /// It has as many concurrent sends as the settings allow.
-    ConcurrencyLimit,
-    /// It gets as many messages per second as the settings allow.
-    RateLimit,
-    /// Its `messages_per_day` has no room for the message today.
-    DailyLimit,
-    /// The part of its `messages_per_day` that `BULK` may use has no room for the message today.
-    DailyBulkLimit,
-    /// The rest of its `messages_per_day` is kept for emails that somebody waits for, since another provider is busy.
-    DailyReserve,
-}
-
-impl UnavailableReason {
-    /// Whether this is our own limit on concurrency or rate, which a round can wait for.
-    pub fn is_our_limit(&self) -> bool {
-        matches!(self, UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit)
-    }
-
-    pub fn is_daily_limit(&self) -> bool {
-        matches!(
-            self,
-            UnavailableReason::DailyLimit | UnavailableReason::DailyBulkLimit | UnavailableReason::DailyReserve
-        )
-    }
-
-    /// Whether this is a cooldown: the provider works, but takes no messages for a while.
-    pub fn is_cooldown(&self) -> bool {
-        use UnavailableReason::{AskedToWait, QuotaUsedUp, Throttled};
-        matches!(self, AskedToWait | Throttled | QuotaUsedUp)
-    }
-
-    /// The reason as a clause about a provider: "circuit of provider primary is open".
-    pub fn describe_for(&self, provider: &ProviderName) -> String {
-        match self {
-            UnavailableReason::CircuitOpen => format!("circuit of provider {provider} is open"),
-            UnavailableReason::QuotaUsedUp => format!("quota of provider {provider} is used up"),
-            UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit => {
-                format!("{self} of provider {provider} is reached")
-            }
-            reason => format!("provider {provider} is {reason}"),
-        }
-    }
-}
-
 /// A reason with its cause, if known: "misconfigured (certificate expired)".
 pub fn with_cause(reason: impl fmt::Display, cause: Option<&HealthCause>) -> String {
     match cause {
@@ -403,9 +338,12 @@ pub fn with_cause(reason: impl fmt::Display, cause: Option<&HealthCause>) -> Str
 /// Describes why a provider was skipped. A state of the whole provider reads as it does while it lasts.
 pub fn skip_text(Skip { provider, reason, until, cause }: &Skip) -> String {
     use UnavailableReason::{AskedToWait, BeingProbed, CircuitOpen, Draining, QuotaUsedUp, Throttled, TurnedOff};
-    let states = [CircuitOpen, BeingProbed, AskedToWait, Throttled, QuotaUsedUp, TurnedOff, Draining];
-    let state = states.iter().find(|state| state.to_string() == *reason);
-    let clause = state.map_or_else(|| format!("provider {provider}: {reason}"), |state| state.describe_for(provider));
+    let clause = match reason {
+        SkipReason::Unavailable(
+            state @ (CircuitOpen | BeingProbed | AskedToWait | Throttled | QuotaUsedUp | TurnedOff | Draining),
+        ) => state.describe_for(provider),
+        _ => format!("provider {provider}: {reason}"),
+    };
     let text = match *until {
         SkipEnd::AfterWait(end) => {
             let end = rfc3339::rounded_up(end);
@@ -415,29 +353,6 @@ pub fn skip_text(Skip { provider, reason, until, cause }: &Skip) -> String {
         SkipEnd::Unknown | SkipEnd::Never => clause,
     };
     with_cause(text, cause.as_ref())
-}
-
-impl fmt::Display for UnavailableReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            UnavailableReason::CircuitOpen => "circuit is open",
-            UnavailableReason::BeingProbed => "being probed",
-            UnavailableReason::AskedToWait => "in cooldown (Retry-After)",
-            UnavailableReason::Throttled => "in cooldown after throttling",
-            UnavailableReason::QuotaUsedUp => "quota used up",
-            UnavailableReason::Misconfigured => "misconfigured",
-            UnavailableReason::MisconfiguredForSenderDomain(domain) => {
-                return write!(f, "misconfigured for sender domain {domain}");
-            }
-            UnavailableReason::TurnedOff => "turned off by an operator",
-            UnavailableReason::Draining => "being drained for an operator",
-            UnavailableReason::ConcurrencyLimit => "concurrency limit",
-            UnavailableReason::RateLimit => "rate limit",
-            UnavailableReason::DailyLimit => "at its daily limit",
-            UnavailableReason::DailyBulkLimit => "at its daily limit for BULK",
-            UnavailableReason::DailyReserve => "at its daily limit for emails that can wait",
-        })
-    }
 }
 
 #[cfg(test)]

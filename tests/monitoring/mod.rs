@@ -26,7 +26,7 @@ use collector::attribute;
 use http::HeaderMap;
 use opentelemetry_proto::tonic::trace::v1::{span::SpanKind, status::StatusCode};
 use postrider_config::{self as config, Web};
-use postrider_email::delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, Status};
+use postrider_email::delivery::{OutcomeClass, ProviderName, Round, Skip, SkipEnd, SkipReason, Status};
 use postrider_monitoring::telemetry::{self, OutboxGauges};
 use postrider_test_support::port::ReservedPort;
 use service::{
@@ -171,7 +171,7 @@ async fn skipped_providers_are_in_the_trace_of_the_attempt_and_of_a_round_withou
         let accepted = accept(&called_with_context());
         let skip = |provider, reason: &str, until| Skip {
             provider: ProviderName::new(provider),
-            reason: reason.into(),
+            reason: SkipReason::parse(reason),
             until,
             cause: None,
         };

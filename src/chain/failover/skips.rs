@@ -1,6 +1,6 @@
 //! Records which providers a round did not try and why, for the message's history and its next round.
 
-use postrider_email::delivery::{ProviderName, Skip, SkipEnd};
+use postrider_email::delivery::{ProviderName, Skip, SkipEnd, SkipReason};
 use postrider_shared_health::{Rank, UnavailableReason};
 use tokio::time::Instant;
 
@@ -12,7 +12,8 @@ use crate::{call_context::CallContext, clock_pair::ClockPair, demotions::describ
 
 impl FailoverRound {
     pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
-        self.round.skipped.push(Skip { provider: provider.clone(), reason: reason.to_string(), until, cause: None });
+        let reason = SkipReason::Other(reason.to_string());
+        self.round.skipped.push(Skip { provider: provider.clone(), reason, until, cause: None });
     }
 
     /// Ends the round before this provider. Without the skip, it would look as if no provider could send the message.
@@ -55,7 +56,7 @@ impl FailoverRound {
         let end = SkipEnd::At(provider.database_time(unavailable.until));
         self.round.skipped.push(Skip {
             provider: provider.name().clone(),
-            reason: unavailable.reason.to_string(),
+            reason: SkipReason::Unavailable(unavailable.reason.clone()),
             until: if unavailable.has_known_end { end } else { SkipEnd::Unknown },
             cause: exclusion.or_else(|| provider.health.read(|health| health.cause(&unavailable.reason).cloned())),
         });

@@ -204,7 +204,7 @@ fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderNam
             li.neutral {
                 strong { (skip.provider) @if tried == Some(&skip.provider) { ": Note" } @else { ": Skipped" } }
                 p {
-                    (format::with_times(&format::capitalized(context.hide_if_address(&skip.reason))))
+                    (format::with_times(&format::capitalized(context.hide_if_address(&skip.reason.to_string()))))
                     @if let Some(until) = skip.until.time() { " until " (format::time(until)) }
                     @if let Some(cause) = &skip.cause { " (" (context.hide_if_address(&cause.to_string())) ")" }
                 }

@@ -44,6 +44,7 @@ mod quick_retry;
 mod recipient;
 mod retry;
 mod round;
+mod skip_reason;
 mod status;
 mod status_event;
 mod suppression;
@@ -68,6 +69,7 @@ pub use retry::RetryPolicy;
 pub use round::{
     Attempt, BlockReason, DailyDemand, DemotionKey, DemotionWait, Round, Skip, SkipEnd, unknown_since, wait_end,
 };
+pub use skip_reason::{SkipReason, UnavailableReason};
 pub use status::Status;
 pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
 pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{HealthCause, Outcome, OutcomeClass, ProviderName, Verdict};
+use super::{HealthCause, Outcome, OutcomeClass, ProviderName, SkipReason, Verdict};
 use crate::message::{ClientId, Priority, RecipientIndex};
 
 /// One try to send a message through one provider, with its outcome.
@@ -55,8 +55,7 @@ pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skip {
     pub provider: ProviderName,
-    /// Why it was skipped, such as "circuit is open". The text has no addresses or content.
-    pub reason: String,
+    pub reason: SkipReason,
     /// When it can be tried again.
     pub until: SkipEnd,
     /// The underlying cause, if known.

@@ -238,7 +238,7 @@ pub fn record_skips(span: &Span, skipped: &[Skip]) {
     for Skip { provider, reason, until, cause } in skipped {
         let mut attributes = vec![
             KeyValue::new("postrider.provider", provider.as_str().to_owned()),
-            KeyValue::new("reason", reason.clone()),
+            KeyValue::new("reason", reason.to_string()),
         ];
         if let Some(until) = until.time().and_then(|until| rfc3339::exact(until).ok()) {
             attributes.push(KeyValue::new("until", until));

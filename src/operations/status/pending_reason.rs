@@ -295,7 +295,7 @@ pub(super) mod tests {
     }
 
     fn skip(provider: &str, reason: &str, until: SkipEnd) -> Skip {
-        Skip { provider: ProviderName::new(provider), reason: reason.into(), until, cause: None }
+        Skip { provider: ProviderName::new(provider), reason: delivery::SkipReason::parse(reason), until, cause: None }
     }
 
     #[test]

@@ -199,7 +199,7 @@ fn event(event: HistoryEntry) -> pb::Event {
 fn skipped(skip: Skip) -> pb::SkippedProvider {
     pb::SkippedProvider {
         provider: name(skip.provider),
-        reason: skip.reason,
+        reason: skip.reason.to_string(),
         until: skip.until.time().map(timestamp),
         cause: skip.cause.map(|cause| cause.to_string()).unwrap_or_default(),
     }

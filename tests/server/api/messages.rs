@@ -285,7 +285,7 @@ async fn get_message_returns_the_whole_message() {
     let claimed = claim(&service.database.outbox, 1).await.remove(0);
     let skip = postrider_email::delivery::Skip {
         provider: ProviderName::new("first"),
-        reason: "circuit is open".into(),
+        reason: postrider_email::delivery::SkipReason::parse("circuit is open"),
         until: postrider_email::delivery::SkipEnd::Never,
         cause: None,
     };

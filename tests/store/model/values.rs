@@ -6,7 +6,7 @@ use std::time::Duration;
 use postrider_email::{
     delivery::{
         Attempt, DeliveryState, Growth, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal,
-        RetryPolicy, Round, Skip, SkipEnd, Status, Verdict, next,
+        RetryPolicy, Round, Skip, SkipEnd, SkipReason, Status, Verdict, next,
     },
     message::{RecipientIndex, UnknownOutcome},
 };
@@ -282,7 +282,7 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
     };
     let skip = |provider: &Provider| Skip {
         provider: provider.name(),
-        reason: String::new(),
+        reason: SkipReason::Other(String::new()),
         until: SkipEnd::At(at(now)),
         cause: None,
     };

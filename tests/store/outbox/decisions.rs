@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_email::{
-    delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, Status},
+    delivery::{Attempt, Next, OutcomeClass, ProviderName, Skip, SkipEnd, SkipReason, Status},
     message::RecipientIndex,
 };
 use postrider_store::{HistoryKind, MessageStatus, SettleResult, Settlement};
@@ -20,7 +20,7 @@ const UNTIL: OffsetDateTime = datetime!(2031-05-06 07:08:09.123456 UTC);
 fn skip(provider: &str, until: SkipEnd) -> Skip {
     Skip {
         provider: ProviderName::new(provider),
-        reason: format!("{provider} is \"not\" to be asked"),
+        reason: SkipReason::Other(format!("{provider} is \"not\" to be asked")),
         until,
         cause: None,
     }

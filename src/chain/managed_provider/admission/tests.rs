@@ -154,7 +154,7 @@ async fn a_provider_turned_off_gets_nothing_and_a_draining_one_only_retries() {
 async fn a_skip_names_a_time_only_if_its_reason_ends_by_itself() {
     let test = test_chain(|a| a.concurrency = 1);
     let only_a = || Offer { only_first: true, try_first: Some(ProviderName::new("a")), ..offer(1) };
-    let end = |round: &Round| (round.skipped[0].reason.clone(), round.skipped[0].until.time().is_some());
+    let end = |round: &Round| (round.skipped[0].reason.to_string(), round.skipped[0].until.time().is_some());
 
     test.set_mode("a", ProviderMode::Off, 1);
     let round = test.send(only_a()).await;

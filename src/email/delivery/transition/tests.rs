@@ -46,7 +46,12 @@ fn round_of(attempts: Vec<Attempt>) -> Round {
 }
 
 fn skip(provider: &str, until: SkipEnd) -> Skip {
-    Skip { provider: ProviderName::new(provider), reason: "circuit is open".into(), until, cause: None }
+    Skip {
+        provider: ProviderName::new(provider),
+        reason: crate::delivery::SkipReason::parse("circuit is open"),
+        until,
+        cause: None,
+    }
 }
 
 /// The open recipients are those of the first attempt, or one if there is no attempt.

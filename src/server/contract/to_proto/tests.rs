@@ -62,7 +62,12 @@ fn stored_event(kind: HistoryKind, provider: &str, verdicts: &[(u16, OutcomeClas
 }
 
 fn skip(provider: &str, until: SkipEnd) -> Skip {
-    Skip { provider: ProviderName::new(provider), reason: "why".into(), until, cause: Some(HealthCause::SLOW) }
+    Skip {
+        provider: ProviderName::new(provider),
+        reason: postrider_email::delivery::SkipReason::parse("why"),
+        until,
+        cause: Some(HealthCause::SLOW),
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Converts verdicts and skipped providers to and from their stored form.
 
 use postrider_email::{
-    delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
+    delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, SkipReason, Verdict},
     message::RecipientIndex,
 };
 use postrider_primitives::rfc3339;
@@ -133,7 +133,7 @@ pub(super) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
         .iter()
         .map(|skip| StoredSkip {
             provider: skip.provider.as_str().to_owned(),
-            reason: replace_nul(&skip.reason),
+            reason: replace_nul(&skip.reason.to_string()),
             // A time that cannot be formatted is so far away that it is stored as "never".
             until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc().into()).ok()),
             until_unknown: skip.until == SkipEnd::Unknown,
@@ -158,7 +158,7 @@ pub(crate) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Ski
                 None => SkipEnd::Never,
             };
             let cause = cause.as_deref().and_then(HealthCause::from_code);
-            Ok(Skip { provider: ProviderName::new(&provider), reason, until, cause })
+            Ok(Skip { provider: ProviderName::new(&provider), reason: SkipReason::parse(&reason), until, cause })
         })
         .collect()
 }
@@ -173,7 +173,7 @@ mod tests {
     fn skipped_providers_are_read_back_as_they_were_written() {
         let skip = |provider, reason: &str, until| Skip {
             provider: ProviderName::new(provider),
-            reason: reason.into(),
+            reason: SkipReason::parse(reason),
             until,
             cause: until.time().map(|_| HealthCause::SLOW),
         };

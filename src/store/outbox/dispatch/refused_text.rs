@@ -1,7 +1,7 @@
 //! Strips a provider's text from an outcome that Postgres cannot store. If the outcome were never stored, the email
 //! would be sent again each time its lease expires.
 
-use postrider_email::delivery::{Attempt, Next, Skip};
+use postrider_email::delivery::{Attempt, Next, Skip, SkipReason};
 use postrider_monitoring::telemetry::log;
 
 use crate::{Lease, Settlement, StoreError};
@@ -60,7 +60,7 @@ impl TextFallback {
 
     fn reduce_skips(self, skipped: &mut [Skip]) {
         for skip in skipped {
-            skip.reason = self.reduce(&skip.reason);
+            skip.reason = SkipReason::Other(self.reduce(&skip.reason.to_string()));
         }
     }
 

@@ -1,0 +1,131 @@
+//! Why a round does not ask a provider. The texts are stored in the history of messages, and shown to operators.
+
+use std::fmt;
+
+use super::ProviderName;
+
+/// Why a provider was skipped. Its text has no addresses or content.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SkipReason {
+    Unavailable(UnavailableReason),
+    /// A text that only people read, or one that another version has stored.
+    Other(String),
+}
+
+/// Why a provider is unavailable. `Display` leaves out the provider's name: "circuit is open".
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum UnavailableReason {
+    /// Too many of its last calls failed.
+    CircuitOpen,
+    /// Its circuit is half-open, or it was misconfigured, and the few calls that may test its recovery (probes) are
+    /// already in progress.
+    BeingProbed,
+    /// It is in a cooldown that it asked for (Retry-After).
+    AskedToWait,
+    /// It throttled us.
+    Throttled,
+    /// Our account's quota is used up.
+    QuotaUsedUp,
+    /// Our account is misconfigured.
+    Misconfigured,
+    /// This sender domain is misconfigured.
+    MisconfiguredForSenderDomain(String),
+    /// An operator turned it off.
+    TurnedOff,
+    /// An operator is draining it.
+    Draining,
+    /// It has as many concurrent sends as the settings allow.
+    ConcurrencyLimit,
+    /// It gets as many messages per second as the settings allow.
+    RateLimit,
+    /// Its `messages_per_day` has no room for the message today.
+    DailyLimit,
+    /// The part of its `messages_per_day` that `BULK` may use has no room for the message today.
+    DailyBulkLimit,
+    /// The rest of its `messages_per_day` is kept for emails that somebody waits for, since another provider is busy.
+    DailyReserve,
+}
+
+impl UnavailableReason {
+    /// Whether this is our own limit on concurrency or rate, which a round can wait for.
+    pub fn is_our_limit(&self) -> bool {
+        matches!(self, UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit)
+    }
+
+    pub fn is_daily_limit(&self) -> bool {
+        matches!(
+            self,
+            UnavailableReason::DailyLimit | UnavailableReason::DailyBulkLimit | UnavailableReason::DailyReserve
+        )
+    }
+
+    /// Whether this is a cooldown: the provider works, but takes no messages for a while.
+    pub fn is_cooldown(&self) -> bool {
+        use UnavailableReason::{AskedToWait, QuotaUsedUp, Throttled};
+        matches!(self, AskedToWait | Throttled | QuotaUsedUp)
+    }
+
+    /// The reason as a clause about a provider: "circuit of provider primary is open".
+    pub fn describe_for(&self, provider: &ProviderName) -> String {
+        match self {
+            UnavailableReason::CircuitOpen => format!("circuit of provider {provider} is open"),
+            UnavailableReason::QuotaUsedUp => format!("quota of provider {provider} is used up"),
+            UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit => {
+                format!("{self} of provider {provider} is reached")
+            }
+            reason => format!("provider {provider} is {reason}"),
+        }
+    }
+}
+
+impl SkipReason {
+    /// Reads a stored text.
+    pub fn parse(text: &str) -> Self {
+        use UnavailableReason::*;
+        let domain = text.rsplit(' ').next().unwrap_or_default().to_owned();
+        let of_health = [
+            CircuitOpen,
+            BeingProbed,
+            AskedToWait,
+            Throttled,
+            QuotaUsedUp,
+            Misconfigured,
+            MisconfiguredForSenderDomain(domain),
+        ];
+        let of_settings = [TurnedOff, Draining, ConcurrencyLimit, RateLimit, DailyLimit, DailyBulkLimit, DailyReserve];
+        let known = of_health.into_iter().chain(of_settings).find(|reason| reason.to_string() == text);
+        known.map_or_else(|| Self::Other(text.to_owned()), Self::Unavailable)
+    }
+}
+
+impl fmt::Display for SkipReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unavailable(reason) => reason.fmt(f),
+            Self::Other(text) => f.write_str(text),
+        }
+    }
+}
+
+impl fmt::Display for UnavailableReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            UnavailableReason::CircuitOpen => "circuit is open",
+            UnavailableReason::BeingProbed => "being probed",
+            UnavailableReason::AskedToWait => "in cooldown (Retry-After)",
+            UnavailableReason::Throttled => "in cooldown after throttling",
+            UnavailableReason::QuotaUsedUp => "quota used up",
+            UnavailableReason::Misconfigured => "misconfigured",
+            UnavailableReason::MisconfiguredForSenderDomain(domain) => {
+                return write!(f, "misconfigured for sender domain {domain}");
+            }
+            UnavailableReason::TurnedOff => "turned off by an operator",
+            UnavailableReason::Draining => "being drained for an operator",
+            UnavailableReason::ConcurrencyLimit => "concurrency limit",
+            UnavailableReason::RateLimit => "rate limit",
+            UnavailableReason::DailyLimit => "at its daily limit",
+            UnavailableReason::DailyBulkLimit => "at its daily limit for BULK",
+            UnavailableReason::DailyReserve => "at its daily limit for emails that can wait",
+        })
+    }
+}
