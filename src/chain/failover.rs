@@ -383,7 +383,7 @@ impl FailoverRound {
         let earlier = self.attempts_at(&provider).count();
         let is_throttled = attempt.has_class(OutcomeClass::Throttled)
             && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED
-            && provider.health.read(|health| health.is_brief_throttle(&attempt.outcome, Instant::now()));
+            && provider.health.read(|health| health.throttle().is_brief(&attempt.outcome, Instant::now()));
         let progress = &mut self.providers[position];
         progress.turn = match attempt.outcome.signal {
             _ if refuses_with_another => Turn::Open,

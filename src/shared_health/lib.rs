@@ -67,9 +67,10 @@ impl ProviderMode {
 
 named_enum! {
     /// The state of a circuit breaker.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub enum CircuitState {
         /// Calls are admitted.
+        #[default]
         Closed = "closed",
         /// No call is admitted.
         Open = "open",

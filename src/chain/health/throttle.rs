@@ -45,7 +45,7 @@ const MIN_INTERVAL: Duration = Duration::from_micros(100);
 /// How late a timer may fire. The next call makes up for that.
 const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
 
-pub(super) struct Throttle {
+pub(crate) struct Throttle {
     waits_for_retry_after: bool,
     /// Whether to search for the provider's rate. If `throttle_rest` is set, a throttle starts that cooldown instead.
     may_search: bool,
@@ -76,7 +76,7 @@ impl Throttle {
     }
 
     /// Whether the outcome is a brief throttle.
-    pub(super) fn is_brief(&self, outcome: &Outcome, now: Instant) -> bool {
+    pub(crate) fn is_brief(&self, outcome: &Outcome, now: Instant) -> bool {
         let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
         let is_short = usable_retry_after(retry_after)
             .map_or(self.may_search, |delay| self.waits_for_retry_after && delay <= MAX_DELAY);
@@ -84,13 +84,14 @@ impl Throttle {
         outcome.has_class(OutcomeClass::Throttled) && is_short && !has_lasted
     }
 
-    /// The interval between two calls; `None` if they are not paced.
-    pub(super) fn interval(&self, now: Instant) -> Option<Duration> {
-        self.interval.filter(|_| !self.is_tentative && !self.is_search_over(now))
+    /// How many calls may start in this time; `None` if they are not paced.
+    pub(crate) fn calls_within(&self, time: Duration, now: Instant) -> Option<usize> {
+        let interval = self.interval.filter(|_| !self.is_tentative && !self.is_search_over(now))?;
+        Some(time.div_duration_f64(interval).ceil() as usize)
     }
 
     /// Whether the provider's rate is being searched for.
-    pub(super) fn is_searching(&self, now: Instant) -> bool {
+    pub(crate) fn is_searching(&self, now: Instant) -> bool {
         self.stretched_at.is_some() && !self.is_tentative && !self.is_search_over(now)
     }
 

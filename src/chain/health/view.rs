@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use postrider_email::{
-    delivery::{HealthCause, Outcome, ProviderName},
+    delivery::{HealthCause, ProviderName},
     message::{Email, RecipientIndex},
 };
 use postrider_monitoring::problem::Problem;
@@ -15,7 +15,7 @@ use postrider_shared_health::{
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{ProviderHealth, Unavailable};
+use super::{ProviderHealth, Throttle, Unavailable};
 use crate::{
     call_context::{CallContext, OwnedSender, Sender},
     clock_pair::ClockPair,
@@ -56,8 +56,8 @@ pub(crate) struct HealthView {
     pub(crate) accepted_at: Option<OffsetDateTime>,
 }
 
-/// The part of the health whose changes are published and logged.
-#[derive(Clone, Debug, PartialEq)]
+/// The part of the health whose changes are published and logged. The default is that of a healthy provider.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct HealthSummary {
     pub(crate) circuit: CircuitState,
     /// Why the provider is unavailable for every sender domain.
@@ -155,17 +155,8 @@ impl ProviderHealth {
         [self.probe_capacity(), slow_start].into_iter().flatten().min()
     }
 
-    /// How many calls its pace allows in this time; `None` if they are not paced.
-    pub(crate) fn paced_calls_within(&self, time: Duration, now: Instant) -> Option<usize> {
-        self.throttle.interval(now).map(|interval| time.div_duration_f64(interval).ceil() as usize)
-    }
-
-    pub(crate) fn is_searching_for_rate(&self, now: Instant) -> bool {
-        self.throttle.is_searching(now)
-    }
-
-    pub(crate) fn is_brief_throttle(&self, outcome: &Outcome, now: Instant) -> bool {
-        self.throttle.is_brief(outcome, now)
+    pub(crate) fn throttle(&self) -> &Throttle {
+        &self.throttle
     }
 
     /// Whether an email or a check has shown since then that it works again.

@@ -48,8 +48,8 @@ pub(crate) struct Permits {
 
 pub(crate) struct Admission {
     provider: ProviderName,
-    context: TrackerContext,
-    health: HealthTracker,
+    pub(super) context: TrackerContext,
+    pub(super) health: HealthTracker,
     rate: RateLimit,
     pub(crate) daily: DailyLimit,
     /// Held by the first call that waits for its turn after a throttle, so that calls start in order.
@@ -131,7 +131,7 @@ impl Admission {
 
     /// Whether the search for the provider's rate holds calls back more than `rate_per_second` does.
     pub(super) fn is_limited_by_search(&self) -> bool {
-        if !self.health.read(|health| health.is_searching_for_rate(Instant::now())) {
+        if !self.health.read(|health| health.throttle().is_searching(Instant::now())) {
             return false;
         }
         let minute = Duration::from_mins(1);
@@ -140,7 +140,7 @@ impl Admission {
     }
 
     fn paced_calls_within(&self, time: Duration) -> Option<usize> {
-        self.health.read(|health| health.paced_calls_within(time, Instant::now()))
+        self.health.read(|health| health.throttle().calls_within(time, Instant::now()))
     }
 
     /// How many messages to claim for the provider: twice its concurrency plus the prefetch, but no more than the rate

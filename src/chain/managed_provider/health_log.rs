@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{HealthCause, ProviderName};
 use postrider_monitoring::telemetry::{self, log};
-use postrider_shared_health::{CircuitState, ProviderMode, UnavailableReason};
+use postrider_shared_health::{CircuitState, UnavailableReason};
 use tokio::time::Instant;
 
 use crate::health::{HealthSummary, ProviderHealth, Unavailable};
@@ -13,6 +13,7 @@ use crate::health::{HealthSummary, ProviderHealth, Unavailable};
 const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
 
 /// What the log has said about one provider.
+#[derive(Default)]
 pub(super) struct HealthLog {
     logged: HealthSummary,
     /// When a message was last sent through another provider in the current outage.
@@ -27,19 +28,6 @@ pub(super) struct Transition {
 }
 
 impl HealthLog {
-    pub(super) fn new() -> Self {
-        let logged = HealthSummary {
-            circuit: CircuitState::Closed,
-            unavailable: None,
-            is_misconfigured: false,
-            mode: ProviderMode::On,
-            account_cause: None,
-            is_misconfiguration_inherited: false,
-            circuit_cause: None,
-        };
-        Self { logged, last_failover_at: None }
-    }
-
     /// The log of the same provider after a reload.
     pub(super) fn successor(&self) -> Self {
         Self { logged: self.logged.clone(), last_failover_at: None }

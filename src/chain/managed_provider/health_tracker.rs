@@ -72,7 +72,7 @@ impl HealthTracker {
         context: TrackerContext,
     ) -> Self {
         let health = ProviderHealth::new(settings, mode, context.random, Instant::now());
-        Self::start(provider, health, HealthLog::new(), context)
+        Self::start(provider, health, HealthLog::default(), context)
     }
 
     /// Creates the tracker for the same provider with reloaded settings.

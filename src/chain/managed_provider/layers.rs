@@ -9,8 +9,7 @@
 //!   daily limit                   counts the recipients in the database, or refuses (daily_limit.rs)
 //!   AttemptLog::before_attempt    records that the attempt begins
 //!   ProviderStack                 the tower service that `stack` builds; it refuses nothing
-//!     RecordService               counts the attempt in the metrics, and logs a refusal
-//!     TraceService                runs the call in the span of the attempt
+//!     TelemetryService            runs the call in the span of the attempt, counts it, and logs a refusal
 //!     HealthService               makes the attempt, and reports it to the provider's health (health/mod.rs)
 //!     call_adapter                calls `Provider::send`, and turns a panic into an outcome
 //! ```
@@ -69,71 +68,44 @@ type Reply<T> = BoxFuture<'static, Result<T, Infallible>>;
 pub(super) fn stack(
     provider: Arc<dyn Provider>,
     admission: &Admission,
-    clock: Clock,
 ) -> impl Service<Call, Response = Attempt, Error = Infallible, Future = Reply<Attempt>> + Clone + Send + Sync + use<> {
-    let name = provider.name().clone();
-    let recorder = Arc::new(Recorder { provider: name.clone(), refusals: ProviderRefusalLog::new() });
-    let context = Arc::new(AttemptContext {
-        provider: name.clone(),
+    let context = Arc::new(StackContext {
+        provider: provider.name().clone(),
         recognizes_key_for: provider.capabilities().idempotency,
-        clock,
+        clock: admission.context.clock.clone(),
         slow_calls: admission.slow_calls.clone(),
         uploads: admission.uploads.clone(),
+        refusals: ProviderRefusalLog::new(),
     });
     ServiceBuilder::new()
-        // Above the health, so that it sees whose fault a failure is.
-        .layer_fn(move |inner| RecordService { recorder: recorder.clone(), inner })
-        // Above the health too, so that the span of the attempt covers what the call makes it log.
-        .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
+        // Outermost, so that it sees whose fault a failure is, and its span covers what the health logs.
+        .layer_fn(|inner| TelemetryService { context: context.clone(), inner })
         // Around the adapter, so that it holds the permits exactly while the adapter is busy.
-        .layer_fn(move |inner| HealthService { context: context.clone(), inner })
+        .layer_fn(|inner| HealthService { context: context.clone(), inner })
         // Innermost, so that the layers above also get an outcome if the adapter panics or omits a recipient.
         .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
 }
 
-/// Counts each attempt in the metrics, and logs a refusal.
-#[derive(Clone)]
-struct RecordService<S> {
-    recorder: Arc<Recorder>,
-    inner: S,
-}
-
-struct Recorder {
+/// What the layers of one provider share.
+struct StackContext {
     provider: ProviderName,
+    recognizes_key_for: Option<Duration>,
+    clock: Clock,
+    slow_calls: Counter,
+    uploads: UploadLimit,
     refusals: ProviderRefusalLog,
 }
 
-impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call> for RecordService<S> {
-    type Response = Attempt;
-    type Error = Infallible;
-    type Future = Reply<Attempt>;
-
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        self.inner.poll_ready(cx)
-    }
-
-    fn call(&mut self, call: Call) -> Reply<Attempt> {
-        let recorder = self.recorder.clone();
-        let message = call.request.message.clone();
-        let running = self.inner.call(call);
-        Box::pin(async move {
-            let attempt = running.await?;
-            telemetry::record_attempt(&recorder.provider, &attempt.outcome, attempt.duration);
-            recorder.refusals.record(&recorder.provider, &message, &attempt.outcome);
-            Ok(attempt)
-        })
-    }
-}
-
 /// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
-/// provider, the skipped providers and the outcome, never a recipient.
+/// provider, the skipped providers and the outcome, never a recipient. Afterwards, the attempt is counted in the
+/// metrics, and a refusal is logged.
 #[derive(Clone)]
-struct TraceService<S> {
-    provider: ProviderName,
+struct TelemetryService<S> {
+    context: Arc<StackContext>,
     inner: S,
 }
 
-impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call> for TraceService<S> {
+impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call> for TelemetryService<S> {
     type Response = Attempt;
     type Error = Infallible;
     type Future = Reply<Attempt>;
@@ -143,17 +115,20 @@ impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call
     }
 
     fn call(&mut self, mut call: Call) -> Reply<Attempt> {
-        let span = telemetry::attempt_span(&call.request.message, &self.provider);
+        let context = self.context.clone();
+        let message = call.request.message.clone();
+        let span = telemetry::attempt_span(&message, &context.provider);
         telemetry::record_skips(&span, &call.skipped);
-        call.request.traceparent = telemetry::traceparent(&span, &call.request.message);
+        call.request.traceparent = telemetry::traceparent(&span, &message);
         let running = span.in_scope(|| self.inner.call(call));
-        let own_span = span.clone();
-        let traced = async move {
-            let attempt = telemetry::with_server(&own_span, running).await?;
-            telemetry::end_attempt(&own_span, &attempt.outcome);
+        Box::pin(async move {
+            let attempt = telemetry::with_server(&span, running).instrument(span.clone()).await?;
+            telemetry::end_attempt(&span, &attempt.outcome);
+            drop(span);
+            telemetry::record_attempt(&context.provider, &attempt.outcome, attempt.duration);
+            context.refusals.record(&context.provider, &message, &attempt.outcome);
             Ok(attempt)
-        };
-        Box::pin(traced.instrument(span))
+        })
     }
 }
 
@@ -162,16 +137,8 @@ impl<S: Service<Call, Error = Infallible, Future = Reply<Attempt>>> Service<Call
 /// reports nothing.
 #[derive(Clone)]
 struct HealthService<S> {
-    context: Arc<AttemptContext>,
+    context: Arc<StackContext>,
     inner: S,
-}
-
-struct AttemptContext {
-    provider: ProviderName,
-    recognizes_key_for: Option<Duration>,
-    clock: Clock,
-    slow_calls: Counter,
-    uploads: UploadLimit,
 }
 
 impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Service<Call> for HealthService<S> {

@@ -137,7 +137,6 @@ pub(super) struct ManagedProvider {
     pub(super) account_hash: [u8; 32],
     created_at: Instant,
     stack: ProviderStack,
-    clock: Clock,
     pub(super) call_count: AtomicU64,
     pub(super) trial_pacing: TrialPacing,
 }
@@ -152,8 +151,8 @@ impl ManagedProvider {
     ) -> Self {
         let settings = Arc::new(settings);
         let health = HealthTracker::new(provider.name().clone(), settings.clone(), mode, context.clone());
-        let admission = Admission::new(provider.name(), health.clone(), &settings, context);
-        Self::with_admission(provider, settings, admission, health, context.clock.clone())
+        let admission = Admission::new(provider.name(), health, &settings, context);
+        Self::with_admission(provider, settings, admission)
     }
 
     /// Its rank for an email. `by_health` is the rank of its [view](HealthTracker::view), and `demotion` the strongest
@@ -167,9 +166,8 @@ impl ManagedProvider {
     pub(super) fn replace_with(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
         self.retire();
         let settings = Arc::new(settings);
-        let health = self.health.successor(settings.clone());
-        let admission = self.admission.successor(health.clone(), &settings);
-        Self::with_admission(provider, settings, admission, health, self.clock.clone())
+        let admission = self.admission.successor(self.health.successor(settings.clone()), &settings);
+        Self::with_admission(provider, settings, admission)
     }
 
     /// Retires the provider after a reload. Rounds in progress still use it, but it stops publishing and logging health
@@ -179,21 +177,14 @@ impl ManagedProvider {
         self.adapter.retire();
     }
 
-    fn with_admission(
-        provider: Arc<dyn Provider>,
-        settings: Arc<config::Provider>,
-        admission: Admission,
-        health: HealthTracker,
-        clock: Clock,
-    ) -> Self {
+    fn with_admission(provider: Arc<dyn Provider>, settings: Arc<config::Provider>, admission: Admission) -> Self {
         Self {
-            stack: ProviderStack::new(layers::stack(provider.clone(), &admission, clock.clone())),
+            stack: ProviderStack::new(layers::stack(provider.clone(), &admission)),
+            health: admission.health.clone(),
             admission,
-            health,
             account_hash: config::AccountFingerprint::from_provider(&settings).identity,
             settings,
             created_at: Instant::now(),
-            clock,
             call_count: AtomicU64::new(0),
             trial_pacing: TrialPacing::default(),
             adapter: provider,
@@ -231,11 +222,11 @@ impl ManagedProvider {
 
     /// The database's time.
     pub(super) fn now(&self) -> OffsetDateTime {
-        self.clock.now()
+        self.admission.context.clock.now()
     }
 
     /// Converts an instant of this process to database time.
     pub(super) fn database_time(&self, instant: Instant) -> OffsetDateTime {
-        self.clock.now() + instant.saturating_duration_since(Instant::now())
+        self.now() + instant.saturating_duration_since(Instant::now())
     }
 }

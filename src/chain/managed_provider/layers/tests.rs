@@ -24,8 +24,8 @@ fn nesting<T>(_: &T) -> Vec<&'static str> {
 #[tokio::test]
 async fn the_layers_are_in_order() {
     let provider = TestChain::with_names(["a"]).providers.get(&ProviderName::new("a")).unwrap();
-    let stack = stack(provider.adapter.clone(), &provider.admission, Clock::default());
-    assert_eq!(nesting(&stack)[..4], ["RecordService", "TraceService", "HealthService", "ServiceFn"]);
+    let stack = stack(provider.adapter.clone(), &provider.admission);
+    assert_eq!(nesting(&stack)[..3], ["TelemetryService", "HealthService", "ServiceFn"]);
 }
 
 #[tokio::test(start_paused = true)]
