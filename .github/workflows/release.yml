@@ -51,7 +51,7 @@ jobs:
       - name: Let git read a checkout that belongs to another user
         run: git config --global --add safe.directory "$PWD"
       - name: Compare the tag with the version
-        run: grep --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" <(sed '/^$/q' Cargo.toml)
+        run: test "$(cargo pkgid --locked | sed 's/.*[#@]//')" = "${GITHUB_REF_NAME#v}"
       - run: make dist
       - name: Install the package, and run the demo as an ordinary user
         run: |

@@ -72,11 +72,10 @@ fn share_dependencies(example: &Example) {
         example.add(file, file);
     }
     let manifest = example.folder.join("Cargo.toml");
-    let ours = read("Cargo.toml");
-    let package = &ours[..ours.find("[workspace]").expect("it follows the fields of all packages")];
-    let start = ours.find("[workspace.dependencies]").expect("it is the first of the shared tables");
-    let shared = &ours[start..ours.find("[profile.release]").expect("it follows them")];
+    let is_shared = |table: &&str| ["workspace.", "profile.dev"].iter().any(|name| table.starts_with(name));
+    let ours = format!("\n{}", read("Cargo.toml"));
+    let shared: String = ours.split("\n[").filter(is_shared).flat_map(|table| ["\n[", table]).collect();
     let members = "members = [\"tests/base\"]\ndefault-members = [\".\", \"tests/base\"]\n";
     // Its last line is `[workspace]`.
-    fs::write(&manifest, format!("{}{members}{package}{shared}", read(&manifest))).expect("it is written");
+    fs::write(&manifest, format!("{}{members}{shared}", read(&manifest))).expect("it is written");
 }
