@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use futures_util::future::try_join_all;
 use postrider_chain::{Chain, ManagedProviders};
 use postrider_config::{self as config, Dispatch, ProviderKind, SmtpProvider};
 use postrider_dispatch::{ExpressPath, ExpressReceiver};
@@ -18,8 +19,8 @@ use postrider_email::{
 use postrider_provider::registry;
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{
-    AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, Notifier, Outbox,
-    Settlement,
+    AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, NewMessage, NewRow, Notifier,
+    Outbox, Settlement, StoreError, encode_content,
 };
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
@@ -29,6 +30,39 @@ use super::postgres::Database;
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const HOUR: Duration = Duration::from_secs(3600);
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Stores messages without the intake, at whatever time their IDs have. Returns a result for each, in their order.
+pub async fn insert(outbox: &Outbox, messages: &[NewMessage]) -> Result<Vec<AcceptResult>, StoreError> {
+    let packing = messages.iter().map(|new| outbox.pack(new.message.id, encode_content(&new.message)));
+    let contents = try_join_all(packing).await?;
+    let mut lanes = outbox.lanes_of(messages).await?;
+    let mut results = vec![None; messages.len()];
+    // Another try is needed if the message that had a key is gone before it is read, or a cached lane is out of date.
+    for _ in 0..3 {
+        let open: Vec<usize> = (0..messages.len()).filter(|&i| results[i].is_none()).collect();
+        if open.is_empty() {
+            break;
+        }
+        let row = |&i: &usize| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None };
+        let stored = outbox.insert_of_any_time(&open.iter().map(row).collect::<Vec<_>>()).await?;
+        let (inserted, conflicts): (Vec<usize>, Vec<usize>) =
+            open.into_iter().partition(|&i| stored.contains_key(&messages[i].message.id.as_uuid()));
+        inserted.into_iter().for_each(|i| results[i] = Some(AcceptResult::New));
+        if conflicts.is_empty() {
+            break;
+        }
+
+        let with_used_keys: Vec<&NewMessage> = conflicts.iter().map(|&i| &messages[i]).collect();
+        for (i, result) in conflicts.into_iter().zip(outbox.resolve_duplicates(&with_used_keys).await?) {
+            results[i] = result;
+        }
+        if results.iter().any(Option::is_none) {
+            lanes = outbox.read_lanes_of(&messages.iter().collect::<Vec<_>>()).await?;
+        }
+    }
+    let results: Option<Vec<_>> = results.into_iter().collect();
+    results.ok_or_else(|| StoreError::Unavailable("an idempotency key kept changing".into()))
+}
 
 /// Builds test messages.
 #[derive(Clone)]
@@ -120,7 +154,7 @@ impl Draft {
     /// Accepts that many messages, and returns their ids.
     pub async fn accept(&self, outbox: &Outbox, count: usize) -> Vec<MessageId> {
         let messages: Vec<NewMessage> = (0..count).map(|_| self.new_message(outbox)).collect();
-        let accepted = outbox.accept(&messages).await.unwrap();
+        let accepted = insert(outbox, &messages).await.unwrap();
         assert!(accepted.iter().all(|answer| *answer == AcceptResult::New), "{accepted:?}");
         messages.iter().map(|new| new.message.id).collect()
     }

@@ -2,7 +2,6 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use futures_util::future::try_join_all;
 use postrider_email::delivery::ProviderName;
 use sqlx::{
     Encode, PgExecutor, Postgres, Type,
@@ -15,23 +14,13 @@ use uuid::Uuid;
 
 use super::{
     Outbox,
-    content::{self, Metadata, RowContent, unknown_outcome_policy_name},
-    dispatch::AcceptResult,
+    content::{Metadata, RowContent, unknown_outcome_policy_name},
 };
 use crate::{
     LaneId, NewMessage, StoreError,
     database::{Tx, measured},
     error::{interval, is_lost_connection, may_succeed_soon},
 };
-
-/// How many times to try the insert. Another try is needed if an idempotency key was in use at the insert, but the
-/// message that had the key was removed before we could read it, or if a cached lane was out of date.
-const MAX_TRIES: u32 = 3;
-
-/// Options that store messages without a lease, and without comparing the time in their ids with the database's clock.
-/// A skew of 100 years turns that comparison off.
-const NO_LEASE_OR_CLOCK_CHECK: InsertOptions =
-    InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_secs(100 * 366 * 24 * 60 * 60) };
 
 /// How far the time in an id may be from the database's clock before the local clock counts as wrong.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(15 * 60);
@@ -75,61 +64,6 @@ pub struct CommitError {
 }
 
 impl Outbox {
-    /// Stores messages and returns a result for each, in input order. Every result that it returns is committed.
-    ///
-    /// Takes one statement, further ones if an idempotency key was used before, and two more for a lane that this
-    /// process has not seen yet. A retry with the same ids stores nothing twice. To batch single messages from many
-    /// callers, use the intake's `CommitQueue`.
-    pub async fn accept(&self, messages: &[NewMessage]) -> Result<Vec<AcceptResult>, StoreError> {
-        if messages.is_empty() {
-            return Ok(Vec::new());
-        }
-        let packing = messages.iter().map(|new| self.pack(new.message.id, content::encode_message(&new.message)));
-        let contents = try_join_all(packing).await?;
-        let mut lanes = self.lanes.ids(&self.database.general_pool, messages).await?;
-
-        let mut results: Vec<Option<AcceptResult>> = vec![None; messages.len()];
-        for _ in 0..MAX_TRIES {
-            let unresolved: Vec<usize> = (0..messages.len()).filter(|&i| results[i].is_none()).collect();
-            let rows: Vec<NewRow<'_>> = unresolved
-                .iter()
-                .map(|&i| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None })
-                .collect();
-            let stored = self
-                .database
-                .hot_path_pool
-                .with_retries("accept", || self.insert(&rows, NO_LEASE_OR_CLOCK_CHECK))
-                .await?;
-
-            let mut conflicts = Vec::new();
-            for i in unresolved {
-                if stored.contains_key(&messages[i].message.id.as_uuid()) {
-                    results[i] = Some(AcceptResult::New);
-                } else {
-                    conflicts.push(i);
-                }
-            }
-            if conflicts.is_empty() {
-                break;
-            }
-
-            let with_used_keys: Vec<&NewMessage> = conflicts.iter().map(|&i| &messages[i]).collect();
-            let resolved = self.resolve_duplicates(&with_used_keys).await?;
-            for (i, result) in conflicts.into_iter().zip(resolved) {
-                results[i] = result;
-            }
-            if results.iter().any(Option::is_none) {
-                let all: Vec<&NewMessage> = messages.iter().collect();
-                lanes = self.read_lanes_of(&all).await?;
-            }
-        }
-
-        let results: Option<Vec<_>> = results.into_iter().collect();
-        results.ok_or_else(|| {
-            StoreError::Unavailable("an idempotency key changed while it was being checked; try again".into())
-        })
-    }
-
     /// Returns the lane of each message. Runs two SQL statements if a lane is not cached yet, otherwise none.
     pub async fn lanes_of(&self, messages: impl IntoIterator<Item = &NewMessage>) -> Result<Vec<LaneId>, StoreError> {
         self.lanes.ids(&self.database.general_pool, messages).await.inspect_err(|_| self.write_health.record(false))
@@ -139,7 +73,7 @@ impl Outbox {
     /// far from the database's clock, or whose lane is out of date. Runs one SQL statement; a retry stores nothing
     /// twice.
     ///
-    /// The commit queue calls this. Unlike [`Outbox::accept`], it leaves retries and used keys to the caller.
+    /// The intake's commit queue calls this, and takes care of retries and used keys.
     pub async fn try_accept_once(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored =
             measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
@@ -149,6 +83,13 @@ impl Outbox {
             may_succeed_soon: may_succeed_soon(&error),
             error: error.into(),
         })
+    }
+
+    /// For tests: like [`Self::try_accept_once`], but with retries, without leases, and for IDs of any time.
+    #[doc(hidden)]
+    pub async fn insert_of_any_time(&self, rows: &[NewRow<'_>]) -> Result<StoredMessages, StoreError> {
+        let options = InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_hours(100 * 366 * 24) };
+        self.database.hot_path_pool.with_retries("accept", || self.insert(rows, options)).await
     }
 
     /// Remembers the leases of an insert whose result is unknown. Its messages may have been stored under these leases,

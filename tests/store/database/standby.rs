@@ -6,7 +6,7 @@ use postrider_devtools::sandbox::postgres::{Mode, Postgres};
 use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
     intake_source::{ORDER, Shop},
-    outbox::Draft,
+    outbox::{Draft, insert},
     own_server::own_server,
     postgres::Database,
     process::Process,
@@ -76,8 +76,8 @@ async fn an_insert_without_a_key_that_is_retried_waits_for_the_standby() {
     let database = Database::on(&primary).await;
     let standby = standby_of(&primary, folder.path()).await;
     let messages = [Draft::default().new_message(&database.outbox)];
-    let first = database.outbox.accept(&messages).await.unwrap();
-    assert_eq!(waits_for(&standby, database.outbox.accept(&messages)).await.unwrap(), first);
+    let first = insert(&database.outbox, &messages).await.unwrap();
+    assert_eq!(waits_for(&standby, insert(&database.outbox, &messages)).await.unwrap(), first);
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ use postrider_store::{
     self as store, ClaimRequest, LaneClaim, LaneId, Lease, LeaseStatus, NewMessage, Outbox, SettleResult, Settlement,
     StoreError,
 };
-use postrider_test_support::postgres::Database;
+use postrider_test_support::{outbox::insert, postgres::Database};
 use time::OffsetDateTime;
 
 use super::{
@@ -75,7 +75,7 @@ impl Processes {
         let chain = format!("chain-{}", self.messages.fetch_add(1, Ordering::Relaxed));
         let new = new_message(setup, &chain, self.db.outbox.clock().now() - Duration::from_secs(1));
         let id = new.message.id;
-        let accepted = self.db.outbox.accept(&[new]).await.expect("it is accepted");
+        let accepted = insert(&self.db.outbox, &[new]).await.expect("it is accepted");
         assert_eq!(accepted, [store::AcceptResult::New]);
         OutboxDriver { processes: self, setup: *setup, id, chain, holdings: Default::default(), started: 0 }
     }

@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_store::{AcceptResult, NewMessage, Store, StoreError};
 use postrider_test_support::{
-    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
+    outbox::{DAY, Draft, HOUR, attempt, claim, insert, settlement},
     postgres::Database,
 };
 use tokio::{sync::Barrier, task::JoinSet};
@@ -25,7 +25,7 @@ async fn concurrent_calls_with_one_key_store_one_message_and_return_its_id() {
         let outbox = if n % 2 == 0 { db.outbox.clone() } else { other.clone() };
         calls.spawn(async move {
             let new = Draft::keyed("invoice-7", "same").new_message(&outbox);
-            (new.message.id, outbox.accept(&[new]).await.unwrap().remove(0))
+            (new.message.id, insert(&outbox, &[new]).await.unwrap().remove(0))
         });
     }
     let answers = calls.join_all().await;
@@ -46,7 +46,7 @@ async fn a_key_used_for_another_request_is_refused_and_nothing_is_stored() {
     let db = Database::new().await;
     let id = Draft::keyed("k", "one").accept(&db.outbox, 1).await[0];
     let other = Draft::keyed("k", "two").new_message(&db.outbox);
-    assert_eq!(db.outbox.accept(&[other]).await.unwrap(), [AcceptResult::KeyReused { id }]);
+    assert_eq!(insert(&db.outbox, &[other]).await.unwrap(), [AcceptResult::KeyReused { id }]);
     assert_eq!(db.count("message").await, 1);
 }
 
@@ -74,7 +74,7 @@ async fn a_batch_may_duplicate_its_own_and_earlier_requests() {
     let first = messages[0].message.id;
     let status = Some(Status::NotYetSent);
     assert_eq!(
-        db.outbox.accept(&messages).await.unwrap(),
+        insert(&db.outbox, &messages).await.unwrap(),
         [
             AcceptResult::New,
             AcceptResult::New,
@@ -105,7 +105,7 @@ async fn batches_with_the_same_keys_in_different_orders_do_not_deadlock() {
                     messages.reverse();
                 }
                 together.wait().await;
-                let answers = outbox.accept(&messages).await.unwrap();
+                let answers = insert(&outbox, &messages).await.unwrap();
                 new += answers.iter().filter(|answer| **answer == AcceptResult::New).count();
             }
             new
@@ -122,7 +122,7 @@ async fn a_duplicate_returns_the_status_of_the_message() {
     let draft = Draft::keyed("k", "one");
     let claimed = claimed_one(&db, &draft).await;
     let id = claimed.lease.id;
-    let again = || async { db.outbox.accept(&[draft.new_message(&db.outbox)]).await.unwrap().remove(0) };
+    let again = || async { insert(&db.outbox, &[draft.new_message(&db.outbox)]).await.unwrap().remove(0) };
     assert_eq!(again().await, AcceptResult::Duplicate { id, status: Some(Status::InProcess) });
     db.outbox.settle(&[settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::Accepted])])]).await.unwrap();
     assert_eq!(again().await, AcceptResult::Duplicate { id, status: Some(Status::SuccessSent) });
@@ -133,7 +133,7 @@ async fn a_retried_accept_stores_nothing_twice() {
     let db = Database::new().await;
     let messages = [Draft::default().new_message(&db.outbox), Draft::keyed("k", "one").new_message(&db.outbox)];
     for _ in 0..2 {
-        assert_eq!(db.outbox.accept(&messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
+        assert_eq!(insert(&db.outbox, &messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
         assert_eq!(db.count("pending").await, 2);
     }
     // Nor does it restore finished messages.
@@ -143,7 +143,7 @@ async fn a_retried_accept_stores_nothing_twice() {
             .await
             .unwrap();
     }
-    assert_eq!(db.outbox.accept(&messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
+    assert_eq!(insert(&db.outbox, &messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
     assert_eq!(db.count("pending").await, 0);
     assert_eq!(db.count("outbox").await, 2);
 }
@@ -164,7 +164,7 @@ async fn accepted_messages_are_read_back_unchanged() {
         content_id: Some("logo".into()),
     });
     let unknown = MessageId::new_at(db.outbox.clock().now());
-    db.outbox.accept(std::slice::from_ref(&new)).await.unwrap();
+    insert(&db.outbox, std::slice::from_ref(&new)).await.unwrap();
     let read = db.outbox.contents(&[unknown, new.message.id]).await.unwrap();
     assert!(matches!(&read[0], (id, Err(StoreError::Unreadable(_))) if *id == unknown));
     let (id, Ok(message)) = &read[1] else { panic!("{:?}", read[1]) };
@@ -211,19 +211,19 @@ async fn errors_contain_no_values_of_the_row() {
     let db = Database::new().await;
     db.execute("alter table message add constraint no_secrets check (recipients[1] not like 'secret-%')").await;
     let new = Draft::default().new_message(&db.outbox);
-    let error = db.outbox.accept(std::slice::from_ref(&new)).await.unwrap_err();
+    let error = insert(&db.outbox, std::slice::from_ref(&new)).await.unwrap_err();
     let text = format!("{error} {error:?}");
     assert!(matches!(error, StoreError::Refused(_)), "{text}");
     assert!(text.contains("no_secrets"), "it names the constraint: {text}");
     assert!(!text.contains("secret-0@"), "{text}");
 
     // Postgres itself does report them.
-    let insert = "insert into message select (message).* from (select message from message) as copy";
+    let copy = "insert into message select (message).* from (select message from message) as copy";
     db.execute("alter table message drop constraint no_secrets").await;
-    db.outbox.accept(std::slice::from_ref(&new)).await.unwrap();
+    insert(&db.outbox, std::slice::from_ref(&new)).await.unwrap();
     db.execute("alter table message add constraint no_secrets check (recipients[1] not like 'secret-%') not valid")
         .await;
-    let raw = sqlx::query(insert).execute(&db.sql).await.unwrap_err();
+    let raw = sqlx::query(copy).execute(&db.sql).await.unwrap_err();
     assert!(format!("{raw:?}").contains("secret-0@"), "{raw:?}");
 }
 
@@ -232,7 +232,7 @@ async fn a_value_that_postgres_cannot_store_is_refused_without_being_quoted() {
     let db = Database::new().await;
     let mut new = Draft::default().new_message(&db.outbox);
     Arc::make_mut(&mut new.message).correlation_id = "secret\0".into();
-    let error = db.outbox.accept(&[new]).await.unwrap_err();
+    let error = insert(&db.outbox, &[new]).await.unwrap_err();
     assert!(matches!(error, StoreError::Refused(_)));
     assert!(!format!("{error:?}").contains("secret"), "{error:?}");
 }
@@ -243,7 +243,7 @@ async fn errors_of_a_database_that_refuses_access_contain_no_message_data() {
     let new = Draft::keyed("k", "one").new_message(&db.outbox);
     for refusal in ["alter table idempotency rename to keys", "alter table keys rename to idempotency"] {
         db.execute(refusal).await;
-        let answer = db.outbox.accept(std::slice::from_ref(&new)).await;
+        let answer = insert(&db.outbox, std::slice::from_ref(&new)).await;
         let is_there = refusal.ends_with("idempotency");
         assert_eq!(matches!(answer, Err(StoreError::NotSetUp(_))), !is_there, "{answer:?}");
         assert_eq!(answer.is_ok(), is_there, "the same call may be made again");
@@ -254,7 +254,7 @@ async fn errors_of_a_database_that_refuses_access_contain_no_message_data() {
 async fn an_unreachable_database_is_unavailable() {
     let db = Database::new().await;
     db.store.close().await;
-    let error = db.outbox.accept(&[Draft::default().new_message(&db.outbox)]).await.unwrap_err();
+    let error = insert(&db.outbox, &[Draft::default().new_message(&db.outbox)]).await.unwrap_err();
     assert!(matches!(error, StoreError::Unavailable(_)), "{error:?}");
 }
 

@@ -10,7 +10,7 @@ use postrider_store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResu
 use postrider_test_support::{
     caller::until,
     database_relay::DatabaseRelay,
-    outbox::{Draft, HOUR, attempt, claim, settlement},
+    outbox::{Draft, HOUR, attempt, claim, insert, settlement},
     own_server::from_template,
     postgres::Database,
 };
@@ -59,11 +59,11 @@ async fn no_call_waits_for_ever_for_a_database_that_does_not_respond() {
     let relay = DatabaseRelay::before(&db).await;
     let outbox = relay.store(&db).await.outbox;
     let message = Draft::default().new_message(&outbox);
-    outbox.accept(std::slice::from_ref(&message)).await.unwrap();
+    insert(&outbox, std::slice::from_ref(&message)).await.unwrap();
     let id = message.message.id;
     relay.freeze_all();
     let errors: Vec<StoreError> = vec![
-        in_time(outbox.accept(&[Draft::default().new_message(&outbox)])).await.unwrap_err(),
+        in_time(insert(&outbox, &[Draft::default().new_message(&outbox)])).await.unwrap_err(),
         in_time(outbox.status(&[id], None)).await.unwrap_err(),
         in_time(outbox.database().ping()).await.unwrap_err(),
         in_time(outbox.counts()).await.unwrap_err(),
@@ -152,7 +152,7 @@ async fn a_read_only_connection_is_dropped_immediately() {
     let backends = "select array_agg(pid order by pid) from pg_stat_activity where application_name = 'postrider'";
     let before: Vec<i32> = db.scalar(backends).await;
     set_read_only(&db, "on").await;
-    let refused = db.outbox.accept(&[Draft::default().new_message(&db.outbox)]).await.unwrap_err();
+    let refused = insert(&db.outbox, &[Draft::default().new_message(&db.outbox)]).await.unwrap_err();
     assert_eq!(refused.database_fault(), Some(FaultKind::ReadOnly), "{refused}");
     let settings = config::Database { acquire_timeout: Duration::from_secs(1), ..db.settings.clone() };
     let mut url: url::Url = db.url.expose_secret().parse().unwrap();
@@ -162,7 +162,7 @@ async fn a_read_only_connection_is_dropped_immediately() {
 
     // The pool backs off before it connects again.
     set_read_only(&db, "off").await;
-    let is_accepted = || async { db.outbox.accept(&[Draft::default().new_message(&db.outbox)]).await.is_ok() };
+    let is_accepted = || async { insert(&db.outbox, &[Draft::default().new_message(&db.outbox)]).await.is_ok() };
     until("it takes writes", is_accepted).await;
     let after: Vec<i32> = db.scalar(backends).await;
     assert!(after.iter().any(|pid| !before.contains(pid)), "{before:?}, then {after:?}");

@@ -9,7 +9,7 @@ use postrider_email::{
 use postrider_store::{ContentPurge, StoreError};
 use postrider_test_support::{
     caller::until,
-    outbox::{Draft, attempt, claim, settlement},
+    outbox::{Draft, attempt, claim, insert, settlement},
     postgres::Database,
 };
 
@@ -58,7 +58,7 @@ async fn only_sent_messages_lose_their_content_and_keep_their_record() {
 async fn accept_both(db: &Database, count: usize) -> (Vec<MessageId>, Vec<MessageId>) {
     let mut messages: Vec<_> = (0..2 * count).map(|_| Draft::default().new_message(&db.outbox)).collect();
     messages[..count].iter_mut().for_each(|new| Arc::make_mut(&mut new.message).sensitive = true);
-    db.outbox.accept(&messages).await.unwrap();
+    insert(&db.outbox, &messages).await.unwrap();
     let mut ids: Vec<MessageId> = messages.iter().map(|new| new.message.id).collect();
     let ordinary = ids.split_off(count);
     (ids, ordinary)

@@ -6,7 +6,7 @@ use postrider_email::message::{EmailAddress, Message, Requirement};
 use postrider_store::{NewMessage, StoreError};
 use postrider_test_support::{
     original::{self, MAIL_FROM, STRANGER},
-    outbox::Draft,
+    outbox::{Draft, insert},
     postgres::Database,
 };
 
@@ -24,7 +24,7 @@ async fn only_mime_emails_have_version_2_whether_alone_or_in_a_batch() {
     let [a, b, c, d] = original::REQUIREMENTS.map(|requirement| new_mime_message(&db, original::message(requirement)));
     let batches = [vec![a], vec![with_fields()], vec![with_fields(), b, c, with_fields(), d]];
     for batch in &batches {
-        db.outbox.accept(batch).await.unwrap();
+        insert(&db.outbox, batch).await.unwrap();
     }
     for NewMessage { message, .. } in batches.iter().flatten() {
         let version: i16 = db.scalar(&format!("select content_version from message where id = '{}'", message.id)).await;
@@ -51,7 +51,7 @@ async fn erasure_finds_the_last_of_any_number_of_addresses_and_none_in_the_text(
         original::of(&mut message).other_addresses.extend(others);
         let new = new_mime_message(&db, message);
         let id = new.message.id;
-        db.outbox.accept(&[new]).await.unwrap();
+        insert(&db.outbox, &[new]).await.unwrap();
         db.outbox.cancel(&[id], None).await.unwrap();
 
         assert_eq!(erase(&db.outbox, in_text).await, 0);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use postrider_config as config;
 use postrider_store::{PartitionStatus, Store};
 use postrider_test_support::{
-    outbox::{DAY, Draft},
+    outbox::{DAY, Draft, insert},
     postgres::Database,
 };
 use sqlx::Connection;
@@ -93,7 +93,7 @@ async fn waiting_for_a_locked_table_does_not_block_others() {
 async fn a_message_without_a_partition_is_refused_and_the_others_are_not() {
     let db = Database::new().await;
     let lost = Draft { age: 5 * DAY, ..Draft::default() }.new_message(&db.outbox);
-    let error = db.outbox.accept(&[lost]).await.unwrap_err();
+    let error = insert(&db.outbox, &[lost]).await.unwrap_err();
     assert!(error.to_string().contains("no partition"), "{error}");
     Draft::default().accept(&db.outbox, 1).await;
 }
@@ -167,7 +167,7 @@ async fn a_small_email_is_compressed_and_stays_in_its_row() {
     let db = Database::new().await;
     let mut new = Draft::default().new_message(&db.outbox);
     std::sync::Arc::make_mut(&mut new.message).email.text = Some("Thank you. ".repeat(400));
-    db.outbox.accept(&[new]).await.unwrap();
+    insert(&db.outbox, &[new]).await.unwrap();
     assert_eq!(db.count("message where pg_column_compression(content) = 'lz4'").await, 1);
     let movable = "pg_attribute where attrelid = (select tableoid from message) and attstorage not in ('p', 'm')";
     assert_eq!(db.count(movable).await, 0, "a column is missing in KEPT_IN_ROW");

@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store};
 use postrider_test_support::{
-    outbox::{Draft, HOUR, attempt, claim, settlement},
+    outbox::{Draft, HOUR, attempt, claim, insert, settlement},
     postgres::Database,
 };
 
@@ -96,7 +96,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
     let after_them = outbox.clock().now() + time::Duration::MILLISECOND;
     sqlx::query("select pg_sleep_until($1)").bind(after_them).execute(&db.sql).await.unwrap();
     fill(&db).await;
-    outbox.accept(&first).await.unwrap();
+    insert(&outbox, &first).await.unwrap();
     for _ in 0..8 {
         assert!(outbox.block_reasons().await.unwrap().is_empty());
         assert!(outbox.unblock(&way, 100).await.unwrap().is_empty());

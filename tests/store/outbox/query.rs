@@ -6,7 +6,7 @@ use postrider_email::{
 };
 use postrider_store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion};
 use postrider_test_support::{
-    outbox::{DAY, Draft, HOUR, attempt, claim, request, settlement},
+    outbox::{DAY, Draft, HOUR, attempt, claim, insert, request, settlement},
     postgres::Database,
     statements::StatementCounter,
 };
@@ -38,7 +38,7 @@ async fn statuses_are_returned_only_to_their_client_and_in_the_requested_order()
 async fn a_status_contains_the_accepted_data() {
     let db = Database::new().await;
     let new = Draft { recipients: 3, ..Draft::default() }.new_message(&db.outbox);
-    assert_eq!(db.outbox.accept(std::slice::from_ref(&new)).await.unwrap(), [AcceptResult::New]);
+    assert_eq!(insert(&db.outbox, std::slice::from_ref(&new)).await.unwrap(), [AcceptResult::New]);
     let status = db.outbox.status(&[new.message.id], None).await.unwrap().remove(0);
     assert_eq!(status.status, Status::NotYetSent);
     assert_eq!(status.correlation_id, "order-7");

@@ -11,7 +11,7 @@ use postrider_store::{AcceptResult, HistoryKind, Outbox, RetentionJob, Retention
 use postrider_test_support::{
     app::TestApp,
     caller::until,
-    outbox::{DAY, Draft, HOUR, attempt, claim, settlement},
+    outbox::{DAY, Draft, HOUR, attempt, claim, insert, settlement},
     postgres::Database,
     problems::{listed, problems},
     setup::Setup,
@@ -96,7 +96,7 @@ async fn old_finished_messages_are_removed_with_their_history_and_key() {
     // The keys of the remaining messages are still in use, and the others are free.
     let again = Draft::keyed("waits", "r").new_message(&db.outbox);
     let duplicate = AcceptResult::Duplicate { id: kept[0], status: Some(Status::RequiredResend) };
-    assert_eq!(db.outbox.accept(&[again]).await.unwrap(), [duplicate]);
+    assert_eq!(insert(&db.outbox, &[again]).await.unwrap(), [duplicate]);
     Draft::keyed("old-0", "r").accept(&db.outbox, 1).await;
 }
 

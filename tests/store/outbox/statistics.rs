@@ -12,7 +12,7 @@ use postrider_email::{
 use postrider_store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts};
 use postrider_test_support::{
     caller::until,
-    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement},
+    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, insert, settlement},
     postgres::Database,
     statements::StatementCounter,
 };
@@ -51,7 +51,7 @@ async fn counts_and_histograms_of_processes_are_added_up() {
     for Store { outbox, statistics, .. } in [&db.store, &other] {
         Draft::default().accept(outbox, 3).await;
         // The second is a duplicate.
-        outbox.accept(&[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
+        insert(&outbox, &[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
         let mut partly = attempt("primary", &[Accepted, RecipientRejected]);
         partly.started_at -= SECOND;
         statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &partly);

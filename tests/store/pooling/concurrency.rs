@@ -17,7 +17,7 @@ use postrider_store::{
     AcceptResult, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult,
 };
 use postrider_test_support::{
-    outbox::{Draft, attempt, settlement},
+    outbox::{Draft, attempt, insert, settlement},
     pgbouncer::SHARED,
 };
 use tokio::task::JoinSet;
@@ -76,11 +76,11 @@ impl Task {
     /// Accepts some messages, reads them, and accepts them again.
     async fn accept(self) {
         let messages: Vec<_> = (1..=1 + self.index % 5).map(|n| self.message(&format!("accept {n}"), n)).collect();
-        let accepted = self.outbox.accept(&messages).await.unwrap();
+        let accepted = insert(&self.outbox, &messages).await.unwrap();
         assert_eq!(accepted, vec![AcceptResult::New; messages.len()]);
         self.ask(&messages).await;
         let again: Vec<_> = messages.iter().map(|new| again(new, &self.outbox)).collect();
-        let answers = self.outbox.accept(&again).await.unwrap();
+        let answers = insert(&self.outbox, &again).await.unwrap();
         for (new, answer) in messages.iter().zip(answers) {
             let AcceptResult::Duplicate { id, status: Some(_) } = answer else { panic!("{answer:?}") };
             assert_eq!(id, new.message.id);
@@ -133,7 +133,7 @@ impl Task {
     async fn send(self) {
         let mut first = self.message("send", 2);
         "own".clone_into(&mut first.chain);
-        self.outbox.accept(std::slice::from_ref(&first)).await.unwrap();
+        insert(&self.outbox, std::slice::from_ref(&first)).await.unwrap();
         let claimed = claim_of(&self.outbox, if self.index.is_multiple_of(2) { "default" } else { "own" }, 3).await;
         for one in &claimed {
             assert!(self.known.tokens.lock().unwrap().insert(one.lease.token), "a token was given out twice");
@@ -183,7 +183,7 @@ impl Task {
     /// Runs statements that fail or find nothing.
     async fn fail(self) {
         let old = Draft { age: Duration::from_secs(9 * 86400), ..Draft::default() }.new_message(&self.outbox);
-        let error = self.outbox.accept(std::slice::from_ref(&old)).await.unwrap_err();
+        let error = insert(&self.outbox, std::slice::from_ref(&old)).await.unwrap_err();
         assert!(error.to_string().contains("no partition"), "{error}");
         assert!(self.outbox.status(&[old.message.id], None).await.unwrap().is_empty());
         assert_eq!(self.outbox.end_overdue(&[]).await.unwrap(), 0);
@@ -199,7 +199,7 @@ impl Task {
     /// Cancels calls at different moments, then makes one that it waits for.
     async fn go_away(self) {
         let messages = [self.message("go away", 3)];
-        self.outbox.accept(&messages).await.unwrap();
+        insert(&self.outbox, &messages).await.unwrap();
         let ids = [messages[0].message.id];
         for polls in 1..12 {
             let mut asking = Box::pin(self.outbox.status(&ids, None));

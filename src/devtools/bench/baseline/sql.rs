@@ -3,12 +3,13 @@
 
 use std::{ops::Range, sync::Arc, time::Duration};
 
+use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{Attempt, Next, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Status, Verdict},
     message::{MessageId, RecipientIndex},
 };
-use postrider_store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, Outbox, Settlement};
+use postrider_store::{ClaimRequest, ClaimedMessage, LaneClaim, LaneDue, NewRow, Outbox, Settlement, encode_content};
 
 use crate::bench::{
     BenchError,
@@ -66,7 +67,12 @@ pub(super) async fn accept_in_batches(
         async move {
             let now = outbox.clock().now();
             let batch: Vec<_> = numbers.map(|number| mail::new_message(number, now)).collect();
-            outbox.accept(&batch).await?;
+            let packing = batch.iter().map(|new| outbox.pack(new.message.id, encode_content(&new.message)));
+            let contents = try_join_all(packing).await?;
+            let lanes = outbox.lanes_of(&batch).await?;
+            let rows = batch.iter().zip(&contents).zip(lanes);
+            let rows: Vec<_> = rows.map(|((new, content), lane)| NewRow { new, content, lane, claim: None }).collect();
+            outbox.try_accept_once(&rows, Duration::ZERO).await.map_err(|failed| failed.error)?;
             Ok(())
         }
     };
