@@ -10,10 +10,12 @@
 //!
 //! | crate | job |
 //! | --- | --- |
-//! | `server` | the ways in: gRPC, HTTP, SMTP and SQL; also the console, and the port for providers' events |
+//! | `server` | the ways in: gRPC, HTTP and SMTP; also the ports for providers' events and for operators |
+//! | `sql_intake` | the way in by a SQL function in the caller's database |
 //! | `intake` | accepts an email: quota, checks, route, idempotency, group commit |
 //! | `store` | the outbox and all other tables in Postgres, and the optional object store for bodies |
-//! | `dispatch` | claims due messages, and takes each through its chain, with circuit breakers and limits |
+//! | `dispatch` | claims due messages, offers each to its chain, and writes the outcome back |
+//! | `chain` | the tower service that tries providers in order, with circuit breakers and limits |
 //! | `provider` | an adapter for each kind of provider |
 //! | `operations` | what became of an email: status, webhooks, problems, alerts, and what operators can do |
 //!
@@ -21,6 +23,7 @@
 //!
 //! | crate | job |
 //! | --- | --- |
+//! | `console` | the web pages for operators |
 //! | `cli` | the commands and their output |
 //! | `app` | starts and stops the parts of a process in order |
 //! | `devtools` | the sandbox and the benchmark, which only `dev`, `demo` and `bench` use |
@@ -30,7 +33,7 @@
 //! | crate | job |
 //! | --- | --- |
 //! | `email` | the message, MIME, validation, and the rules of retries; no input or output |
-//! | `health` | what is known of each provider's health, and the rules of demotion |
+//! | `shared_health` | what processes share about each provider's health, and the rules of demotion |
 //! | `net` | listeners, the HTTP client, TLS, proxies, OAuth |
 //! | `monitoring` | logs, traces, metrics, and the type of a problem |
 //! | `config` | the settings, with their defaults and checks |

@@ -1,5 +1,5 @@
 //! Provider health that processes share, so that a process that has just started does not call a provider that others
-//! know to be down.
+//! know to be down. The circuit breakers and cooldowns that make this state are in the crate `chain`.
 //!
 //! Postrider has four ways to find out whether a provider works:
 //!
