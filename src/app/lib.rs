@@ -197,7 +197,7 @@ impl App {
         tasks.add("events", events);
         let clients = services.parts.clients.clone();
         let public_paths = settings.web.is_public.then(|| PublicPaths::new(settings, &lifecycle, endpoints, clients));
-        let express = add_sending(&services, &mut tasks, &mut last_tasks).await;
+        let express = join_cluster(&services, &mut tasks, &mut last_tasks).await;
 
         let maintenance = services.maintenance();
         let (mut inputs, watching) = services.watch_stores(&maintenance).await;
@@ -344,7 +344,7 @@ fn bind_api(settings: &Settings) -> Result<(TcpListener, SocketAddr), StartError
 
 /// Joins the cluster, and adds the dispatcher, the webhooks and the parts that write what the process has seen. Returns
 /// the dispatcher's express path, if the process sends.
-async fn add_sending(services: &Services<'_>, tasks: &mut Tasks, last_tasks: &mut Tasks) -> Option<ExpressPath> {
+async fn join_cluster(services: &Services<'_>, tasks: &mut Tasks, last_tasks: &mut Tasks) -> Option<ExpressPath> {
     let (express, sending) = services.sending(&tasks.stop);
     let membership = services.membership();
     let joined = membership.join().await;
@@ -369,7 +369,7 @@ async fn start_console(
     let settings = &services.parts.settings;
     let revocations = Revocations::start(settings, context.store.sessions.clone()).await;
     let console = Arc::new(Console::new(settings, context.operator.clone()));
-    lifecycle.set_console(move |request, process| console.clone().answer(request, process));
+    lifecycle.set_console(Arc::new(move |request, process| console.clone().answer(request, process)));
     revocations.run().boxed()
 }
 

@@ -160,7 +160,7 @@ fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
     let demand = reason.daily_demand;
     let by_demand = if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal };
     CallContext {
-        sender: reason.sender_domain.as_deref().map(|domain| Sender::from_hash(domain, reason.sender_hash)),
+        sender: reason.sender_domain.as_deref().map(|domain| Sender { domain, hash: reason.sender_hash }),
         priority: reason.demotion_wait.as_ref().map_or(by_demand, |wait| wait.priority),
         recipients: demand.map_or(1, |demand| demand.recipients),
         is_retry: reason.bound_to.is_some(),

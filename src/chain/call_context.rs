@@ -77,15 +77,11 @@ pub(crate) struct OwnedSender {
 
 impl<'a> Sender<'a> {
     pub(crate) fn new(address: &'a EmailAddress) -> Self {
-        Self::from_hash(address.domain(), Some(short_hash(&address.as_str().to_ascii_lowercase())))
-    }
-
-    pub(crate) fn from_hash(domain: &'a str, hash: Option<u32>) -> Self {
-        Self { domain, hash }
+        Self { domain: address.domain(), hash: Some(short_hash(&address.as_str().to_ascii_lowercase())) }
     }
 
     pub(crate) fn whole_domain(domain: &'a str) -> Self {
-        Self::from_hash(domain, None)
+        Self { domain, hash: None }
     }
 
     /// Whether it is this address, which is in lowercase.
@@ -100,7 +96,7 @@ impl<'a> Sender<'a> {
 
 impl OwnedSender {
     pub(crate) fn as_sender(&self) -> Sender<'_> {
-        Sender::from_hash(&self.domain, self.hash)
+        Sender { domain: &self.domain, hash: self.hash }
     }
 }
 

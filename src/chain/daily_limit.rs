@@ -8,11 +8,9 @@
 use postrider_config as config;
 use postrider_email::{
     delivery::{Attempt, DeliveryState, ProviderName},
-    message::{Clock, Priority},
+    message::Priority,
 };
-use postrider_shared_health::{
-    DailyUsage, UnavailableReason, bulk_limit, refused_recipients, registry::ProviderRegistry,
-};
+use postrider_shared_health::{DailyUsage, UnavailableReason, bulk_limit, refused_recipients};
 use tokio::time::Instant;
 
 use super::{AttemptLog, Chain, call_context::CallContext, health::Unavailable, managed_provider::TrackerContext};
@@ -21,8 +19,7 @@ use super::{AttemptLog, Chain, call_context::CallContext, health::Unavailable, m
 pub(crate) struct DailyLimit {
     provider: ProviderName,
     limit: Option<u64>,
-    registry: ProviderRegistry,
-    clock: Clock,
+    context: TrackerContext,
 }
 
 /// The number of recipients that one attempt has added to its provider's daily count, and the usage afterwards.
@@ -30,13 +27,12 @@ pub(crate) struct DailyCharge(Option<(u64, DailyUsage)>);
 
 impl DailyLimit {
     pub(crate) fn new(provider: &ProviderName, settings: &config::Provider, context: &TrackerContext) -> Self {
-        let TrackerContext { registry, clock, .. } = context.clone();
-        Self { provider: provider.clone(), limit: settings.messages_per_day, registry, clock }
+        Self { provider: provider.clone(), limit: settings.messages_per_day, context: context.clone() }
     }
 
     pub(crate) fn fits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
         let Some(max) = self.max_for(call) else { return Ok(()) };
-        match self.registry.daily_usage(&self.provider, self.clock.now()) {
+        match self.context.registry.daily_usage(&self.provider, self.context.clock.now()) {
             Some(usage) if usage.recipients + call.recipients > max => Err(self.until_reset(usage, call)),
             _ => Ok(()),
         }
@@ -59,7 +55,7 @@ impl DailyLimit {
         let Some((limit, max)) = limits.filter(|_| call.recipients > 0) else { return Ok(DailyCharge(None)) };
         let count = log.add_to_daily_count(&self.provider, call.recipients, max).await.ok_or(None)?;
         let usage = DailyUsage { day: count.day, recipients: count.recipients, limit };
-        self.registry.set_daily_usage(&self.provider, usage);
+        self.context.registry.set_daily_usage(&self.provider, usage);
         if !count.is_granted {
             return Err(Some(self.until_reset(usage, call)));
         }
@@ -73,7 +69,7 @@ impl DailyLimit {
         if unsent > 0 {
             let remaining = log.subtract_from_daily_count(&self.provider, usage.day, unsent).await;
             let recipients = remaining.unwrap_or(usage.recipients);
-            self.registry.set_daily_usage(&self.provider, DailyUsage { recipients, ..usage });
+            self.context.registry.set_daily_usage(&self.provider, DailyUsage { recipients, ..usage });
         }
     }
 
@@ -96,7 +92,7 @@ impl DailyLimit {
         };
         // The monotonic clock is read first, so that the end is never after midnight, and is shown as 00:00:00.
         let now = Instant::now();
-        let time_left = usage.resets_at() - self.clock.now();
+        let time_left = usage.resets_at() - self.context.clock.now();
         Unavailable::ends_at(now + time_left.try_into().unwrap_or_default(), reason)
     }
 }

@@ -16,6 +16,7 @@ impl FailoverRound {
             refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
         }
         let is_only_refusal = refusals.len() == 1;
+        let message = &self.offer.message;
         for &(provider, index) in &refusals {
             let has_failed_over =
                 is_only_refusal && self.has_failed_over(&self.round.attempts[index], |verdict| verdict.is_unconfirmed);
@@ -25,12 +26,7 @@ impl FailoverRound {
             }
             let attempt = &mut self.round.attempts[index];
             let judgment = provider.health.apply(|health, now| {
-                health.on_unconfirmed_refusal(
-                    &self.offer.message,
-                    attempt.outcome.clone(),
-                    has_failed_over,
-                    now.instant,
-                )
+                health.on_unconfirmed_refusal(message, attempt.outcome.clone(), has_failed_over, now.instant)
             });
             // Record a possible fault of the account for operators, even if it is too uncertain to start a cooldown.
             let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;

@@ -77,15 +77,11 @@ impl FailoverRound {
             }
         }
         for earlier in candidates[index..].iter().filter(|other| other.position < next.position) {
+            let health = &self.providers[earlier.position].provider.health;
             let reason = match self.demoted.get(&earlier.name) {
                 Some(demotion) => describe(demotion),
                 None if earlier.availability.rank != Rank::Failing => continue,
-                None if self.providers[earlier.position]
-                    .provider
-                    .health
-                    .view(CallContext::ANY_MESSAGE)
-                    .announces_delays =>
-                {
+                None if health.view(CallContext::ANY_MESSAGE).announces_delays => {
                     "announces delays, so it is asked last".to_owned()
                 }
                 None => "failing, so it is asked last".to_owned(),

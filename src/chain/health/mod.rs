@@ -4,7 +4,7 @@
 //!
 //! | part | what it keeps | what it decides |
 //! | --- | --- | --- |
-//! | [`blame`] | the emails that failed, and whether another was accepted since | whether a failure is the email's fault |
+//! | [`blame`] | the emails that failed since one was accepted | whether a failure is the email's fault |
 //! | [`throttle`] | the pace after a brief throttle | when the next call may start |
 //! | [`circuit_breaker`] | the results of recent calls | whether calls are refused, or only probes admitted |
 //! | [`cooldown`] | Retry-After, quotas, misconfigurations, and the slow start after them | the same |
@@ -12,16 +12,20 @@
 //! | [`announced_delays`] | answers that announce a delay | whether urgent emails do so |
 //! | [`foreign_answers`], [`takeovers`] | what operators are warned of | nothing |
 //!
-//! [`ProviderHealth::on_call_end`] gives each result to the parts, in this order. Take a 503, whose signal is `Failing`:
+//! [`ProviderHealth::on_call_end`] gives each result to the parts. This is all that a 503 changes:
 //!
-//! 1. The blame remembers the email. If the provider has accepted others since that email failed before, the signal
-//!    becomes `Neutral`, and nothing below counts it.
-//! 2. The circuit breaker counts a failure, unless the call was counted when it became slow. If the circuit opens, the
-//!    503 is kept as its cause, and the takeovers start afresh.
-//! 3. A Retry-After starts a cooldown with the 503 as its cause, which a slow start follows.
+//! 1. Without a Retry-After, the blame remembers the email, which then lets others probe first. If the email has been
+//!    singled out, steps 2 and 4 do not count its 503. From the second time on, it can use up the email's own rounds.
+//! 2. The circuit breaker counts a failure, unless it has counted the call as slow. Enough failures open the circuit,
+//!    and a failed probe opens it for longer. A Retry-After sets that time. The 503 is kept as the cause.
+//! 3. A Retry-After also starts a cooldown with the 503 as its cause, and a slow start follows.
 //! 4. The evidence records a failed email, so urgent emails ask other providers first. All do if it took a second.
-//! 5. An opened circuit or a cooldown is shared with other processes, published and logged. Calls that queue for the
-//!    provider are woken, so that they can leave.
+//! 5. An opened circuit and a cooldown are published, logged, and shared with other processes. A cooldown that ends
+//!    within [`MIN_SHARED_COOLDOWN`] is not shared.
+//! 6. After any change in steps 4 and 5, the calls that queue for the provider are woken, so that they can leave.
+//! 7. If it was the email's first attempt and a backup takes the email, the round later counts a takeover.
+//!
+//! The throttle, the announced delays and the foreign answers stay as they are.
 
 mod announced_delays;
 mod blame;
@@ -406,6 +410,7 @@ impl ProviderHealth {
             return;
         }
         if status.reenabled_at_version > known_version {
+            // The changes that are not shared yet are dropped too.
             self.sharing.take();
             self.cooldowns.reenable();
             self.blame.reset();
@@ -415,7 +420,7 @@ impl ProviderHealth {
         }
 
         let mut remote = status.known.map(|time| now.to_instant(time));
-        self.sharing.complete(&mut remote, status.version);
+        self.sharing.merge_version(status.version, &mut remote);
         self.is_misconfiguration_inherited = if known_version == 0 {
             remote.misconfigured_until.is_some() && !self.cooldowns.is_misconfigured()
         } else {
@@ -463,7 +468,7 @@ impl ProviderHealth {
         self.causes.extend(remote.causes.clone());
         self.breaker.merge(remote.circuit, now);
         self.cooldowns.merge(remote, jitter(cooldown, self.random), now);
-        self.sharing.skip_to(self.shared(), (self.breaker.generation(), self.cooldowns.revision()));
+        self.sharing.mark_collected(self.shared(), (self.breaker.generation(), self.cooldowns.revision()));
         self.announce(now);
     }
 }
@@ -483,7 +488,7 @@ impl ProviderHealth {
         self.breaker.finish_call(call, result, now);
         if self.breaker.generation() != generation {
             self.set_cause(UnavailableReason::CircuitOpen, cause.clone());
-            // An outage has its own problem, and must not leave a warning behind.
+            // The circuit has closed. An outage has its own problem, and must not leave a warning behind.
             if self.breaker.down_since().is_none() {
                 self.takeovers = Takeovers::default();
             }

@@ -33,12 +33,12 @@ impl Sharing {
         let changes = HealthChange::changes_since(&self.collected, &health);
         let has_changes = !changes.is_empty();
         self.add(changes);
-        self.skip_to(health, revision);
+        self.mark_collected(health, revision);
         has_changes
     }
 
     /// Continues from this health, without sharing how it differs.
-    pub(super) fn skip_to(&mut self, health: SharedHealth<Instant>, revision: Revision) {
+    pub(super) fn mark_collected(&mut self, health: SharedHealth<Instant>, revision: Revision) {
         self.collected = health;
         self.collected_at = revision;
     }
@@ -47,8 +47,8 @@ impl Sharing {
         self.unshared.extend(changes);
     }
 
-    /// Notes a later version of the shared health, and applies the changes that it still lacks.
-    pub(super) fn complete(&mut self, remote: &mut SharedHealth<Instant>, version: i64) {
+    /// Notes a later version of the shared health, and applies our unshared changes to it.
+    pub(super) fn merge_version(&mut self, version: i64, remote: &mut SharedHealth<Instant>) {
         self.version = version;
         remote.apply(&self.unshared);
     }

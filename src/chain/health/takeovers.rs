@@ -48,13 +48,6 @@ struct Counts {
     takeovers: u64,
 }
 
-/// A large share of takeovers.
-pub(super) struct TakeoverShare {
-    first_attempts: u64,
-    takeovers: u64,
-    last_message: MessageId,
-}
-
 impl Takeovers {
     pub(super) fn count(&mut self, attempt: FirstAttempt, now: OffsetDateTime) {
         let started_at = *self.started_at.get_or_insert(now);
@@ -79,31 +72,31 @@ impl Takeovers {
         self.since_acceptance >= MIN_TAKEOVERS && self.large_share(now).is_some()
     }
 
-    pub(super) fn large_share(&self, now: OffsetDateTime) -> Option<TakeoverShare> {
-        let (last_message, last_at) = self.last?;
+    /// The recent counts, if the share of takeovers is large.
+    fn large_share(&self, now: OffsetDateTime) -> Option<Counts> {
+        let (_, last_at) = self.last?;
         let first_attempts = self.previous.first_attempts + self.current.first_attempts;
         let takeovers = self.previous.takeovers + self.current.takeovers;
         let is_large = takeovers >= MIN_TAKEOVERS && takeovers * 100 >= first_attempts * MIN_PERCENT;
-        (is_large && now - last_at < MAX_AGE).then_some(TakeoverShare { first_attempts, takeovers, last_message })
+        (is_large && now - last_at < MAX_AGE).then_some(Counts { first_attempts, takeovers })
     }
-}
 
-impl TakeoverShare {
     /// The reply is left out, since it may be erased. The list of problems adds it from the history of the example.
-    pub(super) fn problem(&self, name: &ProviderName) -> Problem {
+    pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
+        let counts = self.large_share(now)?;
         let summary = format!("Provider {name} refuses or defers many emails");
-        let takeovers = wording::number(self.takeovers);
-        let first_attempts = wording::number(self.first_attempts);
+        let takeovers = wording::number(counts.takeovers);
+        let first_attempts = wording::number(counts.first_attempts);
         let next_step = format!(
             "Correct what its reply names, at the provider or in the addresses. `postrider providers set {name} on` \
              then ends the warning."
         );
-        Problem {
+        Some(Problem {
             subject: ProblemSubject::provider(name.as_str()),
             detail: format!("A backup has sent {takeovers} of its last {first_attempts} emails instead."),
-            example: Some(self.last_message),
+            example: self.last.map(|(message, _)| message),
             ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
-        }
+        })
     }
 }
 

@@ -1,5 +1,5 @@
-//! Reads the health of a provider. A round reads one [`HealthView`] for each step. Admission, the dispatcher's claims
-//! and the tracker read the single facts below it.
+//! Reads the health of a provider. A round decides by a [`HealthView`]. What is asked for every claim or call, such as
+//! admission and capacity, has a cheaper method of its own.
 
 use std::time::Duration;
 
@@ -175,7 +175,7 @@ impl ProviderHealth {
 
     /// The problems that only this process knows of.
     pub(crate) fn problems(&self, name: &ProviderName, now: OffsetDateTime) -> [Option<Problem>; 3] {
-        let takeovers = self.takeovers.large_share(now).map(|share| share.problem(name));
+        let takeovers = self.takeovers.problem(name, now);
         [self.announced_delays.problem(name, now), self.foreign_answers.problem(name, now), takeovers]
     }
 
@@ -204,13 +204,11 @@ impl ProviderHealth {
         let reasons = self.cooldowns.unavailable(now).into_iter().chain(open_circuit);
         let is_misconfigured = self.cooldowns.is_misconfigured();
         let circuit = self.breaker.circuit_state(now);
+        let is_closed = circuit == CircuitState::Closed;
         HealthSummary {
             account_cause: self.cause(&UnavailableReason::Misconfigured).filter(|_| is_misconfigured).cloned(),
             is_misconfiguration_inherited: self.is_misconfiguration_inherited && is_misconfigured,
-            circuit_cause: self
-                .cause(&UnavailableReason::CircuitOpen)
-                .filter(|_| circuit != CircuitState::Closed)
-                .cloned(),
+            circuit_cause: self.cause(&UnavailableReason::CircuitOpen).filter(|_| !is_closed).cloned(),
             circuit,
             unavailable: reasons.max_by_key(|reason| reason.until),
             is_misconfigured,

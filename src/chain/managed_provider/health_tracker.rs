@@ -46,8 +46,6 @@ pub(super) struct HealthPermit {
     tracker: HealthTracker,
     /// `None` once the call has ended.
     call: Option<StartedCall>,
-    /// The duration after which the call counts as slow.
-    pub(super) slow_after: Duration,
 }
 
 struct TrackerInner {
@@ -140,21 +138,16 @@ impl HealthTracker {
         }
         if let Some((domain, cause)) = effects.refused_domain {
             let cause = cause.as_ref().map(HealthCause::as_str);
-            log::error!(
-                provider = provider.as_str(),
-                domain,
-                cause,
-                "provider left out for a sender domain: misconfigured"
-            );
+            let provider = provider.as_str();
+            log::error!(provider, domain, cause, "provider left out for a sender domain: misconfigured");
         }
         result
     }
 
     /// Admits a call. See [`ProviderHealth::on_call_start`].
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
-        let (started, slow_after) =
-            self.apply(|health, now| (health.on_call_start(call, less_urgent, now.instant), health.slow_after()));
-        Ok(HealthPermit { call: Some(started?), tracker: self.clone(), slow_after })
+        let started = self.apply(|health, now| health.on_call_start(call, less_urgent, now.instant))?;
+        Ok(HealthPermit { tracker: self.clone(), call: Some(started) })
     }
 
     /// Signals each change. Calls that wait for a rate or concurrency limit use it to stop waiting if the provider
@@ -170,6 +163,10 @@ impl HealthTracker {
 }
 
 impl HealthPermit {
+    pub(super) fn slow_after(&self) -> Duration {
+        self.tracker.read(ProviderHealth::slow_after)
+    }
+
     pub(super) fn report_slow(&mut self) {
         if let Some(call) = &mut self.call {
             self.tracker.apply(|health, now| health.on_slow_call(call, now));

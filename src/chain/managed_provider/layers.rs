@@ -155,6 +155,7 @@ impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Servi
         let context = self.context.clone();
         let started_at = context.clock.now();
         let start = Instant::now();
+        let slow_at = start + health.slow_after();
         let progress = request.progress.clone();
         let message = request.message.clone();
         let is_large = concurrency.upload.is_some();
@@ -166,7 +167,7 @@ impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Servi
             let mut outcome = tokio::select! {
                 biased;
                 outcome = &mut running => outcome?,
-                () = becomes_slow(start + health.slow_after, &progress) => {
+                () = becomes_slow(slow_at, &progress) => {
                     let _counted = context.slow_calls.add_one();
                     health.report_slow();
                     concurrency.report_hanging();

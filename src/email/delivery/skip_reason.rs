@@ -13,6 +13,7 @@ pub enum SkipReason {
 }
 
 /// Why a provider is unavailable. `Display` leaves out the provider's name: "circuit is open".
+/// [`SkipReason::parse`] lists the variants too.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UnavailableReason {
     /// Too many of its last calls failed.
@@ -49,28 +50,24 @@ pub enum UnavailableReason {
 impl UnavailableReason {
     /// Whether this is our own limit on concurrency or rate, which a round can wait for.
     pub fn is_our_limit(&self) -> bool {
-        matches!(self, UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit)
+        matches!(self, Self::ConcurrencyLimit | Self::RateLimit)
     }
 
     pub fn is_daily_limit(&self) -> bool {
-        matches!(
-            self,
-            UnavailableReason::DailyLimit | UnavailableReason::DailyBulkLimit | UnavailableReason::DailyReserve
-        )
+        matches!(self, Self::DailyLimit | Self::DailyBulkLimit | Self::DailyReserve)
     }
 
     /// Whether this is a cooldown: the provider works, but takes no messages for a while.
     pub fn is_cooldown(&self) -> bool {
-        use UnavailableReason::{AskedToWait, QuotaUsedUp, Throttled};
-        matches!(self, AskedToWait | Throttled | QuotaUsedUp)
+        matches!(self, Self::AskedToWait | Self::Throttled | Self::QuotaUsedUp)
     }
 
     /// The reason as a clause about a provider: "circuit of provider primary is open".
     pub fn describe_for(&self, provider: &ProviderName) -> String {
         match self {
-            UnavailableReason::CircuitOpen => format!("circuit of provider {provider} is open"),
-            UnavailableReason::QuotaUsedUp => format!("quota of provider {provider} is used up"),
-            UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit => {
+            Self::CircuitOpen => format!("circuit of provider {provider} is open"),
+            Self::QuotaUsedUp => format!("quota of provider {provider} is used up"),
+            Self::ConcurrencyLimit | Self::RateLimit => {
                 format!("{self} of provider {provider} is reached")
             }
             reason => format!("provider {provider} is {reason}"),
@@ -82,16 +79,8 @@ impl SkipReason {
     /// Reads a stored text.
     pub fn parse(text: &str) -> Self {
         use UnavailableReason::*;
-        let domain = text.rsplit(' ').next().unwrap_or_default().to_owned();
-        let of_health = [
-            CircuitOpen,
-            BeingProbed,
-            AskedToWait,
-            Throttled,
-            QuotaUsedUp,
-            Misconfigured,
-            MisconfiguredForSenderDomain(domain),
-        ];
+        let of_domain = MisconfiguredForSenderDomain(text.rsplit(' ').next().unwrap_or_default().to_owned());
+        let of_health = [CircuitOpen, BeingProbed, AskedToWait, Throttled, QuotaUsedUp, Misconfigured, of_domain];
         let of_settings = [TurnedOff, Draining, ConcurrencyLimit, RateLimit, DailyLimit, DailyBulkLimit, DailyReserve];
         let known = of_health.into_iter().chain(of_settings).find(|reason| reason.to_string() == text);
         known.map_or_else(|| Self::Other(text.to_owned()), Self::Unavailable)
@@ -110,22 +99,22 @@ impl fmt::Display for SkipReason {
 impl fmt::Display for UnavailableReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            UnavailableReason::CircuitOpen => "circuit is open",
-            UnavailableReason::BeingProbed => "being probed",
-            UnavailableReason::AskedToWait => "in cooldown (Retry-After)",
-            UnavailableReason::Throttled => "in cooldown after throttling",
-            UnavailableReason::QuotaUsedUp => "quota used up",
-            UnavailableReason::Misconfigured => "misconfigured",
-            UnavailableReason::MisconfiguredForSenderDomain(domain) => {
+            Self::CircuitOpen => "circuit is open",
+            Self::BeingProbed => "being probed",
+            Self::AskedToWait => "in cooldown (Retry-After)",
+            Self::Throttled => "in cooldown after throttling",
+            Self::QuotaUsedUp => "quota used up",
+            Self::Misconfigured => "misconfigured",
+            Self::MisconfiguredForSenderDomain(domain) => {
                 return write!(f, "misconfigured for sender domain {domain}");
             }
-            UnavailableReason::TurnedOff => "turned off by an operator",
-            UnavailableReason::Draining => "being drained for an operator",
-            UnavailableReason::ConcurrencyLimit => "concurrency limit",
-            UnavailableReason::RateLimit => "rate limit",
-            UnavailableReason::DailyLimit => "at its daily limit",
-            UnavailableReason::DailyBulkLimit => "at its daily limit for BULK",
-            UnavailableReason::DailyReserve => "at its daily limit for emails that can wait",
+            Self::TurnedOff => "turned off by an operator",
+            Self::Draining => "being drained for an operator",
+            Self::ConcurrencyLimit => "concurrency limit",
+            Self::RateLimit => "rate limit",
+            Self::DailyLimit => "at its daily limit",
+            Self::DailyBulkLimit => "at its daily limit for BULK",
+            Self::DailyReserve => "at its daily limit for emails that can wait",
         })
     }
 }

@@ -186,7 +186,7 @@ enum Lifecycle {
 }
 
 /// Answers a request for a page of the console.
-type ConsoleHandler = dyn Fn(Request, ProcessState) -> BoxFuture<'static, Response> + Send + Sync;
+pub type ConsoleHandler = dyn Fn(Request, ProcessState) -> BoxFuture<'static, Response> + Send + Sync;
 
 /// The state of the process from which the handlers answer requests.
 #[derive(Clone, Default)]
@@ -203,11 +203,8 @@ pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 
 impl LifecycleHandle {
     /// Serves this console while the process runs.
-    pub fn set_console(
-        &self,
-        console: impl Fn(Request, ProcessState) -> BoxFuture<'static, Response> + Send + Sync + 'static,
-    ) {
-        self.0.lock().console = Some(Arc::new(console));
+    pub fn set_console(&self, console: Arc<ConsoleHandler>) {
+        self.0.lock().console = Some(console);
     }
 
     /// The state that [`set_running`](Self::set_running) keeps up to date.

@@ -72,7 +72,8 @@ pub(super) async fn accept_in_batches(
             let lanes = outbox.lanes_of(&batch).await?;
             let rows = batch.iter().zip(&contents).zip(lanes);
             let rows: Vec<_> = rows.map(|((new, content), lane)| NewRow { new, content, lane, claim: None }).collect();
-            outbox.try_accept_once(&rows, Duration::ZERO).await.map_err(|failed| failed.error)?;
+            let stored = outbox.try_accept_once(&rows, Duration::ZERO).await.map_err(|failed| failed.error)?;
+            assert_eq!(stored.len(), rows.len(), "generated messages have new keys and the database's time");
             Ok(())
         }
     };

@@ -1,7 +1,7 @@
 use time::macros::datetime;
 
 use super::{OutcomeClass::*, *};
-use crate::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict};
+use crate::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, SkipReason, Verdict};
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -46,12 +46,7 @@ fn round_of(attempts: Vec<Attempt>) -> Round {
 }
 
 fn skip(provider: &str, until: SkipEnd) -> Skip {
-    Skip {
-        provider: ProviderName::new(provider),
-        reason: crate::delivery::SkipReason::parse("circuit is open"),
-        until,
-        cause: None,
-    }
+    Skip { provider: ProviderName::new(provider), reason: SkipReason::parse("circuit is open"), until, cause: None }
 }
 
 /// The open recipients are those of the first attempt, or one if there is no attempt.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use postrider_email::{
-    delivery::{HealthCause, SkipEnd, Verdict},
+    delivery::{HealthCause, SkipEnd, SkipReason, Verdict},
     message::{ClientId, EmailAddress, MessageId, RecipientIndex},
 };
 use time::macros::datetime;
@@ -64,7 +64,7 @@ fn stored_event(kind: HistoryKind, provider: &str, verdicts: &[(u16, OutcomeClas
 fn skip(provider: &str, until: SkipEnd) -> Skip {
     Skip {
         provider: ProviderName::new(provider),
-        reason: postrider_email::delivery::SkipReason::parse("why"),
+        reason: SkipReason::parse("why"),
         until,
         cause: Some(HealthCause::SLOW),
     }
