@@ -101,6 +101,10 @@ pub(crate) fn unescaped(html: &str) -> String {
         ("&#39;", "'"),
         ("&#64;", "@"),
         ("&#x40;", "@"),
+        ("&#58;", ":"),
+        ("&#x3a;", ":"),
+        ("&#x3A;", ":"),
+        ("&colon;", ":"),
         // This comes last, so that its output is not decoded a second time.
         ("&amp;", "&"),
     ];
