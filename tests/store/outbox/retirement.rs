@@ -45,7 +45,7 @@ pub(super) async fn accept_old(outbox: &Outbox, keys: &str, count: usize) -> Vec
         let mut new = Draft { age: AGE * DAY, ..Draft::keyed(format!("{keys}-{n}"), "r") }.new_message(outbox);
         new.give_up_at = outbox.clock().now() + DAY;
         ids.push(new.message.id);
-        assert_eq!(insert(&outbox, &[new]).await.unwrap(), [AcceptResult::New]);
+        assert_eq!(insert(outbox, &[new]).await.unwrap(), [AcceptResult::New]);
     }
     ids
 }

@@ -51,7 +51,7 @@ async fn counts_and_histograms_of_processes_are_added_up() {
     for Store { outbox, statistics, .. } in [&db.store, &other] {
         Draft::default().accept(outbox, 3).await;
         // The second is a duplicate.
-        insert(&outbox, &[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
+        insert(outbox, &[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
         let mut partly = attempt("primary", &[Accepted, RecipientRejected]);
         partly.started_at -= SECOND;
         statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &partly);
