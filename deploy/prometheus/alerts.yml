@@ -417,7 +417,8 @@ groups:
             severity="warning",
             code!~"LIST_INCOMPLETE|FEW_PARTITIONS|CONTENT_STORE_FAILING|SQL_INTAKE_FAILING|RELOAD_FAILED",
             code!~"PROVIDER_DEMOTED|PROVIDER_FAILING|NO_SECOND_PROVIDER|EVENTS_REFUSED|MANY_BOUNCES|MANY_COMPLAINTS",
-            code!~"EMAILS_REFUSED|RECENT_REFUSALS|LANE_PAUSED|MANY_WRONG_ADDRESSES|RETENTION_FAILING"
+            code!~"EMAILS_REFUSED|RECENT_REFUSALS|LANE_PAUSED|MANY_WRONG_ADDRESSES|RETENTION_FAILING",
+            code!="PROVIDER_HOURLY_LIMIT"
           }
           unless job:postrider_problems:max{code="ROLE_MISSING", name="maintain"}
           unless job:postrider_problems:max{code="LANE_DELAYED", priority="BULK"}

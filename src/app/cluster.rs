@@ -92,10 +92,10 @@ impl ProviderSync {
         }
     }
 
-    /// Applies the shares of the limits and the daily counts, and reads the shared state if it has changed.
+    /// Applies the shares of the limits and the use of the plan limits, and reads the shared state if it has changed.
     pub(super) async fn apply_membership(&self, membership: &Membership) -> Result<(), StoreError> {
         self.apply_shares(&membership.shares);
-        self.providers.set_daily_usage(membership.daily_usage.clone());
+        self.providers.set_limit_usage(membership.limit_usage.clone());
         if self.states_version.load(Ordering::Relaxed) != membership.states_version {
             self.read_shared_state(membership.others == 0).await?;
             self.states_version.store(membership.states_version, Ordering::Relaxed);

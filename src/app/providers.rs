@@ -3,12 +3,12 @@
 //! Each provider is built once, so that the chains that name it share its circuit breaker and its limits.
 
 use postrider_chain::{ConfiguredProvider, ManagedProviders};
-use postrider_config::{ApiProvider, ApiService, Changes, ProviderKind, Settings};
+use postrider_config::{ApiProvider, ApiService, Changes, LimitPeriod, ProviderKind, Settings};
 use postrider_email::{
     delivery::{EventCause, ProviderName},
     message::Clock,
 };
-use postrider_monitoring::telemetry::{self, ProviderGauges};
+use postrider_monitoring::telemetry::{self, LimitGauges, ProviderGauges};
 use postrider_provider::{self as provider, registry::BuildError};
 use postrider_shared_health::{
     CircuitState, Demotion, DemotionReason, ProviderMode, UnavailableReason,
@@ -98,14 +98,19 @@ fn provider_gauges(
         ("ASKED_TO_WAIT", UnavailableReason::AskedToWait),
         ("MISCONFIGURED", UnavailableReason::Misconfigured),
         ("CIRCUIT_OPEN", UnavailableReason::CircuitOpen),
-        ("DAILY_LIMIT", UnavailableReason::DailyLimit),
+        ("HOURLY_LIMIT", UnavailableReason::PlanLimit(LimitPeriod::Hour)),
+        ("DAILY_LIMIT", UnavailableReason::PlanLimit(LimitPeriod::Day)),
+        ("MONTHLY_LIMIT", UnavailableReason::PlanLimit(LimitPeriod::Month)),
         ("OFF", UnavailableReason::TurnedOff),
         ("DRAIN", UnavailableReason::Draining),
     ];
     let circuit = state.health.circuit_state(now);
     let circuit = CircuitState::ALL.map(|candidate| (candidate.label(), candidate == circuit));
+    let limits = registry.limit_usage(&provider, now).into_iter();
+    let limits = limits.map(|usage| LimitGauges { period: usage.period, limit: usage.limit, used: usage.recipients });
     ProviderGauges {
         provider,
+        limits: limits.collect(),
         circuit: circuit.to_vec(),
         out: reasons.map(|(label, reason)| (label, availability.reason() == Some(&reason))).to_vec(),
         demotions: demotion_counts(&state.demotions),
@@ -149,7 +154,7 @@ mod tests {
 
     fn labels(state: &ProviderState) -> (Vec<&'static str>, Vec<&'static str>) {
         let gauges = provider_gauges(&ProviderRegistry::default(), ProviderName::new("primary"), state, NOW);
-        assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 8), "labels that do not apply are exported too");
+        assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 10), "labels that do not apply are exported too");
         let set_labels =
             |all: Vec<(&'static str, bool)>| all.into_iter().filter(|(_, is_set)| *is_set).map(|(label, _)| label);
         (set_labels(gauges.circuit).collect(), set_labels(gauges.out).collect())

@@ -154,14 +154,8 @@ impl ReloadableParts {
         if settings.process.roles.has(Role::Dispatch) {
             let providers = settings.providers.iter();
             let kinds = providers.map(|(name, provider)| (name.clone(), provider.kind.as_str().to_owned()));
-            let daily_limits = settings
-                .providers
-                .iter()
-                .filter_map(|(name, provider)| Some((name.clone(), provider.messages_per_day?)));
-            member = member
-                .with_chains(settings.chains.keys().cloned())
-                .with_providers(kinds)
-                .with_daily_limits(daily_limits);
+            let limits = settings.providers.iter().map(|(name, provider)| (name.clone(), provider.limits));
+            member = member.with_chains(settings.chains.keys().cloned()).with_providers(kinds).with_plan_limits(limits);
         }
         self.member.set(member);
     }

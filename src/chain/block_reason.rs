@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use postrider_email::{
-    delivery::{BlockReason, DailyDemand, DemotionWait},
+    delivery::{BlockReason, DemotionWait, LimitDemand},
     message::Priority,
 };
 use postrider_shared_health::UnavailableReason;
@@ -49,12 +49,12 @@ impl Chain {
         // say that the whole chain is unavailable. One that names a sender domain never says that.
         let is_about_sender =
             capable.clone().any(|provider| provider.health.view(call).refuses_sender || self.excludes(provider, call));
-        let exceeds_daily_limit = capable.any(|provider| {
-            provider.admission.daily.fits(call).is_err()
-                && provider.admission.daily.fits(CallContext::ANY_MESSAGE).is_ok()
+        let exceeds_plan_limit = capable.any(|provider| {
+            provider.admission.plan.fits(call).is_err()
+                && provider.admission.plan.fits(CallContext::ANY_MESSAGE).is_ok()
         });
         let mut unavailable = candidates.iter().filter_map(|candidate| candidate.availability.unavailable.as_ref());
-        let is_at_reserve = unavailable.any(|unavailable| unavailable.reason == UnavailableReason::DailyReserve);
+        let is_at_reserve = unavailable.any(|unavailable| matches!(unavailable.reason, UnavailableReason::Reserve(_)));
         let is_kept = candidates.iter().any(|candidate| candidate.is_kept_from_email(candidates));
         let demotion_wait = is_kept.then(|| DemotionWait {
             demotions: demoted.keys(),
@@ -63,7 +63,7 @@ impl Chain {
             priority: offer.message.priority,
             client: offer.message.client.clone(),
         });
-        let demand = DailyDemand { recipients: call.recipients, is_bulk: call.priority == Priority::Bulk };
+        let demand = LimitDemand { recipients: call.recipients, is_bulk: call.priority == Priority::Bulk };
         BlockReason {
             chain: self.name().to_owned(),
             bound_to: offer.try_first.clone().filter(|_| offer.only_first),
@@ -71,7 +71,7 @@ impl Chain {
             sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
             sender_hash: call.sender.and_then(|sender| sender.hash).filter(|_| is_about_sender),
             demotion_wait: demotion_wait.map(Box::new),
-            daily_demand: (exceeds_daily_limit || is_at_reserve).then_some(demand),
+            limit_demand: (exceeds_plan_limit || is_at_reserve).then_some(demand),
         }
     }
 
@@ -137,13 +137,13 @@ impl Chain {
         let mut candidates = Vec::new();
         for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
             let mut others = self.providers().filter(|other| other.name() != provider.name() && may_get_them(other));
-            let leaves_reserve = reason.daily_demand.is_some()
+            let leaves_reserve = reason.limit_demand.is_some()
                 && others.any(|other| other.health.view(call_context_of(reason)).is_sending);
             let call = CallContext { leaves_reserve, ..call_context_of(reason) };
             let mut candidate = self.candidate(provider, position, call, demoted);
             if let Some(suspension) = demoted.suspension(provider.name()) {
                 let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);
-                let is_due = policy.wants_as_trial(suspension, tolerates_trial, provider.now());
+                let is_due = policy.wants_as_trial(provider, suspension, tolerates_trial);
                 candidate.trial = if is_due && reason.bound_to.is_none() { Trial::Due } else { Trial::No };
             } else {
                 candidate.wait_end = Some(now + time_to_wait);
@@ -157,7 +157,7 @@ impl Chain {
 
 /// What a provider's admission needs to know about the messages with this block reason.
 fn call_context_of(reason: &BlockReason) -> CallContext<'_> {
-    let demand = reason.daily_demand;
+    let demand = reason.limit_demand;
     let by_demand = if demand.is_some_and(|demand| demand.is_bulk) { Priority::Bulk } else { Priority::Normal };
     CallContext {
         sender: reason.sender_domain.as_deref().map(|domain| Sender { domain, hash: reason.sender_hash }),
@@ -208,7 +208,7 @@ mod tests {
             sender_domain: Some("example.org".into()),
             sender_hash: Sender::new(&offer(1).message.email.from.address).hash,
             demotion_wait: None,
-            daily_demand: None,
+            limit_demand: None,
         };
         assert_eq!(block_reason, expected);
         assert_eq!(test.check_block(&block_reason), BlockState::Blocked);

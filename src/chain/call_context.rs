@@ -13,11 +13,14 @@ pub(crate) struct CallContext<'a> {
     /// The client of the message; `None` if only availability is checked.
     pub(crate) client: Option<&'a ClientId>,
     pub(crate) priority: Priority,
-    /// How many recipients must fit into the daily limit; 1 if the number is not known.
+    /// How many recipients must fit into the plan limits; 1 if the number is not known.
     pub(crate) recipients: u64,
-    /// Whether the last fifth of the daily limit is kept from the message: nobody waits for it, and another provider
+    /// Whether the last fifth of each plan limit is kept from the message: nobody waits for it, and another provider
     /// is merely busy.
     pub(crate) leaves_reserve: bool,
+    /// Whether only its weight puts the provider before one with a greater weight. The call then gets half of a month's
+    /// limit, so that the rest is there in an outage.
+    pub(crate) is_by_lesser_weight: bool,
     /// Whether this provider is to be tried again before any other, because it may already have the message.
     pub(crate) is_retry: bool,
     pub(crate) is_urgent: bool,
@@ -39,6 +42,7 @@ impl<'a> CallContext<'a> {
         priority: Priority::Normal,
         recipients: 1,
         leaves_reserve: false,
+        is_by_lesser_weight: false,
         is_retry: false,
         is_urgent: false,
         content_bytes: 0,

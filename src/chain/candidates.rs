@@ -53,7 +53,7 @@ impl Chain {
                 unavailable: is_excluded
                     .then(excluded)
                     .or(health.unavailable)
-                    .or_else(|| provider.admission.daily.fits(call).err()),
+                    .or_else(|| provider.admission.plan.fits(call).err()),
                 rank: provider.rank(health.rank, demoted.strength(provider.name())).max(best_rank),
             },
             preference: Preference::Usual,

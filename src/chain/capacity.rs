@@ -116,7 +116,7 @@ impl Chain {
         let Some(first) = ready.next().filter(|first| first.admission.is_limited_by_rate()) else { return 0 };
         let call = CallContext { is_urgent: true, ..call };
         let working = ready.filter(|other| {
-            other.rank(other.health.rank(call), None) == Rank::Working && other.admission.daily.fits(call).is_ok()
+            other.rank(other.health.rank(call), None) == Rank::Working && other.admission.plan.fits(call).is_ok()
         });
         let room: usize = working.map(|other| other.free_capacity()).sum();
         room.min((first.capacity() + MAX_PASSING_RATE_LIMIT).saturating_sub(first.admission.load()))

@@ -11,7 +11,6 @@ use postrider_email::{
 };
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{Demotion, DemotionScope, DemotionStrength};
-use time::OffsetDateTime;
 
 use super::{Chain, Offer, managed_provider::ManagedProvider};
 
@@ -39,10 +38,17 @@ pub(crate) struct DemotedProviders(Vec<(ProviderName, Demotion)>);
 
 impl DemotionPolicy {
     /// Whether a client's message should be the next trial. If test emails are configured, they are the trials of a
-    /// provider that is demoted for all emails.
-    pub(crate) fn wants_as_trial(&self, demotion: &Demotion, tolerates_trial: bool, now: OffsetDateTime) -> bool {
+    /// provider that is demoted for all emails, until a plan limit stops them.
+    pub(crate) fn wants_as_trial(
+        &self,
+        provider: &ManagedProvider,
+        demotion: &Demotion,
+        tolerates_trial: bool,
+    ) -> bool {
+        let now = provider.now();
+        let has_test_emails = self.has_test_emails && !provider.admission.plan.stops_test_emails();
         let due_by = if demotion.is_suspension() && !tolerates_trial { now - HEAD_START } else { now };
-        demotion.is_trial_due(due_by) && !(self.has_test_emails && demotion.covers_all())
+        demotion.is_trial_due(due_by) && !(has_test_emails && demotion.covers_all())
     }
 }
 

@@ -207,7 +207,7 @@ impl FailoverRound {
 
     /// See [`CallContext::leaves_reserve`].
     fn leaves_reserve(&self, provider: &ManagedProvider) -> bool {
-        provider.settings.messages_per_day.is_some()
+        !provider.settings.limits.is_empty()
             && self.offer.urgency(provider.now()) < Urgency::Awaited
             && self.providers.iter().any(|other| other.provider.name() != provider.name() && self.is_merely_busy(other))
     }
@@ -237,7 +237,7 @@ impl FailoverRound {
             return Some("this copy must go through another provider".to_owned());
         }
         let missing = self.conversion.missing(&self.offer.message, provider.capabilities(), offered);
-        let exceeds_limit = || provider.admission.daily.never_fits(self.offer.message.priority, offered.len());
+        let exceeds_limit = || provider.admission.plan.never_fits(self.offer.message.priority, offered.len());
         missing.map(|missing| missing.to_string()).or_else(exceeds_limit)
     }
 
@@ -306,19 +306,23 @@ impl FailoverRound {
         }
     }
 
-    /// Calls the provider, unless its daily limit has no room or the attempt log ends the round.
+    /// Calls the provider, unless a plan limit has no room or the attempt log ends the round.
     async fn attempt(&mut self, position: usize, permits: Permits, patience: Patience) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
-        let charge = match provider.admission.daily.charge(self.call_context(&provider), &*log).await {
-            Ok(charge) => charge,
-            Err(Some(unavailable)) => return self.skip_unavailable(position, &unavailable),
-            Err(None) => return self.stop(provider.name(), "the round was ended"),
+        let heavier = self.heavier_provider_after(position);
+        let call = CallContext { is_by_lesser_weight: heavier.is_some(), ..self.call_context(&provider) };
+        let receipt = match (provider.admission.plan.charge(call, &*log).await, heavier) {
+            (Ok(receipt), _) => receipt,
+            // It keeps its turn, as the backup of the heavier provider.
+            (Err(Some(_)), Some(heavier)) => return self.providers[position..=heavier].rotate_left(1),
+            (Err(Some(unavailable)), None) => return self.skip_unavailable(position, &unavailable),
+            (Err(None), _) => return self.stop(provider.name(), "the round was ended"),
         };
 
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         if log.before_attempt(&self.round.attempts, &open, provider.name()).await == Proceed::Stop {
-            provider.admission.daily.refund(charge, None, &*log).await;
+            provider.admission.plan.refund(receipt, None, &*log).await;
             return self.stop(provider.name(), "the round was ended");
         }
 
@@ -343,7 +347,17 @@ impl FailoverRound {
             never = self.watch_other_providers(position, &progress), if is_last_of_several => match never {},
         };
         self.add_attempt(position, attempt);
-        provider.admission.daily.refund(charge, self.round.attempts.last(), &*log).await;
+        provider.admission.plan.refund(receipt, self.round.attempts.last(), &*log).await;
+    }
+
+    /// The position of the last provider that has a greater weight than this one, and follows it only by chance.
+    fn heavier_provider_after(&self, position: usize) -> Option<usize> {
+        let provider = &self.providers[position].provider;
+        if provider.settings.limits.per_month.is_none() || self.passed_over.has_changed_order() {
+            return None;
+        }
+        (position + 1..self.providers.len())
+            .rfind(|&later| self.chain.outweighs(&self.providers[later].provider, provider))
     }
 
     /// Tells the call to the last provider when another one is worth another try.
@@ -408,11 +422,11 @@ impl FailoverRound {
 
     /// Counts messages that were sent without the chain's first provider, and logs the first such message of each
     /// outage: working failover must not hide a broken provider. A provider that an operator turned off, or that is at
-    /// its daily limit, is not broken; the next provider then counts as the first.
+    /// a plan limit, is not broken; the next provider then counts as the first.
     fn log_failover(&self, accepted_by: &ProviderName) {
         let is_in_use = |provider: &ManagedProvider| {
             let call = self.call_context(provider);
-            provider.health.view(call).is_on && provider.admission.daily.fits(call).is_ok()
+            provider.health.view(call).is_on && provider.admission.plan.fits(call).is_ok()
         };
         let mut earlier = self.providers.iter().take_while(|progress| progress.provider.name() != accepted_by);
         let Some(Progress { provider, has_failed: true, .. }) = earlier.find(|first| is_in_use(&first.provider)) else {

@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use postrider_email::delivery::ProviderName;
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{Provider, guarded_check};
-use postrider_shared_health::{DailyUsage, Evidence, FinishedCheck, HealthChange, LimitShare, ProviderStatus};
+use postrider_shared_health::{Evidence, FinishedCheck, HealthChange, LimitShare, LimitUsage, ProviderStatus};
 use tokio::time::sleep;
 
 use super::{
@@ -29,9 +29,9 @@ impl ManagedProviders {
         }
     }
 
-    /// Sets what all processes together have used of the daily limits.
-    pub fn set_daily_usage(&self, usage: BTreeMap<ProviderName, DailyUsage>) {
-        self.context.registry.replace_daily_usage(usage);
+    /// Sets what all processes together have used of the plan limits.
+    pub fn set_limit_usage(&self, usage: BTreeMap<ProviderName, Vec<LimitUsage>>) {
+        self.context.registry.replace_limit_usage(usage);
     }
 
     /// Waits until there may be health changes to share.

@@ -14,7 +14,6 @@ mod call_context;
 mod candidates;
 mod capacity;
 mod clock_pair;
-mod daily_limit;
 mod decision;
 mod demotions;
 mod failover;
@@ -22,6 +21,7 @@ mod findings;
 mod health;
 mod health_sync;
 mod managed_provider;
+mod plan_limits;
 mod reload;
 mod reservations;
 mod undelivered;
@@ -41,8 +41,8 @@ use postrider_email::{
 };
 use postrider_primitives::sha256;
 use postrider_provider::{MissingCapability, SendRequest, missing_for_all_providers};
-use postrider_shared_health::{DailyCount, DemotionScope, undelivered::UndeliveredAddresses};
-use time::{Date, OffsetDateTime};
+use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage, undelivered::UndeliveredAddresses};
+use time::OffsetDateTime;
 use tokio::time::Instant;
 
 pub use block_reason::BlockState;
@@ -166,6 +166,12 @@ impl Chain {
         self.positions.iter().flat_map(|position| &position.0).map(|(provider, _)| provider)
     }
 
+    /// Whether two providers share a position, and the first has the greater weight.
+    fn outweighs(&self, one: &ManagedProvider, other: &ManagedProvider) -> bool {
+        let mut weights = self.positions.iter().filter_map(|position| position.weight(one).zip(position.weight(other)));
+        weights.any(|(one, other)| one > other)
+    }
+
     /// The providers in their order for one message.
     fn provider_order(&self, id: MessageId) -> impl Iterator<Item = &Arc<ManagedProvider>> {
         self.positions.iter().flat_map(move |position| match &position.0[..] {
@@ -195,7 +201,7 @@ pub struct Offer {
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
-    /// The provider that already counts this message toward its daily limit, and would recognize a retry.
+    /// The provider that already counts this message toward its plan limits, and would recognize a retry.
     pub counted_at: Option<ProviderName>,
     pub times: MessageTimes,
     pub demotion_policy: DemotionPolicy,
@@ -263,22 +269,21 @@ pub trait AttemptLog: Send + Sync {
     /// applies to. Returns false if it may not be that trial.
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool>;
 
-    /// Adds recipients to the provider's count of today, unless it would then exceed `max`. `None` means that the count
-    /// could not be written, which ends the round.
-    fn add_to_daily_count<'a>(
+    /// Counts recipients against the provider's plan limits, if they fit. `None` means that the counts could not be
+    /// written, which ends the round.
+    fn charge_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        recipients: u64,
-        max: u64,
-    ) -> BoxFuture<'a, Option<DailyCount>>;
+        charge: LimitCharge,
+    ) -> BoxFuture<'a, Option<LimitCount>>;
 
-    /// Takes recipients that were not sent out of the count of that day. Returns the count, if it was written.
-    fn subtract_from_daily_count<'a>(
+    /// Takes recipients that were not sent out of the counts. Returns the usage, if it was written.
+    fn refund_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        day: Date,
-        recipients: u64,
-    ) -> BoxFuture<'a, Option<u64>>;
+        unsent: LimitCharge,
+        granted_at: OffsetDateTime,
+    ) -> BoxFuture<'a, Option<Vec<LimitUsage>>>;
 }
 
 /// Whether the next provider may be tried.
@@ -295,8 +300,13 @@ pub enum Proceed {
 struct ChainPosition(Vec<(Arc<ManagedProvider>, u32)>);
 
 impl ChainPosition {
+    fn weight(&self, provider: &ManagedProvider) -> Option<u32> {
+        self.0.iter().find(|(member, _)| member.name() == provider.name()).map(|(_, weight)| *weight)
+    }
+
     /// The providers in their order for one message. The chance of each to come first is proportional to its weight,
-    /// and the remaining ones are ordered in the same way.
+    /// and the remaining ones are ordered in the same way. A provider with a lesser weight comes last once it has used
+    /// half of its month's limit.
     ///
     /// Uses weighted rendezvous hashing of the message ID and the provider names. So the order is the same in every
     /// round and process, and adding or removing a provider moves no message between the others.
@@ -304,6 +314,10 @@ impl ChainPosition {
         let mut order: Vec<_> =
             self.0.iter().map(|(provider, weight)| (weighted_hash(id, provider.name(), *weight), provider)).collect();
         order.sort_by(|(a_hash, a), (b_hash, b)| a_hash.total_cmp(b_hash).then_with(|| a.name().cmp(b.name())));
+        let max_weight = self.0.iter().map(|(_, weight)| *weight).max();
+        order.sort_by_cached_key(|(_, provider)| {
+            self.weight(provider) != max_weight && !provider.admission.plan.has_room_by_weight()
+        });
         order.into_iter().map(|(_, provider)| provider).collect()
     }
 }

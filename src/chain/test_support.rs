@@ -25,10 +25,10 @@ use postrider_email::{
 };
 use postrider_provider::{Capabilities, Provider, SendRequest};
 use postrider_shared_health::{
-    CircuitState, DailyCount, DemotionScope, ProviderMode, ProviderStatus, SharedHealth, registry::ProviderRegistry,
-    with_cause,
+    CircuitState, DemotionScope, LimitCharge, LimitCount, LimitUsage, ProviderMode, ProviderStatus, SharedHealth,
+    registry::ProviderRegistry, with_cause,
 };
-use time::{Date, OffsetDateTime};
+use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt;
 
@@ -304,8 +304,8 @@ pub(crate) struct MockAttemptLog {
     steps: Mutex<Vec<String>>,
     stop_before: Option<&'static str>,
     grants_trials: bool,
-    /// The daily count of all providers, in place of the database.
-    pub(crate) daily_count: Mutex<u64>,
+    /// The count of all providers and periods, in place of the database.
+    pub(crate) limit_count: Mutex<u64>,
 }
 
 impl MockAttemptLog {
@@ -347,31 +347,35 @@ impl AttemptLog for MockAttemptLog {
         Box::pin(std::future::ready(self.grants_trials))
     }
 
-    fn add_to_daily_count<'a>(
-        &'a self,
-        _: &'a ProviderName,
-        recipients: u64,
-        max: u64,
-    ) -> BoxFuture<'a, Option<DailyCount>> {
-        let mut count = self.daily_count.lock();
-        let is_granted = *count + recipients <= max;
+    fn charge_limits<'a>(&'a self, _: &'a ProviderName, charge: LimitCharge) -> BoxFuture<'a, Option<LimitCount>> {
+        let mut count = self.limit_count.lock();
+        let is_granted = charge.max.iter().all(|(_, max)| *count + charge.recipients <= max);
         if is_granted {
-            *count += recipients;
+            *count += charge.recipients;
         }
-        let day = OffsetDateTime::now_utc().date();
-        Box::pin(std::future::ready(Some(DailyCount { is_granted, day, recipients: *count })))
+        let count = LimitCount {
+            granted_at: is_granted.then(OffsetDateTime::now_utc),
+            usage: usage_until_midnight(charge, *count),
+        };
+        Box::pin(std::future::ready(Some(count)))
     }
 
-    fn subtract_from_daily_count<'a>(
+    fn refund_limits<'a>(
         &'a self,
         _: &'a ProviderName,
-        _: Date,
-        recipients: u64,
-    ) -> BoxFuture<'a, Option<u64>> {
-        let mut count = self.daily_count.lock();
-        *count -= recipients;
-        Box::pin(std::future::ready(Some(*count)))
+        unsent: LimitCharge,
+        _: OffsetDateTime,
+    ) -> BoxFuture<'a, Option<Vec<LimitUsage>>> {
+        let mut count = self.limit_count.lock();
+        *count -= unsent.recipients;
+        Box::pin(std::future::ready(Some(usage_until_midnight(unsent, *count))))
     }
+}
+
+/// The usage if all periods end with this day.
+fn usage_until_midnight(charge: LimitCharge, recipients: u64) -> Vec<LimitUsage> {
+    let resets_at = OffsetDateTime::now_utc().date().midnight().assume_utc() + time::Duration::DAY;
+    charge.limits.iter().map(|(period, limit)| LimitUsage { period, limit, recipients, resets_at }).collect()
 }
 
 pub(crate) const DEMOTION_POLICY: DemotionPolicy =

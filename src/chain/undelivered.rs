@@ -28,7 +28,14 @@ pub(crate) struct PassedOver {
     pub(crate) providers: Vec<(ProviderName, String)>,
     /// The email's place at the provider that it asks first. With a limited number of places, emails to dead addresses
     /// cannot fill the send slots while they queue for a small backup.
-    _place: Option<CapacityReservation>,
+    place: Option<CapacityReservation>,
+}
+
+impl PassedOver {
+    /// Whether the address has changed the order of the providers.
+    pub(crate) fn has_changed_order(&self) -> bool {
+        self.place.is_some()
+    }
 }
 
 impl Chain {
@@ -90,7 +97,7 @@ impl Chain {
         }
         let place = backup.admission.diverted.add_one();
         order.clone_from_slice(&sorted);
-        PassedOver { providers, _place: Some(place) }
+        PassedOver { providers, place: Some(place) }
     }
 
     /// Whether a provider is known to work, takes the email, and has a place for it.

@@ -74,8 +74,8 @@ pub use process::{LogFormat, Process, Role, Roles, Telemetry, Web};
 pub use profile::Profile;
 pub use providers::{
     ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, CheckAllowance, Dkim, GraphAccount, HttpProvider,
-    MailgunRegion, OAuth, PROBE_INTERVAL, Provider, ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount,
-    SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
+    LimitPeriod, MailgunRegion, OAuth, PROBE_INTERVAL, PlanLimits, Provider, ProviderEvents, ProviderKind, Proxy,
+    SendgridRegion, SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
 };
 pub use reader::{
     SettingsErrors,

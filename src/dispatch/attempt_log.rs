@@ -13,8 +13,8 @@ use postrider_email::{
 };
 use postrider_monitoring::telemetry::log;
 use postrider_provider::{CallProgress, SendRequest};
-use postrider_shared_health::{DailyCount, DemotionScope};
-use time::{Date, OffsetDateTime};
+use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage};
+use time::OffsetDateTime;
 
 use super::{leases::LeaseState, sender::Sender};
 use postrider_chain::{AttemptLog, Chain, Proceed};
@@ -174,18 +174,17 @@ impl AttemptLog for LeasedAttemptLog {
         Box::pin(self.sender.trials.claim(provider, scope, self.lease.lease.id))
     }
 
-    fn add_to_daily_count<'a>(
+    fn charge_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        recipients: u64,
-        max: u64,
-    ) -> BoxFuture<'a, Option<DailyCount>> {
+        charge: LimitCharge,
+    ) -> BoxFuture<'a, Option<LimitCount>> {
         Box::pin(async move {
-            let count = self.sender.outbox.add_to_daily_count(provider, recipients, max).await;
+            let count = self.sender.outbox.charge_limits(provider, charge).await;
             if let Err(error) = &count {
                 log::warn!(
                     message_id = %self.lease.lease.id, %error,
-                    "an attempt could not be counted for the daily limit; the round stops"
+                    "an attempt could not be counted for the plan limits; the round stops"
                 );
                 self.progress.0.lock().stopped = Some(StopReason::StartNotRecorded);
             }
@@ -193,16 +192,16 @@ impl AttemptLog for LeasedAttemptLog {
         })
     }
 
-    fn subtract_from_daily_count<'a>(
+    fn refund_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        day: Date,
-        recipients: u64,
-    ) -> BoxFuture<'a, Option<u64>> {
+        unsent: LimitCharge,
+        granted_at: OffsetDateTime,
+    ) -> BoxFuture<'a, Option<Vec<LimitUsage>>> {
         Box::pin(async move {
-            let count = self.sender.outbox.subtract_from_daily_count(provider, day, recipients).await;
+            let count = self.sender.outbox.refund_limits(provider, unsent, granted_at).await;
             if let Err(error) = &count {
-                log::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the daily count");
+                log::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the count of the plan limits");
             }
             count.ok()
         })

@@ -7,7 +7,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Condition, DailyUsage, Demotion, DemotionStrength, Evidence, FailureKind, ProblemOrigin, ProviderMode,
+    Condition, Demotion, DemotionStrength, Evidence, FailureKind, LimitUsage, ProblemOrigin, ProviderMode,
     SharedHealth, UnavailableReason,
 };
 
@@ -65,13 +65,14 @@ impl Availability {
     pub fn from_shared(
         mode: ProviderMode,
         health: &SharedHealth,
-        daily_usage: Option<DailyUsage>,
+        limits: &[LimitUsage],
         rank: Rank,
         now: OffsetDateTime,
     ) -> Self {
         let by_mode = mode.unavailable_reason().map(|reason| Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
-        let used_up = daily_usage.filter(|usage| usage.is_reached() && now < usage.resets_at());
-        let by_limit = used_up.map(|usage| Unavailable::ends_at(usage.resets_at(), UnavailableReason::DailyLimit));
+        let used_up = limits.iter().rfind(|usage| usage.is_reached() && now < usage.resets_at);
+        let by_limit =
+            used_up.map(|usage| Unavailable::ends_at(usage.resets_at, UnavailableReason::PlanLimit(usage.period)));
         let by_health = health.unavailable(now).map(|(reason, until)| Unavailable::ends_at(until, reason));
         Self { unavailable: by_mode.or(by_limit).or(by_health), rank }
     }
@@ -96,13 +97,13 @@ impl Availability {
         self.unavailable.as_ref().filter(|unavailable| unavailable.has_known_end).map(|unavailable| unavailable.until)
     }
 
-    pub fn is_at_daily_limit(&self) -> bool {
-        self.reason() == Some(&UnavailableReason::DailyLimit)
+    pub fn is_at_plan_limit(&self) -> bool {
+        matches!(self.reason(), Some(UnavailableReason::PlanLimit(_)))
     }
 
-    /// The condition with which the provider counts in its chains: at its daily limit, it cannot take over.
+    /// The condition with which the provider counts in its chains: at a plan limit, it cannot take over.
     pub fn condition_in_chain(&self, condition: Condition) -> Condition {
-        if self.is_at_daily_limit() { Condition::Failing } else { condition }
+        if self.is_at_plan_limit() { Condition::Failing } else { condition }
     }
 }
 

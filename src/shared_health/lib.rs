@@ -16,10 +16,10 @@
 mod availability;
 mod avoidance;
 mod condition;
-mod daily_limit;
 pub mod demotion;
 mod limit_share;
 pub mod open_calls;
+mod plan_limits;
 pub mod registry;
 pub mod undelivered;
 
@@ -35,9 +35,10 @@ pub use condition::{
     AccountFinding, Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin,
     ProviderProblem,
 };
-pub use daily_limit::{DailyCount, DailyUsage, bulk_limit, refused_recipients};
 pub use demotion::{Demotion, DemotionReason, DemotionScope, DemotionStrength};
 pub use limit_share::LimitShare;
+pub use plan_limits::{LimitCharge, LimitCount, LimitUsage, bulk_limit, refused_recipients};
+pub use postrider_config::LimitPeriod;
 pub use postrider_email::delivery::UnavailableReason;
 
 named_enum! {

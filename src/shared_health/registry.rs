@@ -11,7 +11,7 @@ use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
 use super::{
-    Availability, DailyUsage, Demotion, ProviderMode, ProviderStatus, Rank, SharedHealth, UnavailableReason,
+    Availability, Demotion, LimitUsage, ProviderMode, ProviderStatus, Rank, SharedHealth, UnavailableReason,
     open_calls::OpenCalls, with_cause,
 };
 
@@ -31,8 +31,8 @@ pub struct ProviderState {
 pub struct ProviderRegistry {
     states: Arc<RwLock<BTreeMap<ProviderName, ProviderState>>>,
     chains: Arc<RwLock<BTreeMap<String, Vec<ProviderName>>>>,
-    /// What this process has last seen of the providers that have a daily limit.
-    daily_usage: Arc<RwLock<BTreeMap<ProviderName, DailyUsage>>>,
+    /// What this process has last seen of the providers that have plan limits.
+    limit_usage: Arc<RwLock<BTreeMap<ProviderName, Vec<LimitUsage>>>>,
     assessed: Arc<RwLock<BTreeMap<ProviderName, Assessed>>>,
     pub calls: OpenCalls,
 }
@@ -96,17 +96,18 @@ impl ProviderRegistry {
         self.states.read().get(provider).cloned()
     }
 
-    pub fn set_daily_usage(&self, provider: &ProviderName, usage: DailyUsage) {
-        self.daily_usage.write().insert(provider.clone(), usage);
+    pub fn set_limit_usage(&self, provider: &ProviderName, usage: Vec<LimitUsage>) {
+        self.limit_usage.write().insert(provider.clone(), usage);
     }
 
-    pub fn replace_daily_usage(&self, usage: BTreeMap<ProviderName, DailyUsage>) {
-        *self.daily_usage.write() = usage;
+    pub fn replace_limit_usage(&self, usage: BTreeMap<ProviderName, Vec<LimitUsage>>) {
+        *self.limit_usage.write() = usage;
     }
 
-    /// The provider's usage of today; `None` if it has no daily limit, or the usage is not known.
-    pub fn daily_usage(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<DailyUsage> {
-        self.daily_usage.read().get(provider).copied().filter(|usage| now < usage.resets_at())
+    /// The provider's usage in the current periods as far as it is known, the shortest period first.
+    pub fn limit_usage(&self, provider: &ProviderName, now: OffsetDateTime) -> Vec<LimitUsage> {
+        let all = self.limit_usage.read();
+        all.get(provider).into_iter().flatten().copied().filter(|usage| now < usage.resets_at).collect()
     }
 
     pub fn replace_assessed(&self, assessed: BTreeMap<ProviderName, Assessed>) {
@@ -121,7 +122,7 @@ impl ProviderRegistry {
     /// The availability of a provider in this state, for emails in general.
     pub fn availability(&self, provider: &ProviderName, state: &ProviderState, now: OffsetDateTime) -> Availability {
         let Assessed { rank, failing_after, .. } = self.assessed.read().get(provider).copied().unwrap_or_default();
-        Availability::from_shared(state.mode, &state.health, self.daily_usage(provider, now), rank, now)
+        Availability::from_shared(state.mode, &state.health, &self.limit_usage(provider, now), rank, now)
             .until_recovery(&state.health, failing_after)
     }
 

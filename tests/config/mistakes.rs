@@ -448,10 +448,22 @@ fn a_key_without_its_certificate_and_a_signature_without_its_sender_are_mistakes
 }
 
 #[test]
-fn a_daily_limit_is_a_positive_number() {
-    let errors = wrong("", &[("POSTRIDER_PROVIDERS__RELAY__MESSAGES_PER_DAY", "0")]);
-    let expected = "expected a whole number from 1 to 1000000000000";
-    assert!(errors[0].contains("providers.relay.messages_per_day") && errors[0].contains(expected), "{errors:?}");
+fn plan_limits_are_positive_numbers_and_a_billing_day_is_a_day_of_a_limited_month() {
+    let positive = "expected a whole number from 1 to 1000000000000";
+    for (setting, value, expected) in [
+        ("messages_per_hour", "-1", positive),
+        ("messages_per_day", "0", positive),
+        ("messages_per_month", "0", positive),
+        ("billing_day", "0", "expected a whole number from 1 to 31"),
+        ("billing_day", "32", "expected a whole number from 1 to 31"),
+        ("billing_day", "31", "providers.relay.messages_per_month"),
+    ] {
+        let errors = wrong("", &[(&format!("POSTRIDER_PROVIDERS__RELAY__{}", setting.to_uppercase()), value)]);
+        assert!(
+            errors[0].contains(&format!("providers.relay.{setting}")) && errors[0].contains(expected),
+            "{errors:?}"
+        );
+    }
 }
 
 #[test]

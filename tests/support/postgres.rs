@@ -95,6 +95,27 @@ impl Database {
         self.execute("update pending set due_at = now() where status = 'REQUIRED_RESEND'").await;
     }
 
+    /// Sets the time of this database, from which it runs on. Processes follow within `retention.interval`. The first
+    /// call must come before they start.
+    pub async fn set_clock(&self, time: &str) {
+        // The planner inlines these definitions in place of the built-in functions.
+        self.execute(&format!(
+            "create or replace function public.clock_offset() returns interval language plpgsql stable security definer
+                as 'begin return (select ahead from public.clock); end';
+            create table if not exists public.clock as select interval '0' as ahead;
+            update public.clock set ahead = make_interval(secs => extract(epoch from '{time}Z' - transaction_timestamp()));
+            create or replace function pg_catalog.now() returns timestamptz language sql stable
+                as 'select transaction_timestamp() + public.clock_offset()';
+            create or replace function pg_catalog.clock_timestamp() returns timestamptz language sql
+                as 'select timeofday()::timestamptz + public.clock_offset()'"
+        ))
+        .await;
+        let store = self.another_process().await;
+        store.database.measure_clock().await.expect("the database's time");
+        store.outbox.create_partitions(2).await.expect("the tables of the days");
+        store.close().await;
+    }
+
     /// One value of one row.
     pub async fn scalar<T>(&self, sql: &str) -> T
     where

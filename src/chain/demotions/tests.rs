@@ -5,12 +5,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider_config::WhenBusy;
+use postrider_config::{LimitPeriod, PlanLimits, Provider, WhenBusy};
 use postrider_email::{
     delivery::{self, DeliveryState, EventCause, Next, OutcomeClass, ProviderSignal, RetryPolicy, Round, Status},
     message::{Message, RecipientIndex, UnknownOutcome},
 };
-use postrider_shared_health::{DemotionReason, DemotionScope, ProviderMode, ProviderStatus, SharedHealth};
+use postrider_shared_health::{DemotionReason, DemotionScope, LimitUsage, ProviderMode, ProviderStatus, SharedHealth};
 use time::{OffsetDateTime, macros::datetime};
 use tokio::time::advance;
 
@@ -228,4 +228,26 @@ async fn a_copy_waits_for_other_providers_and_never_goes_through_the_one_that_it
     let round = TestChain::with_names(["a"]).send(avoiding("a")).await;
     assert_eq!(summary(&round), skipped);
     assert!(matches!(next(&round), Next::Failed { status: Status::FailedNotRetryable, .. }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_real_email_is_the_trial_while_a_plan_limit_stops_the_test_emails() {
+    for (recipients, expected) in [(78, false), (79, true)] {
+        let limits = PlanLimits { per_month: Some(100), ..PlanLimits::default() };
+        let test = TestChain::with_settings([
+            (MockProvider::new("a"), Provider { limits, ..settings() }),
+            (MockProvider::new("b"), settings()),
+        ]);
+        demote(&test, "a", &[(None, None)], 1);
+        let resets_at = OffsetDateTime::now_utc() + time::Duration::DAY;
+        let usage = LimitUsage { period: LimitPeriod::Month, limit: 100, recipients, resets_at };
+        test.providers.set_limit_usage([(ProviderName::new("a"), vec![usage])].into());
+        let mut providers = String::new();
+        for _ in 0..10 {
+            let mut offer = granting_trials(offer(1));
+            offer.demotion_policy.has_test_emails = true;
+            providers += &tried(&test.send(offer).await);
+        }
+        assert_eq!(providers.contains('a'), expected, "{providers}");
+    }
 }

@@ -43,7 +43,7 @@ impl FailoverRound {
         let progress = &mut self.providers[position];
         let was_busy = progress.turn == Turn::Busy;
         progress.turn = if is_busy { Turn::Busy } else { Turn::Over };
-        progress.has_failed |= !is_busy && !unavailable.reason.is_daily_limit();
+        progress.has_failed |= !is_busy && !unavailable.reason.is_plan_limit();
         if !(is_busy && was_busy) {
             self.record_unavailable(position, unavailable);
         }

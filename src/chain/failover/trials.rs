@@ -9,7 +9,7 @@ impl FailoverRound {
     pub(super) fn due_trial(&self, provider: &ManagedProvider) -> Trial {
         let Some(demotion) = self.demoted.get(provider.name()) else { return Trial::No };
         let is_suitable = if demotion.is_suspension() { !self.offer.only_first } else { !self.offer.has_preference() };
-        let is_due = self.offer.demotion_policy.wants_as_trial(demotion, tolerates_trial(&self.offer), provider.now());
+        let is_due = self.offer.demotion_policy.wants_as_trial(provider, demotion, tolerates_trial(&self.offer));
         if is_suitable && is_due { Trial::Due } else { Trial::No }
     }
 

@@ -30,8 +30,8 @@ use super::{
 };
 use crate::{
     call_context::CallContext,
-    daily_limit::DailyLimit,
     health::Unavailable,
+    plan_limits::PlanLimiter,
     reservations::{Counter, Reservations},
 };
 
@@ -51,7 +51,7 @@ pub(crate) struct Admission {
     pub(super) context: TrackerContext,
     pub(super) health: HealthTracker,
     rate: RateLimit,
-    pub(crate) daily: DailyLimit,
+    pub(crate) plan: PlanLimiter,
     /// Held by the first call that waits for its turn after a throttle, so that calls start in order.
     head_of_line: tokio::sync::Mutex<()>,
     /// The calls in progress that have become slow.
@@ -87,7 +87,7 @@ impl Admission {
             context: context.clone(),
             health,
             rate: RateLimit::new(settings.rate_per_second),
-            daily: DailyLimit::new(provider, settings, context),
+            plan: PlanLimiter::new(provider, settings, context),
             head_of_line: tokio::sync::Mutex::new(()),
             slow_calls: Counter::default(),
             uploads: UploadLimit::default(),
@@ -197,10 +197,10 @@ impl Admission {
         self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
     }
 
-    /// Whether the provider's health and its daily limit would admit a call.
+    /// Whether the provider's health and its plan limits would admit a call.
     pub(crate) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
         self.health.read(|health| health.admits(call, Instant::now()))?;
-        self.daily.fits(call)
+        self.plan.fits(call)
     }
 
     /// Admits a call. Waits until the deadline for our own limits, and for nothing else.

@@ -6,7 +6,7 @@
 //!     upload, concurrency limits  wait for a slot
 //!     throttle, rate limit        wait for the call's turn
 //!     circuit breaker, cooldowns  refuse without waiting; so does a provider that is off
-//!   daily limit                   counts the recipients in the database, or refuses (daily_limit.rs)
+//!   plan limits                   counts the recipients in the database, or refuses (plan_limits.rs)
 //!   AttemptLog::before_attempt    records that the attempt begins
 //!   ProviderStack                 the tower service that `stack` builds; it refuses nothing
 //!     TelemetryService            runs the call in the span of the attempt, counts it, and logs a refusal

@@ -7,6 +7,7 @@ mod http;
 pub(super) mod kinds;
 mod mapping;
 mod oauth;
+mod plan_limits;
 mod proxy;
 mod smtp;
 
@@ -31,6 +32,7 @@ pub use http::HttpProvider;
 use kinds::Kind;
 pub use kinds::ProviderKind;
 pub use oauth::OAuth;
+pub use plan_limits::{LimitPeriod, PlanLimits};
 pub use proxy::Proxy;
 pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
 
@@ -75,8 +77,8 @@ pub struct Provider {
     pub concurrency: usize,
     /// How many messages per second all processes together send through it; no limit by default.
     pub rate_per_second: Option<f64>,
-    /// To how many recipients all processes together send through it on one day (UTC); no limit by default.
-    pub messages_per_day: Option<u64>,
+    /// The limits of its plan.
+    pub limits: PlanLimits,
     /// The cooldown after the provider throttled us without saying how long to wait. By default the calls are
     /// paced instead.
     pub throttle_rest: Option<Duration>,
@@ -123,7 +125,7 @@ impl Provider {
             kind,
             from: None,
             rate_per_second: None,
-            messages_per_day: None,
+            limits: PlanLimits::default(),
             throttle_rest: None,
             account_rest: None,
             when_busy: WhenBusy::default(),
@@ -225,7 +227,7 @@ impl Section for Provider {
             from: v.optional("from", self.from),
             concurrency: v.within("concurrency", concurrency, 1..=10_000),
             rate_per_second: v.optional_within("rate_per_second", self.rate_per_second, 0.01..=1_000_000.0),
-            messages_per_day: v.optional_within("messages_per_day", self.messages_per_day, 1..=1_000_000_000_000),
+            limits: self.limits.visit(v),
             throttle_rest: v.optional_within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
             account_rest: v.optional_within("account_rest", self.account_rest, millis(10)..=DAY),
             when_busy: v.any("when_busy", self.when_busy),
@@ -256,6 +258,7 @@ pub(super) fn check(settings: &Settings, problems: &mut SettingsProblems) {
             let error_text = "expected an email address in ASCII, without a name";
             problems.require(from.is_ascii() && is_address(from), &[&format!("{path}.from")], from, error_text);
         }
+        provider.limits.check(&path, problems);
         check_proxy(&path, provider, problems);
         check_timeouts(&path, provider, settings.dispatch.attempt_timeout, problems);
     }

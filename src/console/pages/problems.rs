@@ -24,11 +24,13 @@ const MAX_PER_KIND: usize = 5;
 const MAX_PER_CARD: usize = 10;
 
 /// The problems that the Providers page is about. A provider's card shows the first of these that it has.
-const PROVIDER_CODES: [ProblemCode; 10] = [
+const PROVIDER_CODES: [ProblemCode; 12] = [
     ProblemCode::ProviderOff,
     ProblemCode::ProviderFailing,
     ProblemCode::ProviderDemoted,
+    ProblemCode::ProviderMonthlyLimit,
     ProblemCode::ProviderDailyLimit,
+    ProblemCode::ProviderHourlyLimit,
     ProblemCode::ProviderSlow,
     ProblemCode::SenderDomainMissing,
     ProblemCode::MappingMissing,

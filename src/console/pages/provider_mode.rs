@@ -33,12 +33,12 @@ fn test_button(name: &str) -> Markup {
 }
 
 pub(crate) fn other_buttons(context: &PageContext, view: &ProviderView) -> Markup {
-    use ProviderLabel::{AtDailyLimit, Available, Untested};
+    use ProviderLabel::{AtLimit, Available, Untested};
     let (name, mode) = (&view.provider.name, view.provider.mode);
     html! {
         @if mode != ProviderMode::On {
             (test_button(name))
-        } @else if ![Available, Untested, AtDailyLimit].contains(&view.label) {
+        } @else if !matches!(view.label, Available | Untested | AtLimit(_)) {
             @let reset = mode_parameters(name, ProviderMode::On).with("only_if_on", "1");
             (mode_form(context, &reset, html! { button { "Try it again" } }))
         }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use postrider_config::{self as config, WhenBusy};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::operator::ProviderView;
-use postrider_shared_health::{DailyUsage, Demotion};
+use postrider_shared_health::{Demotion, LimitPeriod, LimitUsage};
 use postrider_store::{FailedAttempt, Statistics};
 use time::OffsetDateTime;
 
@@ -125,7 +125,7 @@ fn details(context: &PageContext, view: &ProviderView) -> Markup {
                 (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
             }
             (dl_item("Kind", &provider.kind))
-            @if let Some(usage) = provider.daily_usage { (dl_item("Daily limit", &daily_usage_text(usage))) }
+            @if let Some(usage) = provider.limits.iter().find(|usage| usage.period == LimitPeriod::Day) { (dl_item("Daily limit", &daily_usage_text(usage))) }
             @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
         }
         @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
@@ -157,7 +157,7 @@ fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
     }
 }
 
-fn daily_usage_text(usage: DailyUsage) -> String {
+fn daily_usage_text(usage: &LimitUsage) -> String {
     let used = format!("{} of {} used today (UTC)", format::number(usage.recipients), format::number(usage.limit));
     if usage.is_reached() {
         format!("{used}: it gets no more emails")

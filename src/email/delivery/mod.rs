@@ -67,7 +67,7 @@ pub use postrider_config::Growth;
 pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use retry::RetryPolicy;
 pub use round::{
-    Attempt, BlockReason, DailyDemand, DemotionKey, DemotionWait, Round, Skip, SkipEnd, unknown_since, wait_end,
+    Attempt, BlockReason, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since, wait_end,
 };
 pub use skip_reason::{SkipReason, UnavailableReason};
 pub use status::Status;

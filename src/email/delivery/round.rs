@@ -180,13 +180,13 @@ pub struct BlockReason {
     pub sender_hash: Option<u32>,
     /// Set if demotions keep the messages from a provider.
     pub demotion_wait: Option<Box<DemotionWait>>,
-    /// What each message needs of a daily limit, if a provider has room for other messages but not for these.
-    pub daily_demand: Option<DailyDemand>,
+    /// What each message needs of a plan limit, if a provider has room for other messages but not for these.
+    pub limit_demand: Option<LimitDemand>,
 }
 
-/// The facts about a message that decide whether it fits into a provider's daily limit.
+/// The facts about a message that decide whether it fits into a provider's plan limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct DailyDemand {
+pub struct LimitDemand {
     pub recipients: u64,
     pub is_bulk: bool,
 }
@@ -220,6 +220,6 @@ impl BlockReason {
             && self.incapable.is_empty()
             && self.sender_domain.is_none()
             && self.demotion_wait.is_none()
-            && self.daily_demand.is_none()
+            && self.limit_demand.is_none()
     }
 }

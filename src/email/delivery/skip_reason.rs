@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use postrider_config::LimitPeriod;
+
 use super::ProviderName;
 
 /// Why a provider was skipped. Its text has no addresses or content.
@@ -39,12 +41,12 @@ pub enum UnavailableReason {
     ConcurrencyLimit,
     /// It gets as many messages per second as the settings allow.
     RateLimit,
-    /// Its `messages_per_day` has no room for the message today.
-    DailyLimit,
-    /// The part of its `messages_per_day` that `BULK` may use has no room for the message today.
-    DailyBulkLimit,
-    /// The rest of its `messages_per_day` is kept for emails that somebody waits for, since another provider is busy.
-    DailyReserve,
+    /// The limit of its plan for this period has no room for the message.
+    PlanLimit(LimitPeriod),
+    /// The part of that limit that `BULK` may use has no room for the message.
+    BulkLimit(LimitPeriod),
+    /// The rest of that limit is kept for emails that somebody waits for, since another provider is busy.
+    Reserve(LimitPeriod),
 }
 
 impl UnavailableReason {
@@ -53,8 +55,8 @@ impl UnavailableReason {
         matches!(self, Self::ConcurrencyLimit | Self::RateLimit)
     }
 
-    pub fn is_daily_limit(&self) -> bool {
-        matches!(self, Self::DailyLimit | Self::DailyBulkLimit | Self::DailyReserve)
+    pub fn is_plan_limit(&self) -> bool {
+        matches!(self, Self::PlanLimit(_) | Self::BulkLimit(_) | Self::Reserve(_))
     }
 
     /// Whether this is a cooldown: the provider works, but takes no messages for a while.
@@ -81,8 +83,9 @@ impl SkipReason {
         use UnavailableReason::*;
         let of_domain = MisconfiguredForSenderDomain(text.rsplit(' ').next().unwrap_or_default().to_owned());
         let of_health = [CircuitOpen, BeingProbed, AskedToWait, Throttled, QuotaUsedUp, Misconfigured, of_domain];
-        let of_settings = [TurnedOff, Draining, ConcurrencyLimit, RateLimit, DailyLimit, DailyBulkLimit, DailyReserve];
-        let known = of_health.into_iter().chain(of_settings).find(|reason| reason.to_string() == text);
+        let of_settings = [TurnedOff, Draining, ConcurrencyLimit, RateLimit];
+        let of_plan = [PlanLimit, BulkLimit, Reserve].into_iter().flat_map(|reason| LimitPeriod::ALL.map(reason));
+        let known = of_health.into_iter().chain(of_settings).chain(of_plan).find(|reason| reason.to_string() == text);
         known.map_or_else(|| Self::Other(text.to_owned()), Self::Unavailable)
     }
 }
@@ -112,9 +115,9 @@ impl fmt::Display for UnavailableReason {
             Self::Draining => "being drained for an operator",
             Self::ConcurrencyLimit => "concurrency limit",
             Self::RateLimit => "rate limit",
-            Self::DailyLimit => "at its daily limit",
-            Self::DailyBulkLimit => "at its daily limit for BULK",
-            Self::DailyReserve => "at its daily limit for emails that can wait",
+            Self::PlanLimit(period) => return write!(f, "at its {} limit", period.adjective()),
+            Self::BulkLimit(period) => return write!(f, "at its {} limit for BULK", period.adjective()),
+            Self::Reserve(period) => return write!(f, "at its {} limit for emails that can wait", period.adjective()),
         })
     }
 }

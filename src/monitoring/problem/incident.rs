@@ -117,7 +117,7 @@ pub fn is_implied(code: Code, summary: &str, cause: Code) -> bool {
     let counts_providers =
         code == Code::NoSecondProvider || (code == Code::NothingSent && summary.starts_with(NO_PROVIDER));
     counts_providers
-        && matches!(cause, Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted | Code::ProviderDailyLimit)
+        && (cause.is_plan_limit() || matches!(cause, Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted))
 }
 
 /// Splits a next step after each sentence that has a command. That sentence then says "this command" instead.
@@ -161,11 +161,7 @@ fn split_at_command(sentence: &str) -> Option<(&str, &str, &str)> {
 fn affects_whole_provider(problem: &Problem) -> bool {
     match problem.code {
         Code::ProviderDemoted => problem.subject.recipient_domain.is_none() && problem.subject.sender_domain.is_none(),
-        Code::ProviderFailing
-        | Code::ProviderOff
-        | Code::ProviderDailyLimit
-        | Code::ProviderSlow
-        | Code::ManyAttemptsFailed => true,
-        _ => false,
+        Code::ProviderFailing | Code::ProviderOff | Code::ProviderSlow | Code::ManyAttemptsFailed => true,
+        code => code.is_plan_limit(),
     }
 }

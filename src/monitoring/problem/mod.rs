@@ -71,8 +71,12 @@ named_enum! {
         NoSecondProvider = "NO_SECOND_PROVIDER",
         /// A provider's account cannot send from a domain of the settings, although it can from others.
         SenderDomainMissing = "SENDER_DOMAIN_MISSING",
-        /// A provider has used so much of its daily limit that it gets no `BULK` emails, or no emails at all.
+        /// A provider has used so much of its monthly limit that it gets no `BULK` emails, or no emails at all.
+        ProviderMonthlyLimit = "PROVIDER_MONTHLY_LIMIT",
+        /// The same for its daily limit.
         ProviderDailyLimit = "PROVIDER_DAILY_LIMIT",
+        /// The same for its hourly limit. It causes no notice.
+        ProviderHourlyLimit = "PROVIDER_HOURLY_LIMIT",
         /// A provider is slow to answer.
         ProviderSlow = "PROVIDER_SLOW",
         /// Many attempts fail at a provider that is still used.
@@ -252,6 +256,10 @@ pub fn json_object<'a>(
 }
 
 impl ProblemCode {
+    fn is_plan_limit(self) -> bool {
+        matches!(self, Self::ProviderMonthlyLimit | Self::ProviderDailyLimit | Self::ProviderHourlyLimit)
+    }
+
     /// Whether a list that contains this code may be incomplete. A problem missing from such a list may not have ended.
     pub fn makes_list_incomplete(self) -> bool {
         matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)

@@ -63,6 +63,9 @@ fn judge(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Se
     // A chain that sends nothing is only a warning while none of its emails waits.
     let of_stops =
         problems.iter().filter(|problem| problem.code == Code::NothingSent).map(|problem| problem.severity).min();
+    if is_stopped && of_stops.is_none() && problems.iter().any(|problem| problem.code == Code::ProviderHourlyLimit) {
+        return (Some(Severity::Warning), "Email goes out again at the next full hour.".to_owned());
+    }
     if is_stopped {
         return (of_stops.or(Some(Severity::Critical)), "No email is going out.".to_owned());
     }

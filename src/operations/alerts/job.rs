@@ -184,6 +184,8 @@ impl AlertJob {
         let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
         // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
+        // A mailing reaches an hourly limit again and again. If that does harm, another problem says so.
+        problems.retain(|problem| problem.code != ProblemCode::ProviderHourlyLimit);
         let observation = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
         self.tracker.ledger.observe(&observation, &self.sender.channels(), timing, now);

@@ -1,11 +1,11 @@
-//! Sends a test email or a notice directly to a provider's adapter, and counts it for the daily limit.
+//! Sends a test email or a notice directly to a provider's adapter, and counts it for the plan limits.
 
 use std::time::Duration;
 
-use postrider_config::Settings;
+use postrider_config::{PlanLimits, Settings};
 use postrider_email::delivery::Outcome;
 use postrider_provider::{AdapterPanicked, Provider, SendRequest, guarded_send};
-use postrider_shared_health::refused_recipients;
+use postrider_shared_health::{LimitCharge, refused_recipients};
 use postrider_store::Outbox;
 use tokio::time::timeout;
 
@@ -15,8 +15,8 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Why an email has no outcome.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DirectSendError {
-    #[error("the provider's daily limit is reached")]
-    DailyLimit,
+    #[error("the provider's {0} limit is reached")]
+    PlanLimit(&'static str),
     #[error(transparent)]
     Panicked(AdapterPanicked),
 }
@@ -25,41 +25,47 @@ pub(super) enum DirectSendError {
 #[derive(Clone, Copy)]
 pub(crate) struct DirectSender<'a> {
     pub(super) adapter: &'a dyn Provider,
-    /// Where the emails are counted, and the limit.
-    daily_limit: Option<(&'a Outbox, u64)>,
+    /// Where the emails are counted.
+    outbox: Option<&'a Outbox>,
+    limits: PlanLimits,
+    /// The counts that an email must not exceed.
+    max: PlanLimits,
 }
 
 impl<'a> DirectSender<'a> {
     /// Without an outbox, the emails are not counted.
     pub(crate) fn new(adapter: &'a dyn Provider, settings: &Settings, outbox: Option<&'a Outbox>) -> Self {
-        let limit = settings.providers.get(adapter.name().as_str()).and_then(|provider| provider.messages_per_day);
-        Self { adapter, daily_limit: outbox.zip(limit) }
+        let limits =
+            settings.providers.get(adapter.name().as_str()).map(|provider| provider.limits).unwrap_or_default();
+        Self { adapter, outbox: outbox.filter(|_| !limits.is_empty()), limits, max: limits }
     }
 
     pub(super) fn uncounted(adapter: &'a dyn Provider) -> Self {
-        Self { adapter, daily_limit: None }
+        Self { adapter, outbox: None, limits: PlanLimits::default(), max: PlanLimits::default() }
     }
 
-    /// Counts the emails, but lets them exceed the limit.
+    /// Counts the emails, but lets them exceed the limits.
     pub(super) fn beyond_limit(self) -> Self {
-        Self { daily_limit: self.daily_limit.map(|(outbox, _)| (outbox, u64::MAX)), ..self }
+        Self { max: PlanLimits::default(), ..self }
     }
 
     pub(super) async fn send(self, request: SendRequest) -> Result<Outcome, DirectSendError> {
-        let Some((outbox, limit)) = self.daily_limit else { return self.call_adapter(request).await };
+        let Some(outbox) = self.outbox else { return self.call_adapter(request).await };
         let provider = self.adapter.name();
-        let count = outbox.add_to_daily_count(provider, request.recipients.len() as u64, limit);
+        let charge = LimitCharge { recipients: request.recipients.len() as u64, limits: self.limits, max: self.max };
+        let count = outbox.charge_limits(provider, charge);
         // The email is sent even if it cannot be counted: it may be the notice that the database is down.
         let Ok(Ok(count)) = timeout(COUNT_TIMEOUT, count).await else { return self.call_adapter(request).await };
-        if !count.is_granted {
-            return Err(DirectSendError::DailyLimit);
-        }
+        let Some(granted_at) = count.granted_at else {
+            let full = count.usage.iter().rfind(|usage| usage.recipients + charge.recipients > usage.limit);
+            return Err(DirectSendError::PlanLimit(full.map_or("plan", |usage| usage.period.adjective())));
+        };
 
         let outcome = self.call_adapter(request).await?;
-        let refused = refused_recipients(&outcome);
-        if refused > 0 {
+        let unsent = LimitCharge { recipients: refused_recipients(&outcome), ..charge };
+        if unsent.recipients > 0 {
             // After a failure the count stays too high, which keeps the limit.
-            drop(timeout(COUNT_TIMEOUT, outbox.subtract_from_daily_count(provider, count.day, refused)).await);
+            drop(timeout(COUNT_TIMEOUT, outbox.refund_limits(provider, unsent, granted_at)).await);
         }
         Ok(outcome)
     }

@@ -155,7 +155,7 @@ impl Checker {
         let Some(mut answer) = answer else {
             log::warn!(
                 provider = name.as_str(),
-                "a test email was not sent: an address is suppressed or refused, or the daily limit is reached"
+                "a test email was not sent: an address is suppressed or refused, or a plan limit is reached"
             );
             return Ok(steps);
         };

@@ -1,6 +1,6 @@
 //! Sends the email of a notice through one provider. Like a test email, it goes directly to the adapter. But nothing is
 //! recorded, so neither a refusal nor its delivery events affect the provider's health. The email counts for the
-//! daily limit but may exceed it, since it may be the one that tells of that limit. A refused login is counted too,
+//! plan limits but may exceed them, since it may be the one that tells of a limit. A refused login is counted too,
 //! since repeated refused logins could get our IP address banned.
 
 use std::sync::Arc;

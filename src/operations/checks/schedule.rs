@@ -171,10 +171,10 @@ impl Schedule {
             if !chains.is_empty() && mode != ProviderMode::Off {
                 self.check_if_due(&settings.checks, provider, record).await?;
             }
-            let is_at_daily_limit = record.daily_usage.is_some_and(|usage| usage.is_reached());
+            let is_near_limit = record.limits.iter().any(|usage| usage.stops_test_emails());
             if !chains.is_empty()
                 && mode == ProviderMode::On
-                && !is_at_daily_limit
+                && !is_near_limit
                 && !has_stopped_logins(&*provider.adapter)
             {
                 self.send_email_if_due(settings, provider, record).await?;

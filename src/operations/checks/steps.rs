@@ -36,7 +36,7 @@ const MIN_TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 /// The result of sending a test email.
 pub(super) struct TestEmailResult {
     /// The result to record for the provider. It is `None` if the email failed because of its addresses, its fields or
-    /// the daily limit, which says nothing about the provider.
+    /// a plan limit, which says nothing about the provider.
     pub(super) answer: Option<TestEmailAnswer>,
     pub(super) step: CheckStep,
 }
@@ -188,7 +188,7 @@ pub(super) async fn send(
     };
     match sender.send(request).await {
         Ok(outcome) => classify_outcome(outcome, kind),
-        Err(error @ DirectSendError::DailyLimit) => TestEmailResult::not_sent(&error.to_string()),
+        Err(error @ DirectSendError::PlanLimit(_)) => TestEmailResult::not_sent(&error.to_string()),
         Err(error @ DirectSendError::Panicked(_)) => {
             TestEmailResult::failed(FailureKind::Outage, "panic", error.to_string())
         }

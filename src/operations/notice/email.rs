@@ -14,7 +14,7 @@ use postrider_email::{
 use postrider_monitoring::telemetry::log;
 use postrider_provider::Provider;
 use postrider_shared_health::{
-    Availability, DailyUsage, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
+    Availability, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
 };
 use postrider_store::{ProviderRecord, StoreError};
 use time::OffsetDateTime;
@@ -143,10 +143,15 @@ impl NoticeSender {
         let provider = ProviderName::new(name);
         let state = shared.states.get(name).cloned().or_else(|| self.registry.provider(&provider)).unwrap_or_default();
         let record = shared.records.get(name).cloned().unwrap_or_default();
-        let usage = record.daily_usage.or_else(|| self.registry.daily_usage(&provider, self.now()));
-        // The limit must have room for every recipient.
-        let further = email.to.len().saturating_sub(1) as u64;
-        let usage = usage.map(|usage| DailyUsage { recipients: usage.recipients + further, ..usage });
+        let mut limits = if record.limits.is_empty() {
+            self.registry.limit_usage(&provider, self.now())
+        } else {
+            record.limits.clone()
+        };
+        // Each limit must have room for every recipient.
+        for usage in &mut limits {
+            usage.recipients += email.to.len().saturating_sub(1) as u64;
+        }
         let from = settings.providers.get(name).and_then(|provider| provider.from.as_ref()).unwrap_or(&email.from);
         let rank = rank(&state, &record, &NoticeEmail { from: from.clone(), ..email.clone() }, self.now());
         let may_discard = settings.providers.get(name).is_none_or(config::Provider::may_discard_emails);
@@ -160,7 +165,7 @@ impl NoticeSender {
         });
         Candidate {
             name: name.to_owned(),
-            availability: Availability::from_shared(state.mode, &state.health, usage, rank, self.now()),
+            availability: Availability::from_shared(state.mode, &state.health, &limits, rank, self.now()),
             discard_cause,
             adapter: self.providers.adapters().into_iter().find(|adapter| *adapter.name() == provider),
             is_in_use: shared.in_use.iter().any(|in_use| in_use == name),
@@ -243,7 +248,7 @@ fn providers_to_try(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
     candidates.sort_by_key(|Candidate { availability, discard_cause, .. }| {
         let reason = availability.reason();
         let rank = if reason.is_some() { availability.rank.max(Rank::Failing) } else { availability.rank };
-        (discard_cause.is_some(), availability.is_at_daily_limit(), rank, reason == Some(&UnavailableReason::Draining))
+        (discard_cause.is_some(), availability.is_at_plan_limit(), rank, reason == Some(&UnavailableReason::Draining))
     });
     candidates
 }
@@ -265,7 +270,7 @@ mod tests {
                 "blocked" => (Rank::Demoted(DemotionStrength::Blocked), None),
                 "suspended" => (Rank::Demoted(DemotionStrength::Suspended), None),
                 "throttled" => (Rank::Working, Some(UnavailableReason::Throttled)),
-                "limited" => (Rank::Working, Some(UnavailableReason::DailyLimit)),
+                "limited" => (Rank::Working, Some(UnavailableReason::PlanLimit(config::LimitPeriod::Day))),
                 "draining" => (Rank::Working, Some(UnavailableReason::Draining)),
                 "off" => (Rank::Working, Some(UnavailableReason::TurnedOff)),
                 _ => (Rank::Working, None),

@@ -1,7 +1,7 @@
 //! Labels each provider for people. A label is derived from the provider's
 //! [`Availability`](postrider_shared_health::Availability).
 
-use postrider_config as config;
+use postrider_config::{self as config, LimitPeriod};
 use postrider_email::delivery::{HealthCause, StepResult};
 use postrider_shared_health::{
     CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, ProblemOrigin, ProviderProblem, Rank,
@@ -39,7 +39,7 @@ pub enum ProviderLabel {
     Demoted,
     /// It gets only probes.
     Unavailable,
-    AtDailyLimit,
+    AtLimit(LimitPeriod),
     /// It gets no new messages, only retries of messages that it may already have received.
     Draining,
     Off,
@@ -53,7 +53,7 @@ impl ProviderLabel {
             (Some(UnavailableReason::TurnedOff), _) => Self::Off,
             (Some(UnavailableReason::Draining), _) => Self::Draining,
             (Some(_), _) if provider.has_fault => Self::Unavailable,
-            (Some(UnavailableReason::DailyLimit), _) => Self::AtDailyLimit,
+            (Some(UnavailableReason::PlanLimit(period)), _) => Self::AtLimit(*period),
             (Some(UnavailableReason::Throttled | UnavailableReason::AskedToWait), _) => Self::InCooldown,
             (Some(_), _) => Self::Unavailable,
             // A demotion must not hide that emails fail, or that failure would seem to be over.
@@ -78,7 +78,9 @@ impl ProviderLabel {
             Self::InCooldown => "in a cooldown",
             Self::Failing | Self::Unavailable => "failing",
             Self::Demoted => "demoted",
-            Self::AtDailyLimit => "at its daily limit",
+            Self::AtLimit(LimitPeriod::Hour) => "at its hourly limit",
+            Self::AtLimit(LimitPeriod::Day) => "at its daily limit",
+            Self::AtLimit(LimitPeriod::Month) => "at its monthly limit",
             Self::Draining => "draining",
             Self::Off => "off",
         }

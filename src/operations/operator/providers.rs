@@ -7,7 +7,7 @@ use postrider_email::delivery::{HealthCause, StepResult};
 use postrider_monitoring::problem::{Problem, ProblemCode};
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{
-    Assessment, Availability, ChainCondition, CircuitState, DailyUsage, Demotion, FailureKind, ProblemOrigin,
+    Assessment, Availability, ChainCondition, CircuitState, Demotion, FailureKind, LimitUsage, ProblemOrigin,
     ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
 };
 use postrider_store::ProviderRecord;
@@ -53,8 +53,8 @@ pub struct ProviderSummary {
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether a failure to deliver would be noticed.
     pub watch: DeliveryWatch,
-    /// How much of its daily limit is used today, if it has one.
-    pub daily_usage: Option<DailyUsage>,
+    /// How much of each plan limit is used, the shortest period first.
+    pub limits: Vec<LimitUsage>,
     /// The start time and the result of the provider's last check.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The names of the chains that include it, as the dispatchers have stored them.
@@ -152,7 +152,7 @@ impl ProviderSummary {
         let assessment = record.evidence.assess(health, &state.demotions, now);
         let failing_after = record.evidence.failing_after(health, now);
         let rank = record.evidence.rank(RankPurpose::Show(health), Demotion::strongest_for_all(&state.demotions), now);
-        let availability = Availability::from_shared(state.mode, health, record.daily_usage, rank, now)
+        let availability = Availability::from_shared(state.mode, health, &record.limits, rank, now)
             .until_recovery(health, failing_after);
         Self {
             name: state.provider.as_str().to_owned(),
@@ -179,7 +179,7 @@ impl ProviderSummary {
             refuses_all: record.evidence.refuses_all(),
             last_event_at: record.last_event_at,
             watch: DeliveryWatch::default(),
-            daily_usage: record.daily_usage,
+            limits: record.limits,
             check: record.evidence.check,
             chains: record.chains,
             lacking_domains: record.evidence.lacking_domains,

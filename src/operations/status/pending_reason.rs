@@ -362,7 +362,7 @@ pub(super) mod tests {
 
     #[test]
     fn every_reason_for_which_a_provider_blocks_a_message_is_named() {
-        use postrider_shared_health::UnavailableReason::*;
+        use postrider_shared_health::{LimitPeriod::*, UnavailableReason::*};
         let for_sender = MisconfiguredForSenderDomain("shop.example".into());
         for (reason, expected) in [
             (CircuitOpen, "circuit of provider primary is open"),
@@ -376,9 +376,9 @@ pub(super) mod tests {
             (Draining, "provider primary is being drained for an operator"),
             (ConcurrencyLimit, "provider primary: concurrency limit"),
             (RateLimit, "provider primary: rate limit"),
-            (DailyLimit, "provider primary: at its daily limit"),
-            (DailyBulkLimit, &*format!("provider primary: {DailyBulkLimit}")),
-            (DailyReserve, &*format!("provider primary: {DailyReserve}")),
+            (PlanLimit(Day), "provider primary: at its daily limit"),
+            (BulkLimit(Hour), "provider primary: at its hourly limit for BULK"),
+            (Reserve(Month), "provider primary: at its monthly limit for emails that can wait"),
         ] {
             let skipped = vec![skip("primary", &reason.to_string(), SkipEnd::Unknown)];
             let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };

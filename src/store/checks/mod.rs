@@ -8,11 +8,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use postrider_config::AccountFingerprint;
 use postrider_email::delivery::{HealthCause, ProviderName, StepResult, ValidatedSenders};
-use postrider_shared_health::{AccountFinding, DailyUsage, Evidence, Failure, FailureKind, FinishedCheck, with_cause};
-use time::{Date, OffsetDateTime};
+use postrider_shared_health::{AccountFinding, Evidence, Failure, FailureKind, FinishedCheck, LimitUsage, with_cause};
+use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Database, StoreError};
+use super::{Database, StoreError, outbox::plan_limits::read_usage};
 
 /// The records of checks and test emails.
 #[derive(Clone)]
@@ -45,8 +45,8 @@ pub struct ProviderRecord {
     pub next_check_at: Option<OffsetDateTime>,
     /// Its latest series of refused logins.
     pub refused_logins: Option<RefusedLogins>,
-    /// How much of its daily limit is used today, if it has one.
-    pub daily_usage: Option<DailyUsage>,
+    /// How much of each plan limit is used, the shortest period first.
+    pub limits: Vec<LimitUsage>,
 }
 
 /// A series of logins that a provider has refused with no long gap between them, counted over all processes.
@@ -327,9 +327,7 @@ struct RecordRow {
     bounced_at: Option<OffsetDateTime>,
     bounce_reply: String,
     missed_at: Option<OffsetDateTime>,
-    day: Option<Date>,
-    daily_recipients: Option<i64>,
-    daily_limit: Option<i64>,
+    limit_usage: Option<serde_json::Value>,
     has_request: bool,
 }
 
@@ -378,8 +376,6 @@ impl RecordRow {
         };
         let count = self.refused_logins.unsigned_abs();
         let series = self.first_login_refused_at.zip(self.last_login_refused_at);
-        let [recipients, limit] =
-            [self.daily_recipients, self.daily_limit].map(|count| count.map_or(0, i64::unsigned_abs));
         ProviderRecord {
             evidence,
             failed_step: self.failed_step,
@@ -391,7 +387,7 @@ impl RecordRow {
             has_request: self.has_request,
             next_check_at: self.next_check_at,
             refused_logins: series.map(|(first_at, last_at)| RefusedLogins { count, first_at, last_at }),
-            daily_usage: self.day.map(|day| DailyUsage { day, recipients, limit }),
+            limits: read_usage(&self.limit_usage.unwrap_or_default()),
         }
     }
 }

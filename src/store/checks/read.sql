@@ -44,9 +44,7 @@ select
     case when not decided.delivered then decided.sent_at end as "bounced_at?",
     coalesce(decided.bounce_reply, '') as "bounce_reply!",
     case when decided.delivered is null then decided.awaited_until end as "missed_at?",
-    daily.day as "day?",
-    daily.recipients as "daily_recipients?",
-    daily.messages_per_day as "daily_limit?",
+    plan.usage as "limit_usage?",
     exists (
         select
         from provider_test_request as request
@@ -58,8 +56,8 @@ left join provider_check as checks
     on checks.provider = wanted.provider
 left join provider_traffic as traffic
     on traffic.provider = wanted.provider
-left join provider_daily_usage as daily
-    on daily.provider = wanted.provider
+left join provider_plan_usage as plan
+    on plan.provider = wanted.provider
 left join lateral (
     select sent_at, accepted, failure_kind, cause, reply
     from test_email

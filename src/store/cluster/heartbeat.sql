@@ -9,15 +9,18 @@
 --  $9, $10  why and when a reload of its settings has failed; null if none has
 --  $11      the highest version of content that it reads
 --  $12      the problems that only it can see; null if there is none
---  $13      the daily limits of its providers, by name; null if there is none
+--  $13      the plan limits of its providers, by name. Versions before 0.11 read only `daily_limits`.
 --
 -- The table `dispatcher` has a row for every process, whatever its roles.
 with registered as (
     insert into dispatcher (
         id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version,
-        problems, daily_limits
+        problems, plan_limits, daily_limits
     )
-    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11, $12, $13)
+    values (
+        $1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11, $12, $13::jsonb,
+        (select jsonb_object_agg(key, value -> 'day') from jsonb_each($13) where value ? 'day')
+    )
     on conflict (id) do update
     set seen_at = excluded.seen_at,
         chains = excluded.chains,
@@ -25,6 +28,7 @@ with registered as (
         reload_error = excluded.reload_error,
         reload_failed_at = excluded.reload_failed_at,
         problems = excluded.problems,
+        plan_limits = excluded.plan_limits,
         daily_limits = excluded.daily_limits
 ),
 deleted as (
@@ -82,16 +86,5 @@ select
         from dispatcher
         where seen_at > now() - $7::interval
     ) as "content_version!",
-    daily.providers as "daily_providers?",
-    daily.limits as "daily_limits?",
-    daily.recipients as "daily_recipients?",
-    daily.day as "day?"
+    (select jsonb_object_agg(provider, usage) from provider_plan_usage) as "limit_usage?"
 from advance_event_sequences()
-cross join (
-    select
-        array_agg(provider) as providers,
-        array_agg(messages_per_day) as limits,
-        array_agg(recipients) as recipients,
-        min(day) as day
-    from provider_daily_usage
-) as daily

@@ -11,14 +11,21 @@ pub(super) mod provider_state;
 
 use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 
-use postrider_config::{Role, Roles};
+use postrider_config::{PlanLimits, Role, Roles};
 use postrider_email::{delivery::ProviderName, message::Clock};
 use postrider_monitoring::problem::Problem;
-use postrider_shared_health::{DailyUsage, LimitShare};
+use postrider_shared_health::{LimitShare, LimitUsage};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::{Database, StoreError, error::interval, outbox::NEWEST_VERSION};
+use super::{
+    Database, StoreError,
+    error::interval,
+    outbox::{
+        NEWEST_VERSION,
+        plan_limits::{read_usage, write_limits},
+    },
+};
 
 /// A process without a heartbeat for this long counts as stopped.
 pub(super) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -37,7 +44,7 @@ pub struct Member {
     chains: Vec<String>,
     providers: Vec<String>,
     kinds: Vec<String>,
-    daily_limits: Map<String, Value>,
+    plan_limits: Map<String, Value>,
     reload_failure: Option<ReloadFailure>,
     problems: Vec<Problem>,
 }
@@ -58,8 +65,8 @@ pub struct Membership {
     pub others: usize,
     /// This process's share of the limits of each provider account.
     pub shares: BTreeMap<ProviderName, LimitShare>,
-    /// What all processes together have used today, for each provider that has a daily limit.
-    pub daily_usage: BTreeMap<ProviderName, DailyUsage>,
+    /// What all processes together have used, for each provider that has plan limits.
+    pub limit_usage: BTreeMap<ProviderName, Vec<LimitUsage>>,
     /// Changes whenever the state of a provider changes: see [`Cluster::provider_states`].
     pub states_version: i64,
     /// The highest version of the stored content format that every running process can read, including this one.
@@ -100,7 +107,7 @@ impl Member {
             chains,
             providers: Vec::new(),
             kinds: Vec::new(),
-            daily_limits: Map::new(),
+            plan_limits: Map::new(),
             reload_failure: None,
             problems: Vec::new(),
         }
@@ -137,10 +144,10 @@ impl Member {
         Self { providers, kinds, ..self }
     }
 
-    /// Sets the `messages_per_day` of those of its providers that have the setting.
-    pub fn with_daily_limits(self, limits: impl IntoIterator<Item = (String, u64)>) -> Self {
-        let daily_limits = limits.into_iter().map(|(provider, limit)| (provider, limit.into())).collect();
-        Self { daily_limits, ..self }
+    /// Sets the plan limits of its providers.
+    pub fn with_plan_limits(self, limits: impl IntoIterator<Item = (String, PlanLimits)>) -> Self {
+        let limited = limits.into_iter().filter(|(_, limits)| !limits.is_empty());
+        Self { plan_limits: limited.map(|(provider, limits)| (provider, write_limits(limits))).collect(), ..self }
     }
 }
 
@@ -175,7 +182,7 @@ impl Cluster {
                 member.reload_failure().map(|failure| failure.at),
                 NEWEST_VERSION,
                 problems::to_json(&member.problems),
-                (!member.daily_limits.is_empty()).then(|| Value::Object(member.daily_limits.clone()))
+                Value::Object(member.plan_limits.clone())
             )
             .fetch_one(&self.database.general_pool)
         };
@@ -190,18 +197,12 @@ impl Cluster {
             let share = LimitShare::new(usize::try_from(rank).unwrap_or(0), usize::try_from(others).unwrap_or(0));
             shares.insert(ProviderName::new(provider), share);
         }
-        let mut daily_usage = BTreeMap::new();
-        if let Some(day) = row.day {
-            let counts = zip(row.daily_recipients.unwrap_or_default(), row.daily_limits.unwrap_or_default());
-            for (provider, (recipients, limit)) in zip(row.daily_providers.unwrap_or_default(), counts) {
-                let usage = DailyUsage { day, recipients: recipients.unsigned_abs(), limit: limit.unsigned_abs() };
-                daily_usage.insert(ProviderName::new(&provider), usage);
-            }
-        }
+        let limited = row.limit_usage.iter().filter_map(Value::as_object).flatten();
+        let limit_usage = limited.map(|(provider, usage)| (ProviderName::new(provider), read_usage(usage))).collect();
         Ok(Membership {
             others: usize::try_from(row.others).unwrap_or(0),
             shares,
-            daily_usage,
+            limit_usage,
             states_version: row.states,
             content_version: row.content_version,
         })

@@ -22,7 +22,7 @@ const POLL: Duration = SECOND;
 pub fn add_backup(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
     let alone = History { providers: history.providers[..1].to_vec(), emails: history.emails.clone() };
-    if has_demotion(&alone) || shares_daily_limit(&alone) {
+    if has_demotion(&alone) || shares_plan_limit(&alone) {
         return report;
     }
     let mut with_backup = alone.clone();
@@ -45,7 +45,7 @@ pub fn add_backup(history: &History, seed: u64) -> Report {
 /// Compares the history with one that has further emails to dead domains or to the own domain.
 pub fn add_emails(history: &History, seed: u64) -> Report {
     let mut report = Report::default();
-    if has_demotion(history) || shares_daily_limit(history) || shares_rate(history) {
+    if has_demotion(history) || shares_plan_limit(history) || shares_rate(history) {
         return report;
     }
     let others = Email::generate_others(history, seed);
@@ -140,8 +140,8 @@ fn has_demotion(history: &History) -> bool {
 }
 
 /// One email uses what another would have had.
-fn shares_daily_limit(history: &History) -> bool {
-    history.providers.iter().any(|account| account.messages_per_day.is_some())
+fn shares_plan_limit(history: &History) -> bool {
+    history.providers.iter().any(|account| !account.limits.is_empty())
 }
 
 /// The emails of a burst share the provider's rate, and a throttled one queues again. So they change places, and only

@@ -2,6 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
+use postrider_config::PlanLimits;
 use postrider_email::message::{Priority, UnknownOutcome};
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random, seq::IndexedRandom};
 
@@ -22,9 +23,9 @@ pub struct History {
 pub struct Account {
     pub kind: Kind,
     pub incidents: Vec<(Fault, Range<Duration>)>,
-    pub messages_per_day: Option<u64>,
-    /// How much of its daily limit is used when the history begins.
-    pub sent_today: u64,
+    pub limits: PlanLimits,
+    /// How much of each limit is used when the history begins.
+    pub sent_before: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -136,7 +137,7 @@ impl Fault {
 
 impl Account {
     pub fn healthy(kind: Kind) -> Self {
-        Self { kind, incidents: Vec::new(), messages_per_day: None, sent_today: 0 }
+        Self { kind, incidents: Vec::new(), limits: PlanLimits::default(), sent_before: 0 }
     }
 
     pub fn with(mut self, fault: Fault, during: Range<Duration>) -> Self {
@@ -177,7 +178,8 @@ impl History {
             0 => generator.throttled_burst(),
             1 => generator.blocked_mailing(),
             2 => generator.undelivered(),
-            3 => generator.daily_limit(),
+            3 => generator.retries_near_limit(),
+            18 => generator.small_plan(),
             4..=6 => generator.flawed_emails(),
             11..=14 => generator.refusing_relay(),
             19 if seed % 40 == 19 => generator.hanging_mailing(),
@@ -190,7 +192,7 @@ impl History {
 }
 
 impl Account {
-    /// A second provider that works, is down, throttles, has reached its daily limit, or reaches it soon.
+    /// A second provider that works, is down, throttles, has reached a plan limit, or reaches it soon.
     pub fn generate_backup(seed: u64) -> Self {
         let mut generator = Generator(Random::seed_from_u64(!seed));
         let (account, always) = (generator.account(), Duration::ZERO..3 * DAY);
@@ -200,8 +202,8 @@ impl Account {
             3 => account.with(Fault::Silent, always),
             4 => account.with(Fault::Throttles { per_second: 1, limiter: Limiter::TokenBucket }, always),
             5 => account.with(Fault::QuotaUsedUp, always),
-            6 => Self { messages_per_day: Some(5), sent_today: 5, ..account },
-            _ => Self { messages_per_day: Some(generator.pick(&[1, 5])), ..account },
+            6 => Self { limits: generator.limits(&[5]), sent_before: 5, ..account },
+            _ => Self { limits: generator.limits(&[1, 5]), ..account },
         }
     }
 }
@@ -377,12 +379,28 @@ impl Generator {
         History { providers, emails: self.emails((1..=36).map(|n| interval * n).collect()) }
     }
 
-    /// A few emails are retried under their keys for a while. The daily limit has room for just one more email.
-    fn daily_limit(&mut self) -> History {
+    /// Limits for one period or several, each of one of these sizes.
+    fn limits(&mut self, sizes: &[u64]) -> PlanLimits {
+        let periods = self.0.random_range(1..8);
+        let [per_hour, per_day, per_month] = [1, 2, 4].map(|bit| (periods & bit != 0).then(|| self.pick(sizes)));
+        PlanLimits { per_hour, per_day, per_month, billing_day: None }
+    }
+
+    /// The first provider has outages. Its backup has a small plan, and a third provider takes the rest.
+    fn small_plan(&mut self) -> History {
+        let mut history = self.outages();
+        let small = Account { limits: self.limits(&[1, 3, 10]), ..self.account() };
+        history.providers.truncate(1);
+        history.providers.extend([small, self.account()]);
+        history
+    }
+
+    /// A few emails are retried under their keys for a while. The plan has room for just one more email.
+    fn retries_near_limit(&mut self) -> History {
         let fault = Fault::LosesReplies { hangs: false, sends: self.0.random_bool(0.5) };
         let only = Account::healthy(Kind::ApiWithKeys).with(fault, MINUTE..self.time(3 * MINUTE..20 * MINUTE));
         let interval = self.pick(&[SECOND, 20 * SECOND, 2 * MINUTE]);
         let emails = (0..20).map(|n| Email::ordinary(MINUTE + interval * n)).collect();
-        History { providers: vec![Account { messages_per_day: Some(21), ..only }], emails }
+        History { providers: vec![Account { limits: self.limits(&[21]), ..only }], emails }
     }
 }

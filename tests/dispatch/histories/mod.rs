@@ -30,6 +30,7 @@ const MIN_ASSERTIONS: &[(&str, usize)] = &[
     ("few emails are lost", 4),
     ("a retry is recognized", 3),
     ("its retries are few", 3),
+    ("a limit that is reached is kept", 2),
 ];
 
 fn assert_promises(history: &History) -> world::Run {

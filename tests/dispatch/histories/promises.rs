@@ -14,6 +14,7 @@ use std::{
     time::Duration,
 };
 
+use postrider_config::LimitPeriod;
 use postrider_email::{
     delivery::{OutcomeClass, Status},
     message::UnknownOutcome,
@@ -22,7 +23,8 @@ use postrider_email::{
 use super::{
     history::{Account, Domain, Email, Fault, Flaw, History, Kind, MINUTE, SECOND},
     provider::Call,
-    world::{Fate, Run, STATEMENT},
+    records::period_end,
+    world::{Fate, Run, START, STATEMENT},
 };
 
 /// After a recovery, a provider may be left alone for this long.
@@ -72,6 +74,9 @@ pub fn check(history: &History, run: &Run) -> Report {
     }
     for (index, account) in history.providers.iter().enumerate() {
         let calls: Vec<Call> = run.calls.iter().filter(|call| call.provider == index).copied().collect();
+        for (period, limit) in account.limits.iter() {
+            report.add("a limit that is reached is kept", period.as_str(), keeps_limit(period, limit, &calls));
+        }
         for (fault, during) in &account.incidents {
             let calls: Vec<Call> = calls.iter().filter(|call| during.contains(&call.start)).copied().collect();
             let subject = format!("{fault:?}");
@@ -101,6 +106,15 @@ fn is_spared(fault: Fault, calls: &[Call]) -> Finding {
     let max = if fault == Fault::Defers { 18 } else { 10 };
     let crowded = later.windows(max + 1).find(|calls| calls[max].start - calls[0].start < MINUTE);
     require(crowded.is_none(), || format!("over {max} calls in the minute from {:?}", crowded.unwrap()[0].start))
+}
+
+fn keeps_limit(period: LimitPeriod, limit: u64, calls: &[Call]) -> Finding {
+    let mut sent = BTreeMap::<_, u64>::new();
+    for call in calls.iter().filter(|call| call.delivers) {
+        *sent.entry(period_end(period, START + call.start)).or_default() += 1;
+    }
+    let max = sent.into_values().max().filter(|max| *max >= limit)?;
+    require(max == limit, || format!("{max} emails, and the limit is {limit}"))
 }
 
 fn carries_its_rate(fault: Fault, calls: &[Call]) -> Finding {

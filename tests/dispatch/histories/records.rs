@@ -1,12 +1,12 @@
 //! What the database holds about the providers, and the jobs that keep it up to date: checks and demotion. The decisions
 //! are the program's own. Only the tables are replaced.
 
-use std::{mem, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use postrider_chain::{AttemptLog, ManagedProviders, Proceed};
-use postrider_config::{self as config, Events};
+use postrider_config::{self as config, Events, LimitPeriod, PlanLimits};
 use postrider_email::{
     delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
     message::{Clock, MessageId, RecipientIndex},
@@ -14,12 +14,12 @@ use postrider_email::{
 use postrider_operations::{checks::should_check, operator::ProviderSummary};
 use postrider_provider::Provider;
 use postrider_shared_health::{
-    Condition, Cooldown, DailyCount, DailyUsage, Demotion, DemotionReason, DemotionScope, Failure, FailureKind,
-    FinishedCheck, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
+    Condition, Cooldown, Demotion, DemotionReason, DemotionScope, Failure, FailureKind, FinishedCheck, LimitCharge,
+    LimitCount, LimitUsage, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
     demotion::{DecisionInput, DecisionState, DemotionSettings, EmailFacts, SentEmail, decide},
 };
 use postrider_store::ProviderRecord;
-use time::{Date, OffsetDateTime};
+use time::OffsetDateTime;
 use tokio::{sync::Notify, time::sleep};
 
 use super::{
@@ -45,7 +45,8 @@ pub struct Row {
     decision: DecisionState,
     trials: Vec<SentEmail>,
     version: i64,
-    daily_count: u64,
+    /// The recipients that were counted against its limits at each time.
+    counted: BTreeMap<OffsetDateTime, u64>,
     dropped_at: Option<OffsetDateTime>,
 }
 
@@ -70,9 +71,7 @@ impl Records {
     pub fn shown(&self, index: usize) -> Shown {
         self.store_changes();
         let (now, row) = (self.clock.now(), self.rows[index].lock());
-        let limit = self.accounts[index].messages_per_day;
-        let daily_usage = limit.map(|limit| DailyUsage { day: now.date(), recipients: row.daily_count, limit });
-        let record = ProviderRecord { daily_usage, ..row.record.clone() };
+        let record = ProviderRecord { limits: row.usage(self.accounts[index].limits, now), ..row.record.clone() };
         let ProviderSummary { assessment, availability, .. } =
             ProviderSummary::new(&self.status(index, &row), record, now);
         Shown {
@@ -167,7 +166,16 @@ fn confirmed_block() -> Demotion {
 
 impl Row {
     pub fn new(account: &Account) -> Self {
-        Self { daily_count: account.sent_today, ..Self::default() }
+        Self { counted: [(START, account.sent_before)].into(), ..Self::default() }
+    }
+
+    fn usage(&self, limits: PlanLimits, now: OffsetDateTime) -> Vec<LimitUsage> {
+        let usage = limits.iter().map(|(period, limit)| {
+            let resets_at = period_end(period, now);
+            let counted = self.counted.iter().filter(|(at, _)| period_end(period, **at) == resets_at);
+            LimitUsage { period, limit, recipients: counted.map(|(_, count)| count).sum(), resets_at }
+        });
+        usage.collect()
     }
 
     fn decide(&mut self, suspended_at: OffsetDateTime, now: OffsetDateTime) {
@@ -233,28 +241,40 @@ impl AttemptLog for RoundLog {
         Box::pin(async move { is_trial })
     }
 
-    fn add_to_daily_count<'a>(
+    fn charge_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        recipients: u64,
-        max: u64,
-    ) -> BoxFuture<'a, Option<DailyCount>> {
-        let mut row = self.records.row(provider).lock();
-        let is_granted = row.daily_count + recipients <= max;
-        row.daily_count += if is_granted { recipients } else { 0 };
-        let count = DailyCount { is_granted, day: self.records.clock.now().date(), recipients: row.daily_count };
+        charge: LimitCharge,
+    ) -> BoxFuture<'a, Option<LimitCount>> {
+        let (mut row, now) = (self.records.row(provider).lock(), self.records.clock.now());
+        let is_granted =
+            row.usage(charge.max, now).iter().all(|usage| usage.recipients + charge.recipients <= usage.limit);
+        if is_granted {
+            *row.counted.entry(now).or_default() += charge.recipients;
+        }
+        let count = LimitCount { granted_at: is_granted.then_some(now), usage: row.usage(charge.limits, now) };
         Box::pin(async move { Some(count) })
     }
 
-    fn subtract_from_daily_count<'a>(
+    fn refund_limits<'a>(
         &'a self,
         provider: &'a ProviderName,
-        _: Date,
-        recipients: u64,
-    ) -> BoxFuture<'a, Option<u64>> {
+        unsent: LimitCharge,
+        granted_at: OffsetDateTime,
+    ) -> BoxFuture<'a, Option<Vec<LimitUsage>>> {
         let mut row = self.records.row(provider).lock();
-        row.daily_count -= recipients;
-        let count = row.daily_count;
-        Box::pin(async move { Some(count) })
+        *row.counted.get_mut(&granted_at).unwrap() -= unsent.recipients;
+        let usage = row.usage(unsent.limits, self.records.clock.now());
+        Box::pin(async move { Some(usage) })
     }
+}
+
+/// When the period ends that contains this time. Every history lies in one January.
+pub fn period_end(period: LimitPeriod, time: OffsetDateTime) -> OffsetDateTime {
+    let hours = match period {
+        LimitPeriod::Hour => 1,
+        LimitPeriod::Day => 24,
+        LimitPeriod::Month => 31 * 24,
+    };
+    START + time::Duration::hours(((time - START).whole_hours() / hours + 1) * hours)
 }

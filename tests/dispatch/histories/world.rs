@@ -108,7 +108,7 @@ impl<'a> World<'a> {
     fn new(history: &'a History, adapters: &[Arc<Adapter>], mut jitter: Jitter) -> Self {
         let configured = adapters.iter().zip(&history.providers).map(|(adapter, account)| {
             let defaults = config::Provider::new(ProviderKind::Http(HttpProvider::new("http://127.0.0.1:1")));
-            let settings = config::Provider { messages_per_day: account.messages_per_day, ..defaults };
+            let settings = config::Provider { limits: account.limits, ..defaults };
             (adapter.clone() as Arc<dyn Provider>, settings)
         });
         let (registry, clock) = (ProviderRegistry::default(), Clock::starting_at(START));

@@ -1,4 +1,4 @@
-//! A mailing and a reset by SMTP, with the settings of `docs/production.md` and a smaller daily limit.
+//! A mailing and a reset by SMTP, with the settings of `docs/production.md` and smaller plans.
 
 use std::{
     sync::{Arc, Mutex},
@@ -9,7 +9,9 @@ use axum::{Json, Router, http::StatusCode, routing::post};
 use futures_util::future::join_all;
 use postrider_config::KeyHash;
 use postrider_devtools::sandbox::smtp::SmtpServer;
-use postrider_test_support::{app::TestApp, caller::until, documents::blocks, setup::Setup, smtp_client::SmtpClient};
+use postrider_test_support::{
+    app::TestApp, caller::until, documents::blocks, postgres::Database, setup::Setup, smtp_client::SmtpClient,
+};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
@@ -74,6 +76,11 @@ struct Shop {
 
 impl Shop {
     async fn start(setup: Setup, per_second: usize) -> Self {
+        let setup = setup.set("providers.backup.messages_per_day", DAILY_LIMIT);
+        Self::start_on(Arc::new(Database::new().await), setup, per_second).await
+    }
+
+    async fn start_on(database: Arc<Database>, setup: Setup, per_second: usize) -> Self {
         let primary = Arc::new(Mutex::new(Primary { per_second, ..Primary::default() }));
         let state = primary.clone();
         let router = Router::new()
@@ -91,10 +98,9 @@ impl Shop {
             .set("providers.backup.port", backup.address().port())
             .set("providers.backup.tls", "none")
             .unset("providers.backup.username")
-            .unset("providers.backup.password")
-            .set("providers.backup.messages_per_day", DAILY_LIMIT);
+            .unset("providers.backup.password");
         let serving = AbortOnDropHandle::new(tokio::spawn(async { axum::serve(listener, router).await }));
-        Self { app: TestApp::start(&setup).await, primary, _serving: (serving, backup) }
+        Self { app: TestApp::start_on(database, &setup).await, primary, _serving: (serving, backup) }
     }
 
     async fn submit(&self, to: &str, subject: &str) -> String {
@@ -142,4 +148,33 @@ async fn with_phrases_a_sensitive_mailing_waits_for_the_rate_limit() {
     let shop = Shop::start(guide(BOTH_LINES).set("providers.primary.rate_per_second", 5), usize::MAX).await;
     assert_eq!(shop.send_mailing().await, 0);
     shop.assert_that_a_reset_survives_an_outage().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_warm_backup_with_100_a_month_takes_a_reset_in_an_outage_on_the_25th() {
+    let weights = "[{ primary = 19, backup = 1 }]";
+    assert!(blocks("docs/production.md", "sh").iter().any(|block| block.contains(weights)));
+    let setup =
+        guide(SENSITIVE).unset("chains.default").default_chain(weights).set("providers.backup.messages_per_month", 100);
+    let database = Arc::new(Database::new().await);
+    for day in 1..=25 {
+        database.set_clock(&format!("2041-03-{day:02} 10:{day:02}")).await;
+        let shop = Shop::start_on(database.clone(), setup.clone(), usize::MAX).await;
+        // By weight alone, these emails would take 125 of the backup's month.
+        for group in 0..10 {
+            let addresses = Vec::from_iter((0..10).map(|number| format!("{day}-{group}-{number}@example.net")));
+            join_all(addresses.iter().map(|address| shop.submit(address, "Receipt"))).await;
+        }
+        let tested = "test_email where provider = 'backup' and accepted and sent_at > now() - interval '1 hour'";
+        until("all is sent", || async { database.count("pending").await == 0 && database.count(tested).await == 1 })
+            .await;
+        if day < 25 {
+            shop.app.finish().await;
+            continue;
+        }
+        let used: i64 = database.scalar("select sum(recipients)::bigint from provider_daily_count").await;
+        assert!((50..75).contains(&used), "{used}");
+        shop.assert_that_a_reset_survives_an_outage().await;
+    }
 }

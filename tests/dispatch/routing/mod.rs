@@ -2,12 +2,12 @@
 
 mod busy;
 mod capabilities;
-mod daily_limit;
 mod decisions;
 mod demotions;
 mod guide;
 mod mailing;
 mod own_sender;
+mod plan_limits;
 mod routes;
 mod shared_rate;
 mod shares;

@@ -85,7 +85,9 @@ const WITHOUT_CASE: &[(&str, &str)] = &[
     ("EVENTS_MISSING", "no command: the webhook is set up at the provider"),
     ("MAPPING_MISSING", "no command: a setting has to change"),
     ("SENDER_DOMAIN_MISSING", "no command: the domain is verified at the provider"),
+    ("PROVIDER_MONTHLY_LIMIT", "no command: a setting has to change"),
     ("PROVIDER_DAILY_LIMIT", "no command: a setting has to change"),
+    ("PROVIDER_HOURLY_LIMIT", "no command: a setting has to change"),
 ];
 
 #[test]

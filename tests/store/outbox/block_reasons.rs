@@ -18,7 +18,7 @@ fn of_domain(domain: &str) -> BlockReason {
         sender_domain: Some(domain.into()),
         sender_hash: None,
         demotion_wait: None,
-        daily_demand: None,
+        limit_demand: None,
     }
 }
 

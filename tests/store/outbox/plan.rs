@@ -75,7 +75,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
         sender_domain: None,
         sender_hash: None,
         demotion_wait: None,
-        daily_demand: None,
+        limit_demand: None,
     };
     Draft { wait: HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
     let nobodys = Draft::default().new_message(&db.outbox).message.id;

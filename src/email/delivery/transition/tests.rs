@@ -208,7 +208,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
         sender_domain: None,
         sender_hash: None,
         demotion_wait: None,
-        daily_demand: None,
+        limit_demand: None,
     };
     let of_domain = BlockReason { sender_domain: Some("shop.example".into()), ..chain.clone() };
     let a_day = Some(NOW + 24 * 60 * MINUTE);

@@ -9,6 +9,7 @@ use opentelemetry::{
     KeyValue,
     metrics::{Counter, Histogram},
 };
+use postrider_config::LimitPeriod;
 use postrider_email::{
     delivery::{Outcome, ProviderName},
     message::Priority,
@@ -162,6 +163,15 @@ pub struct ProviderGauges {
     pub demotions: Vec<(&'static str, &'static str, u64)>,
     /// Whether it is confirmed that the provider accepts emails and delivers none.
     pub has_outage: bool,
+    pub limits: Vec<LimitGauges>,
+}
+
+/// One plan limit of a provider, in recipients.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LimitGauges {
+    pub period: LimitPeriod,
+    pub limit: u64,
+    pub used: u64,
 }
 
 /// Records the outcome and the duration of an attempt.
@@ -194,6 +204,16 @@ pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
 /// Exports the state of each provider. States that do not apply are exported as zero, so that an alert can tell them
 /// from missing data.
 pub fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
+    let limits = read.clone();
+    let description = "The recipients that each provider may get in an hour, a day or a month.";
+    gauge_by("postrider.provider.limit", description, "{recipient}", move || {
+        limit_series(limits(), |gauges| gauges.limit)
+    });
+    let usage = read.clone();
+    let description = "The recipients that all processes have counted against that limit in the current period.";
+    gauge_by("postrider.provider.limit.used", description, "{recipient}", move || {
+        limit_series(usage(), |gauges| gauges.used)
+    });
     let (circuits, demotions, outages) = (read.clone(), read.clone(), read.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {
@@ -215,6 +235,17 @@ pub fn observe_providers(read: impl Fn() -> Vec<ProviderGauges> + Clone + Send +
             })
         })
     });
+}
+
+fn limit_series(
+    providers: Vec<ProviderGauges>,
+    value: fn(&LimitGauges) -> u64,
+) -> impl Iterator<Item = (u64, [KeyValue; 2])> {
+    providers.into_iter().flat_map(move |ProviderGauges { provider, limits, .. }| {
+        limits.into_iter().map(move |gauges| {
+            (value(&gauges), [provider_label(&provider), KeyValue::new("period", gauges.period.as_str())])
+        })
+    })
 }
 
 /// Builds a series for each label value: 1 if it applies to the provider, and 0 otherwise.

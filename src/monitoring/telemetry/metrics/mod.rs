@@ -40,7 +40,7 @@ use crate::telemetry::log;
 pub use checks::{CheckGauges, observe_checks};
 pub use content_store::{count_content_failure, observe_content_store, record_content_request};
 pub use delivery::{
-    CallTimer, ProviderGauges, count_circuit_change, count_claim, count_failover, count_group_commit,
+    CallTimer, LimitGauges, ProviderGauges, count_circuit_change, count_claim, count_failover, count_group_commit,
     count_late_outcome, count_lease_lost, count_sent, count_settle, init_circuit_change_counters, observe_providers,
     observe_send_slots, record_attempt,
 };

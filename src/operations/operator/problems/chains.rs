@@ -15,21 +15,21 @@ use postrider_shared_health::{ChainCondition, ProviderMode, Rank};
 use postrider_store::{Backlog, Statistics};
 use time::OffsetDateTime;
 
-use super::{Snapshot, providers::RECENT_MINUTES};
+use super::{Snapshot, plan_limits::is_paced_by_hour, providers::RECENT_MINUTES};
 use crate::operator::{Operator, ProviderLabel, ProviderView};
 
 const NEXT_STEP: &str = "Repair a provider, or turn one on. `postrider providers` shows the state of each.";
 
-const DAILY_LIMIT_STEP: &str = "Raise the daily limit of a provider in the settings, if its plan allows that, or wait \
+const LIMIT_STEP: &str = "Raise the limit of a provider in the settings, if its plan allows that, or wait \
     until the limit lets emails through again. `postrider providers` shows the state of each.";
 
-const AT_DAILY_LIMIT: &str = "At the daily limit";
+const AT_LIMIT: &str = "At a plan limit";
 
 /// A provider in a chain.
 struct Member<'a> {
     name: &'a str,
     is_stopped: bool,
-    /// Whether it is off or fails. A suspension or a daily limit is a problem of its own, and does not count.
+    /// Whether it is off or fails. A suspension or a plan limit is a problem of its own, and does not count.
     is_out_of_order: bool,
     /// Whether it gets emails all the same, and drops or rejects them.
     may_lose_emails: bool,
@@ -131,12 +131,13 @@ pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backl
 
 /// The providers of a chain, sorted by name.
 fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>> {
+    let is_paced = is_paced_by_hour(&chain.chain, 0, snapshot);
     let mut members = Vec::new();
     for name in provider_names(chain) {
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
         members.push(Member {
             name,
-            is_stopped: view.is_some_and(ProviderView::is_stopped),
+            is_stopped: !is_paced && view.is_some_and(ProviderView::is_stopped),
             is_out_of_order: view.is_some_and(|view| view.provider.mode != ProviderMode::On || view.provider.has_fault),
             may_lose_emails: view.is_some_and(may_lose_emails),
             reason: view.map_or("", reason),
@@ -178,8 +179,8 @@ fn is_stopped(members: &[Member<'_>]) -> bool {
 fn nothing_sent(summary: String, not_sending: &[&Member<'_>]) -> Problem {
     let may_lose_emails = not_sending.iter().any(|member| member.may_lose_emails);
     let effect = if may_lose_emails { "Emails may fail or be lost." } else { "Emails have to wait." };
-    let are_all_at_limit = !not_sending.is_empty() && not_sending.iter().all(|member| member.reason == AT_DAILY_LIMIT);
-    let next_step = if are_all_at_limit { DAILY_LIMIT_STEP } else { NEXT_STEP };
+    let are_all_at_limit = !not_sending.is_empty() && not_sending.iter().all(|member| member.reason == AT_LIMIT);
+    let next_step = if are_all_at_limit { LIMIT_STEP } else { NEXT_STEP };
     Problem {
         since: not_sending.iter().filter_map(|member| member.since).max(),
         detail: format!("{} {effect}", reasons(not_sending)),
@@ -205,7 +206,7 @@ fn reason(view: &ProviderView) -> &'static str {
     match view.label {
         ProviderLabel::Off | ProviderLabel::Draining => "Off or draining",
         _ if view.is_suspended() => "Suspended",
-        ProviderLabel::AtDailyLimit => AT_DAILY_LIMIT,
+        ProviderLabel::AtLimit(_) => AT_LIMIT,
         _ => "Failing",
     }
 }

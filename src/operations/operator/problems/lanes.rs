@@ -10,7 +10,7 @@ use postrider_monitoring::{
 use postrider_store::{Backlog, Lane, LaneBacklog, LaneDue, Statistics};
 use time::{Duration, OffsetDateTime};
 
-use super::{RELOAD, Snapshot};
+use super::{RELOAD, Snapshot, plan_limits::is_paced_by_hour};
 use crate::operator::queues::{Queue, QueueFacts};
 
 /// A lane needs attention if a message has waited in it for longer than this.
@@ -20,8 +20,8 @@ const LONG_WAIT: Duration = Duration::minutes(5);
 /// some emails by minutes every day.
 const LONG_DEFERRAL: Duration = Duration::HOUR;
 
-/// The wait limit for a message with the priority `BULK`. A newsletter can take hours.
-const LONG_BULK_WAIT: Duration = Duration::hours(4);
+/// The wait limit for a message with the priority `BULK`, or one behind an hourly limit. A newsletter can take hours.
+const LONG_MAILING: Duration = Duration::hours(4);
 
 /// Sorts lanes: the paused ones first, then by client, chain and priority.
 pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
@@ -38,18 +38,27 @@ pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistic
         // A message that waits for its next attempt is not in the queue.
         let is_due = snapshot.has_dispatcher && due.earliest.is_some_and(|at| at <= *now);
         let queue = queues.iter().find(|queue| is_due && queue.chain == due.lane.chain);
-        lane_problem(due, backlog.lane(due.lane.id), queue, *now)
+        let backlog = backlog.lane(due.lane.id);
+        let is_mailing = match due.lane.priority {
+            Priority::Bulk => true,
+            Priority::Normal => backlog.waiting > 0 && is_paced_by_hour(&due.lane.chain, backlog.waiting, snapshot),
+            Priority::High => false,
+        };
+        let delay = if is_mailing { mailing_severity(backlog, *now) } else { delay_severity(due, backlog, *now) };
+        lane_problem(&due.lane, backlog, delay, queue, *now)
     });
     problems.collect()
 }
 
-fn lane_problem(due: &LaneDue, backlog: LaneBacklog, queue: Option<&Queue>, now: OffsetDateTime) -> Option<Problem> {
-    let lane = &due.lane;
-    let problem = if lane.paused {
-        paused_problem(lane)
-    } else {
-        delayed_problem(lane, delay_severity(due, backlog, now)?, backlog.oldest?.id, queue)
-    };
+fn lane_problem(
+    lane: &Lane,
+    backlog: LaneBacklog,
+    delay: Option<Severity>,
+    queue: Option<&Queue>,
+    now: OffsetDateTime,
+) -> Option<Problem> {
+    let problem =
+        if lane.paused { paused_problem(lane) } else { delayed_problem(lane, delay?, backlog.oldest?.id, queue) };
     let subject = ProblemSubject {
         chain: Some(lane.chain.clone()),
         client: Some(lane.client.to_string()),
@@ -75,13 +84,15 @@ fn lane_problem(due: &LaneDue, backlog: LaneBacklog, queue: Option<&Queue>, now:
 fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
     let oldest = backlog.oldest.map(|message| message.since);
     let oldest_not_deferred = backlog.oldest_not_deferred.map(|message| message.since);
-    if due.lane.priority == Priority::Bulk {
-        return is_older(oldest, LONG_BULK_WAIT, now).then_some(Severity::Warning);
-    }
     if !is_older(oldest_not_deferred, LONG_WAIT, now) && !is_older(oldest, LONG_DEFERRAL, now) {
         return None;
     }
     Some(if is_older(due.earliest, LONG_WAIT, now) { Severity::Critical } else { Severity::Warning })
+}
+
+/// Like [`delay_severity`], for a lane that is expected to take long.
+fn mailing_severity(backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
+    is_older(backlog.oldest.map(|message| message.since), LONG_MAILING, now).then_some(Severity::Warning)
 }
 
 fn is_older(time: Option<OffsetDateTime>, age: Duration, now: OffsetDateTime) -> bool {
@@ -153,7 +164,12 @@ mod tests {
             let oldest = Some(OldestWaiting { id, since: now - Duration::minutes(waited) });
             let oldest_not_deferred = oldest.filter(|_| !is_deferred);
             let backlog = LaneBacklog { oldest, oldest_not_deferred, ..LaneBacklog::default() };
-            assert_eq!(delay_severity(&due, backlog, now), expected, "{priority:?} {waited} {overdue}");
+            let severity = if priority == Priority::Bulk {
+                mailing_severity(backlog, now)
+            } else {
+                delay_severity(&due, backlog, now)
+            };
+            assert_eq!(severity, expected, "{priority:?} {waited} {overdue}");
         }
     }
 }

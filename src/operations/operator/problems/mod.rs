@@ -14,6 +14,7 @@ mod demotions;
 mod diagnosis;
 mod lanes;
 mod messages;
+mod plan_limits;
 mod process;
 mod providers;
 mod refusals;
@@ -42,7 +43,10 @@ use postrider_store::{Dispatchers, FaultKind, LaneDue, LastProvider};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use super::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect};
+use super::{
+    Operator, ProviderLabel, ProviderView,
+    chain_effects::{self, ChainEffect},
+};
 pub(super) use demotions::DemotionSearches;
 pub use diagnosis::check_advice;
 pub use process::database_problem;
@@ -174,7 +178,6 @@ impl Operator {
         problems.extend(demotions::missing_events(&snapshot));
         problems.extend(providers::impaired(self, &snapshot));
         for view in &snapshot.providers {
-            problems.extend(providers::near_daily_limit(self, &snapshot, view));
             problems.extend(providers::lacking_domains(self, &snapshot, view));
         }
         problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
@@ -182,6 +185,7 @@ impl Operator {
         // The statistics of one hour, and the cached counts of waiting and failed messages.
         let last_hour = store.statistics.read(1).await?;
         let backlog = self.backlog.get().await?;
+        problems.extend(plan_limits::find(self, &snapshot, &backlog));
         chains::downgrade_idle(self, problems, &snapshot, &backlog, &last_hour);
         problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
         let mut lanes = lanes::find(&snapshot, &backlog, &last_hour);
@@ -219,6 +223,11 @@ impl ReadFailureLog {
 }
 
 impl Snapshot {
+    fn providers_of(&self, chain: &str) -> Vec<&ProviderView> {
+        let names = chain_effects::chains(&self.settings, &self.providers).remove(chain).unwrap_or_default().concat();
+        self.providers.iter().filter(|view| names.contains(&view.provider.name.as_str())).collect()
+    }
+
     fn clients(&self, chain: &str) -> BTreeSet<&str> {
         let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
         lanes.map(|lane| lane.client.as_str()).collect()

@@ -1,16 +1,15 @@
-//! Finds providers that are unavailable, near their daily limit, slow, fail often, or report many bounces.
+//! Finds providers that are unavailable, slow, fail often, or report many bounces.
 
 use postrider_email::delivery::{HealthCause, Status, StepResult};
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
-use postrider_primitives::rfc3339;
 use postrider_shared_health::{Assessment, Condition, DemotionScope, Rank};
 use postrider_store::{RecentBounces, Statistics, StoreError};
 use time::{Duration, OffsetDateTime};
 
-use super::{RELOAD, Snapshot, command, correct_rejection, diagnosis::Diagnosis};
+use super::{Snapshot, command, correct_rejection, diagnosis::Diagnosis};
 use crate::operator::{Operator, ProviderLabel, ProviderView, chain_effects::ChainEffect};
 
 /// A provider is slow if its median attempt takes longer than this.
@@ -33,10 +32,12 @@ const BOUNCE_PERCENT: u64 = 5;
 
 /// Returns a problem for each provider that is off or does not work.
 pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
-    use ProviderLabel::{AtDailyLimit, Available, Demoted, PartlyDemoted, Untested};
-    // Demotions and daily limits are problems of their own.
-    let not_reported = [Available, Untested, Demoted, PartlyDemoted, AtDailyLimit];
-    let impaired = snapshot.providers.iter().filter(|view| !not_reported.contains(&view.label));
+    use ProviderLabel::{AtLimit, Available, Demoted, PartlyDemoted, Untested};
+    // Demotions and plan limits are problems of their own.
+    let impaired = snapshot
+        .providers
+        .iter()
+        .filter(|view| !matches!(view.label, Available | Untested | Demoted | PartlyDemoted | AtLimit(_)));
     let impaired =
         impaired.filter(|view| !has_recovered(view.label, &view.provider.assessment, view.provider.check, view.since));
     let impaired = impaired.filter(|view| !refuses_only_lacking_domains(view));
@@ -95,24 +96,6 @@ fn has_recovered(
     let mut good_signs = assessment.worked_at.into_iter().chain(answered_at);
     let has_good_sign = unavailable_since.is_some_and(|since| good_signs.any(|at| at > since));
     label == ProviderLabel::Probing && assessment.condition != Condition::Failing && has_good_sign
-}
-
-/// One warning from the point where `BULK` stops until the day ends. Reaching the limit changes only its text, so that
-/// there is no second notice.
-pub(super) fn near_daily_limit(operator: &Operator, snapshot: &Snapshot, view: &ProviderView) -> Option<Problem> {
-    let name = &view.provider.name;
-    let usage = view.provider.daily_usage.filter(|usage| usage.stops_bulk())?;
-    let [used, limit] = [usage.recipients, usage.limit].map(wording::number);
-    let summary = format!("Provider {name} has used {used} of its daily limit of {limit}");
-    let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
-    let reset = rfc3339::rounded_up(usage.resets_at());
-    let effects = operator.chain_effects(&snapshot.providers, name, None);
-    let next_step = format!("If its plan allows more, raise `providers.{name}.messages_per_day`, {RELOAD}.");
-    Some(Problem {
-        subject: ProblemSubject::provider(name),
-        detail: format!("It gets no {stopped} until {reset}. {}", snapshot.describe_effects(&effects, "they", "wait")),
-        ..Problem::new(ProblemCode::ProviderDailyLimit, Severity::Warning, summary, next_step)
-    })
 }
 
 /// Returns a warning for each sender domain that a provider in use lacks.

@@ -48,7 +48,7 @@ enum Handling {
 
 impl Handling {
     fn of(view: &ProviderView) -> Self {
-        let stops_bulk = view.provider.daily_usage.is_some_and(|usage| usage.stops_bulk());
+        let stops_bulk = view.provider.limits.iter().any(|usage| usage.stops_bulk());
         match (view.provider.availability.rank, view.label) {
             _ if view.is_stopped() => Self::Nothing,
             (Rank::Demoted(_), _) => Self::LastResort("may not deliver what it accepts"),
@@ -62,7 +62,7 @@ impl Handling {
             (_, ProviderLabel::PartlyAvailable) => Self::Part("refuses a sender address"),
             (_, ProviderLabel::PartlyDemoted) => Self::Part("may not deliver for some domains"),
             _ if view.provider.refuses_all => Self::Part("refuses or defers its emails"),
-            _ if stops_bulk => Self::Part("gets no more BULK emails today"),
+            _ if stops_bulk => Self::Part("is near its limit and gets no BULK emails"),
             _ => Self::All,
         }
     }

@@ -13,6 +13,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         Condition::Failing => pb::ProviderCondition::Failing,
         Condition::Unknown => pb::ProviderCondition::Unknown,
     };
+    let daily = summary.limits.iter().find(|usage| usage.period == postrider_config::LimitPeriod::Day);
     let label = ProviderLabel::new(&summary);
     let problem = summary.assessment.problem.map(|problem| pb::ProviderProblem {
         summary: problem.summary,
@@ -35,8 +36,8 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         checked_at: summary.check.map(|(at, _)| to_proto::timestamp(at)),
         problem,
         last_event_at: summary.last_event_at.map(to_proto::timestamp),
-        messages_per_day: summary.daily_usage.map_or(0, |usage| usage.limit),
-        messages_today: summary.daily_usage.map_or(0, |usage| usage.recipients),
+        messages_per_day: daily.map_or(0, |usage| usage.limit),
+        messages_today: daily.map_or(0, |usage| usage.recipients),
     }
 }
 

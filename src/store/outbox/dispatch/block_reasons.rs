@@ -1,7 +1,7 @@
 //! Stores and lists the reasons why individual messages are blocked, and unblocks the messages when a reason is gone.
 
 use postrider_email::{
-    delivery::{BlockReason, DailyDemand, DemotionKey, DemotionWait, ProviderName, named_enum},
+    delivery::{BlockReason, DemotionKey, DemotionWait, LimitDemand, ProviderName, named_enum},
     message::{ClientId, Priority},
 };
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,8 @@ struct StoredBlockReason {
     sender_domain: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sender_hash: Option<u32>,
-    /// The number of recipients, and whether the messages are `BULK`.
+    /// The number of recipients, and whether the messages are `BULK`, for a plan limit of any period.
+    /// `manage/backlog.sql` reads it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     daily_demand: Option<(u64, bool)>,
 }
@@ -218,7 +219,7 @@ pub(crate) fn write(block_reason: &BlockReason) -> Option<String> {
         unfit: block_reason.incapable.iter().map(|provider| provider.as_str().to_owned()).collect(),
         sender_domain: block_reason.sender_domain.clone(),
         sender_hash: block_reason.sender_hash,
-        daily_demand: block_reason.daily_demand.map(|demand| (demand.recipients, demand.is_bulk)),
+        daily_demand: block_reason.limit_demand.map(|demand| (demand.recipients, demand.is_bulk)),
     };
     let json = match &block_reason.demotion_wait {
         Some(wait) => serde_json::to_string(&StoredDemotionWait::new(stored, wait)),
@@ -246,7 +247,7 @@ fn read(json: &str) -> Option<BlockReason> {
         sender_domain: stored.sender_domain,
         sender_hash: stored.sender_hash,
         demotion_wait: demotion_wait.map(Box::new),
-        daily_demand: stored.daily_demand.map(|(recipients, is_bulk)| DailyDemand { recipients, is_bulk }),
+        limit_demand: stored.daily_demand.map(|(recipients, is_bulk)| LimitDemand { recipients, is_bulk }),
     })
 }
 
@@ -293,13 +294,13 @@ mod tests {
             sender_domain: None,
             sender_hash: None,
             demotion_wait: None,
-            daily_demand: None,
+            limit_demand: None,
         };
         let full = BlockReason {
             bound_to: Some(ProviderName::new("primary")),
             incapable: ["backup", "other"].map(ProviderName::new).to_vec(),
             sender_domain: Some("shop.example".into()),
-            daily_demand: Some(DailyDemand { recipients: 2, is_bulk: true }),
+            limit_demand: Some(LimitDemand { recipients: 2, is_bulk: true }),
             ..plain.clone()
         };
         assert_eq!(write(&plain).as_deref(), Some(r#"{"chain":"default"}"#));

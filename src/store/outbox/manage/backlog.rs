@@ -54,6 +54,8 @@ pub struct LaneBacklog {
     /// Like `oldest`, but ignores messages that were deferred (by greylisting, for example) and wait for their next
     /// attempt.
     pub oldest_not_deferred: Option<OldestWaiting>,
+    /// The most recipients of a message that does not fit into a plan limit, although other messages would.
+    pub limit_demand: u64,
 }
 
 /// The message that has waited longest.
@@ -110,6 +112,7 @@ struct BacklogRow {
     last_failed_at: Option<OffsetDateTime>,
     wanted_at: OffsetDateTime,
     oldest: Option<Uuid>,
+    limit_demand: Option<i64>,
 }
 
 impl Backlog {
@@ -155,6 +158,7 @@ impl Backlog {
             lane.scheduled += count;
         } else if let Some(id) = row.oldest.and_then(|id| MessageId::from_uuid(id).ok()) {
             lane.waiting += count;
+            lane.limit_demand = lane.limit_demand.max(row.limit_demand.map_or(0, i64::unsigned_abs));
             // For a row of an older version, the time is derived from `retry.longest_wait`. If that setting has changed
             // and the result is impossible, use the time of acceptance.
             let is_possible = (id.time()..=self.counted_at).contains(&row.wanted_at);

@@ -24,6 +24,8 @@ with counted as (
         case when failed_at is not null then last_provider end as last_provider,
         case when failed_at is not null then last_class end as last_class,
         count(*) as count,
+        -- Not every block reason is JSON.
+        max(nullif(split_part(split_part(obstacle, '"daily_demand":[', 2), ',', 1), '')::bigint) as limit_demand,
         -- This count is used only for failed messages. It has the conditions of `retry.sql`.
         count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
         -- These counts are used only for messages that failed because of wrong addresses.
@@ -51,7 +53,8 @@ select
     counted.retryable as "retryable!", counted.failed_at as "failed_at?", counted.last_failed_at as "last_failed_at?",
     counted.last_hour as "last_hour!", counted.since_yesterday as "since_yesterday!",
     counted.wanted_at as "wanted_at!",
-    encode(counted.oldest[2], 'hex')::uuid as "oldest?"
+    encode(counted.oldest[2], 'hex')::uuid as "oldest?",
+    counted.limit_demand as "limit_demand?"
 from counted
 join lane on lane.id = counted.lane
 union all
@@ -59,7 +62,7 @@ select
     0, client, false, false, 'SUCCESS_SENT', provider, class, count(*), 0, min(finished_at), max(finished_at),
     count(*) filter (where finished_at > now() - interval '1 hour'),
     count(*) filter (where message_id >= $1),
-    min(finished_at), min(message_id::text collate "C")::uuid
+    min(finished_at), min(message_id::text collate "C")::uuid, null
 from partly_sent
 where finished_at > now() - $3::interval
     and not recipients <@ array(

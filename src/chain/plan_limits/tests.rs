@@ -1,8 +1,8 @@
 use std::sync::Arc;
 
-use postrider_config as config;
+use postrider_config::{self as config, PlanLimits};
 use postrider_email::{
-    delivery::{DailyDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
+    delivery::{LimitDemand, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
     message::{Message, Priority},
 };
 use postrider_shared_health::ProviderMode;
@@ -16,6 +16,10 @@ use crate::{
     },
 };
 
+fn per_day(limit: u64) -> config::Provider {
+    config::Provider { limits: PlanLimits { per_day: Some(limit), ..PlanLimits::default() }, ..settings() }
+}
+
 /// A chain whose first provider, `small`, has a daily limit of 10.
 struct Limited {
     test: TestChain,
@@ -24,7 +28,7 @@ struct Limited {
 
 impl Limited {
     fn new(others: &[&str], log: MockAttemptLog) -> Self {
-        let small = (MockProvider::new("small"), config::Provider { messages_per_day: Some(10), ..settings() });
+        let small = (MockProvider::new("small"), per_day(10));
         let others = others.iter().map(|name| (MockProvider::new(name), settings()));
         Self { test: TestChain::with_settings([small].into_iter().chain(others)), log: Arc::new(log) }
     }
@@ -35,12 +39,12 @@ impl Limited {
     }
 
     fn count(&self) -> u64 {
-        *self.log.daily_count.lock()
+        *self.log.limit_count.lock()
     }
 
     /// Counts recipients as another process does, without this one noticing.
     fn set_count(&self, count: u64) {
-        *self.log.daily_count.lock() = count;
+        *self.log.limit_count.lock() = count;
     }
 }
 
@@ -85,9 +89,9 @@ async fn messages_that_do_not_fit_wait_for_the_next_day_while_others_are_sent() 
         let round = limited.send(recipients, priority).await;
         assert!(!round.counts() && round.attempts.is_empty());
         let block_reason = round.block_reason.unwrap();
-        let demand = DailyDemand { recipients: recipients.into(), is_bulk: priority == Priority::Bulk };
+        let demand = LimitDemand { recipients: recipients.into(), is_bulk: priority == Priority::Bulk };
         assert_eq!(
-            (block_reason.daily_demand, limited.test.check_block(&block_reason)),
+            (block_reason.limit_demand, limited.test.check_block(&block_reason)),
             (Some(demand), BlockState::Blocked)
         );
         block_reasons.push(block_reason);
@@ -115,7 +119,7 @@ async fn a_message_does_not_wait_for_a_limit_that_it_never_fits_into() {
 
 #[tokio::test(start_paused = true)]
 async fn the_last_fifth_is_for_awaited_emails_only_while_another_provider_is_merely_busy() {
-    let small = (MockProvider::new("small"), config::Provider { messages_per_day: Some(100), ..settings() });
+    let small = (MockProvider::new("small"), per_day(100));
     let test = TestChain::with_settings([(MockProvider::new("first"), settings()), small]);
     let limited = Limited { test, log: Arc::default() };
     limited.set_count(80);
@@ -135,4 +139,23 @@ async fn the_last_fifth_is_for_awaited_emails_only_while_another_provider_is_mer
     limited.test.set_mode("first", ProviderMode::Off, 1);
     assert!(matches!(limited.test.check_block(&block_reason), BlockState::Clear(_)));
     assert!(limited.send(1, Priority::Normal).await.has_class(OutcomeClass::Accepted));
+}
+
+#[tokio::test]
+async fn each_period_has_its_reserve_and_the_longest_one_without_room_is_named() {
+    let limits = PlanLimits { per_hour: Some(10), per_month: Some(20), ..PlanLimits::default() };
+    for (count, priority, expected) in [
+        (7, Priority::Bulk, "small:ACCEPTED"),
+        (8, Priority::Bulk, "small(at its hourly limit for BULK)"),
+        (9, Priority::Normal, "small:ACCEPTED"),
+        (10, Priority::High, "small(at its hourly limit)"),
+        (16, Priority::Bulk, "small(at its monthly limit for BULK)"),
+        (16, Priority::High, "small(at its hourly limit)"),
+        (20, Priority::High, "small(at its monthly limit)"),
+    ] {
+        let small = (MockProvider::new("small"), config::Provider { limits, ..settings() });
+        let limited = Limited { test: TestChain::with_settings([small]), log: Arc::default() };
+        limited.set_count(count);
+        assert_eq!(summary(&limited.send(1, priority).await), expected);
+    }
 }

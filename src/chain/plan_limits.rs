@@ -1,0 +1,135 @@
+//! Keeps the attempts of a round within the limits of their provider's plan. The recipients are counted before the
+//! provider is called, and those that it refuses are taken out of the count afterwards.
+//!
+//! Admission refuses a call by the counts that this process has last seen, which saves a statement for each refusal.
+//! The database decides about the others. A retry that the provider recognizes does not count again, but it waits at
+//! a limit too.
+
+use postrider_config::{self as config, LimitPeriod, PlanLimits};
+use postrider_email::{
+    delivery::{Attempt, DeliveryState, ProviderName},
+    message::Priority,
+};
+use postrider_shared_health::{LimitCharge, LimitUsage, UnavailableReason, bulk_limit, refused_recipients};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{AttemptLog, Chain, call_context::CallContext, health::Unavailable, managed_provider::TrackerContext};
+
+/// Applies the plan limits of one provider.
+pub(crate) struct PlanLimiter {
+    provider: ProviderName,
+    limits: PlanLimits,
+    context: TrackerContext,
+}
+
+/// What one attempt has added to its provider's counts, and when.
+pub(crate) struct Receipt(Option<(LimitCharge, OffsetDateTime)>);
+
+impl PlanLimiter {
+    pub(crate) fn new(provider: &ProviderName, settings: &config::Provider, context: &TrackerContext) -> Self {
+        Self { provider: provider.clone(), limits: settings.limits, context: context.clone() }
+    }
+
+    pub(crate) fn fits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
+        self.refusal(&self.usage(), call).map_or(Ok(()), Err)
+    }
+
+    /// Why the provider cannot send a message to this many recipients at any time.
+    pub(crate) fn never_fits(&self, priority: Priority, recipients: usize) -> Option<String> {
+        let max = self.max_for(CallContext { priority, ..CallContext::ANY_MESSAGE });
+        let (period, max) = max.iter().find(|(_, max)| recipients as u64 > *max)?;
+        Some(format!("{recipients} recipients, and {} allows {max}", period.setting()))
+    }
+
+    /// Whether its month has room for an email that a lesser weight sends to it.
+    pub(crate) fn has_room_by_weight(&self) -> bool {
+        let call = CallContext { is_by_lesser_weight: true, ..CallContext::ANY_MESSAGE };
+        !self.usage().iter().any(|usage| usage.period == LimitPeriod::Month && exceeds(usage, call, self.max_for(call)))
+    }
+
+    pub(crate) fn stops_test_emails(&self) -> bool {
+        self.usage().iter().any(LimitUsage::stops_test_emails)
+    }
+
+    /// Adds the recipients of a call to the counts. The error is `Some` if a limit has no room for them, and `None` if
+    /// the counts could not be written.
+    pub(crate) async fn charge(
+        &self,
+        call: CallContext<'_>,
+        log: &dyn AttemptLog,
+    ) -> Result<Receipt, Option<Unavailable>> {
+        if self.limits.is_empty() || call.recipients == 0 {
+            return Ok(Receipt(None));
+        }
+        let charge = LimitCharge { recipients: call.recipients, limits: self.limits, max: self.max_for(call) };
+        let count = log.charge_limits(&self.provider, charge).await.ok_or(None)?;
+        self.context.registry.set_limit_usage(&self.provider, count.usage.clone());
+        match count.granted_at {
+            Some(at) => Ok(Receipt(Some((charge, at)))),
+            None => Err(self.refusal(&count.usage, call)),
+        }
+    }
+
+    /// Subtracts the recipients that the provider has refused, or all of them if there was no attempt.
+    pub(crate) async fn refund(&self, receipt: Receipt, attempt: Option<&Attempt>, log: &dyn AttemptLog) {
+        let Some((charge, granted_at)) = receipt.0 else { return };
+        let recipients = attempt.map_or(charge.recipients, |attempt| refused_recipients(&attempt.outcome));
+        let unsent = LimitCharge { recipients, ..charge };
+        if recipients > 0
+            && let Some(usage) = log.refund_limits(&self.provider, unsent, granted_at).await
+        {
+            self.context.registry.set_limit_usage(&self.provider, usage);
+        }
+    }
+
+    fn usage(&self) -> Vec<LimitUsage> {
+        if self.limits.is_empty() {
+            return Vec::new();
+        }
+        self.context.registry.limit_usage(&self.provider, self.context.clock.now())
+    }
+
+    /// The counts up to which the provider gets this call.
+    fn max_for(&self, call: CallContext<'_>) -> PlanLimits {
+        let leaves_reserve = call.leaves_reserve || call.priority == Priority::Bulk;
+        let mut max = if leaves_reserve { self.limits.map(bulk_limit) } else { self.limits };
+        if call.is_by_lesser_weight {
+            max.per_month = self.limits.per_month.map(|limit| limit / 2);
+        }
+        max
+    }
+
+    /// The refusal for a call that does not fit. It lasts until the longest period without room has ended.
+    fn refusal(&self, usage: &[LimitUsage], call: CallContext<'_>) -> Option<Unavailable> {
+        let usage = usage.iter().rfind(|usage| exceeds(usage, call, self.max_for(call)))?;
+        let reason = match call.priority {
+            _ if exceeds(usage, call, self.limits) => UnavailableReason::PlanLimit(usage.period),
+            Priority::Bulk => UnavailableReason::BulkLimit(usage.period),
+            Priority::Normal | Priority::High => UnavailableReason::Reserve(usage.period),
+        };
+        // The monotonic clock is read first, so that the end is never after the reset, and is shown as a full hour.
+        let now = Instant::now();
+        let time_left = usage.resets_at - self.context.clock.now();
+        Some(Unavailable::ends_at(now + time_left.try_into().unwrap_or_default(), reason))
+    }
+}
+
+fn exceeds(usage: &LimitUsage, call: CallContext<'_>, max: PlanLimits) -> bool {
+    max.get(usage.period).is_some_and(|max| usage.recipients + call.recipients > max)
+}
+
+impl Chain {
+    /// The provider at which a retry does not count toward the plan limits again, because it may have the message and
+    /// would recognize the retry.
+    pub fn has_counted(&self, state: &DeliveryState) -> Option<ProviderName> {
+        // The outbox forgets that provider when a later attempt has a known outcome. In a chain of one, it can only be
+        // that one.
+        let only = self.providers().next().filter(|_| state.unknown_since.is_some() && self.providers().count() == 1);
+        let provider = state.unknown_provider.as_ref().or(only.map(|only| only.name()))?;
+        self.idempotency_window(provider).map(|_| provider.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests;

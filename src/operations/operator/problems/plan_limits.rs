@@ -1,0 +1,100 @@
+//! Finds providers that are near a limit of their plan, and says what that means for the emails that wait.
+
+use postrider_config::LimitPeriod;
+use postrider_email::message::Priority;
+use postrider_monitoring::{
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    wording,
+};
+use postrider_primitives::rfc3339;
+use postrider_shared_health::{LimitUsage, bulk_limit};
+use postrider_store::{Backlog, Lane};
+
+use super::{RELOAD, Snapshot};
+use crate::operator::{Operator, ProviderLabel, ProviderView};
+
+/// One problem for each limit, from the point where `BULK` stops until its period ends. Reaching the limit changes only
+/// its text, so that there is no second notice. It is critical while emails wait for the next month.
+pub(super) fn find(operator: &Operator, snapshot: &Snapshot, backlog: &Backlog) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for view in &snapshot.providers {
+        let name = &view.provider.name;
+        for usage in &view.provider.limits {
+            if usage.period == LimitPeriod::Month && holds_emails_for_the_month(view, snapshot, backlog) {
+                problems.push(problem(name, usage, Severity::Critical, fate_of_waiting(usage, snapshot)));
+            } else if usage.stops_bulk() {
+                let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
+                let reset = rfc3339::rounded_up(usage.resets_at);
+                let effects = operator.chain_effects(&snapshot.providers, name, None);
+                let effects = snapshot.describe_effects(&effects, "they", "wait");
+                let detail = format!("It gets no {stopped} until {reset}. {effects}");
+                problems.push(problem(name, usage, Severity::Warning, detail));
+            }
+        }
+    }
+    problems
+}
+
+/// Whether all providers of a chain work, and hourly limits set the pace at which this many emails leave. Like a rate
+/// limit, that is no outage.
+pub(super) fn is_paced_by_hour(chain: &str, waiting: u64, snapshot: &Snapshot) -> bool {
+    let mut providers = snapshot.providers_of(chain);
+    providers.retain(|view| !matches!(view.label, ProviderLabel::AtLimit(LimitPeriod::Day | LimitPeriod::Month)));
+    snapshot.has_dispatcher && !providers.is_empty() && providers.iter().all(|view| fills_the_hour(view, waiting))
+}
+
+fn fills_the_hour(view: &ProviderView, waiting: u64) -> bool {
+    !is_out_of_order(view)
+        && usage_of(view, LimitPeriod::Hour).is_some_and(|usage| usage.recipients + waiting >= usage.limit)
+}
+
+/// Whether emails wait that do not fit into this provider's month, and that no other provider will take in this month
+/// unless it is repaired.
+fn holds_emails_for_the_month(view: &ProviderView, snapshot: &Snapshot, backlog: &Backlog) -> bool {
+    let lanes = snapshot.lanes.iter().map(|due| &due.lane);
+    let mut waiting = lanes.filter(|lane| !lane.paused && backlog.lane(lane.id).waiting > 0);
+    waiting.any(|lane| {
+        let providers = snapshot.providers_of(&lane.chain);
+        exceeds_month(view, lane, backlog)
+            && providers.iter().any(|member| member.provider.name == view.provider.name)
+            && providers.iter().all(|member| is_out_of_order(member) || exceeds_month(member, lane, backlog))
+    })
+}
+
+fn exceeds_month(view: &ProviderView, lane: &Lane, backlog: &Backlog) -> bool {
+    let Some(usage) = usage_of(view, LimitPeriod::Month) else { return false };
+    let max = if lane.priority == Priority::Bulk { bulk_limit(usage.limit) } else { usage.limit };
+    usage.recipients + backlog.lane(lane.id).limit_demand.max(1) > max
+}
+
+/// Whether something other than a limit stops the provider.
+fn is_out_of_order(view: &ProviderView) -> bool {
+    view.is_suspended() || (view.is_stopped() && !matches!(view.label, ProviderLabel::AtLimit(_)))
+}
+
+fn usage_of(view: &ProviderView, period: LimitPeriod) -> Option<&LimitUsage> {
+    view.provider.limits.iter().find(|usage| usage.period == period)
+}
+
+fn fate_of_waiting(usage: &LimitUsage, snapshot: &Snapshot) -> String {
+    let emails = if usage.is_reached() { "Emails" } else { "BULK emails, or emails with many recipients," };
+    let reset = rfc3339::rounded_up(usage.resets_at);
+    let longest_wait = wording::duration(snapshot.settings.retry.longest_wait);
+    format!(
+        "{emails} wait for its next month, which begins at {reset}, unless another provider takes them. An email that \
+         was never tried is sent then, however late, if it has not expired. One that was tried fails after {longest_wait}."
+    )
+}
+
+fn problem(provider: &str, usage: &LimitUsage, severity: Severity, detail: String) -> Problem {
+    let code = match usage.period {
+        LimitPeriod::Hour => ProblemCode::ProviderHourlyLimit,
+        LimitPeriod::Day => ProblemCode::ProviderDailyLimit,
+        LimitPeriod::Month => ProblemCode::ProviderMonthlyLimit,
+    };
+    let [used, limit] = [usage.recipients, usage.limit].map(wording::number);
+    let summary = format!("Provider {provider} has used {used} of its {} limit of {limit}", usage.period.adjective());
+    let next_step =
+        format!("If its plan allows more, raise `providers.{provider}.{}`, {RELOAD}.", usage.period.setting());
+    Problem { subject: ProblemSubject::provider(provider), detail, ..Problem::new(code, severity, summary, next_step) }
+}
