@@ -65,6 +65,8 @@ struct FailoverRound {
     offer: Offer,
     /// In their usual order for this message, so that a candidate's `position` is an index here.
     providers: Vec<Progress>,
+    /// The provider that the chain's order and weights choose, whatever has happened in earlier rounds.
+    meant_for: Option<ProviderName>,
     demoted: DemotedProviders,
     passed_over: PassedOver,
     /// The recipients to offer to the next provider. The round is over when there are none.
@@ -91,6 +93,11 @@ impl FailoverRound {
         let demoted = DemotedProviders::find(&chain, &offer);
         let mut order = chain.usual_order(&offer);
         let passed_over = chain.pass_over_undelivered(&mut order, &offer, &demoted);
+        let meant_for = chain
+            .provider_order(offer.message.id)
+            .map(|provider| provider.name())
+            .find(|name| !offer.avoids(name))
+            .cloned();
         let progress = |provider: Arc<ManagedProvider>| {
             let wait_end = chain.wait_end(&provider, &demoted, &offer);
             Progress { provider, turn: Turn::Open, trial: None, wait_end, has_failed: false }
@@ -100,6 +107,7 @@ impl FailoverRound {
             offered: offer.open.clone(),
             chain,
             offer,
+            meant_for,
             demoted,
             passed_over,
             round: Round::default(),
@@ -313,8 +321,7 @@ impl FailoverRound {
         let call = CallContext { is_by_lesser_weight: heavier.is_some(), ..self.call_context(&provider) };
         let receipt = match (provider.admission.plan.charge(call, &*log).await, heavier) {
             (Ok(receipt), _) => receipt,
-            // It keeps its turn, as the backup of the heavier provider.
-            (Err(Some(_)), Some(heavier)) => return self.providers[position..=heavier].rotate_left(1),
+            (Err(Some(_)), Some(heavier)) => return self.move_behind(position, heavier),
             (Err(Some(unavailable)), None) => return self.skip_unavailable(position, &unavailable),
             (Err(None), _) => return self.stop(provider.name(), "the round was ended"),
         };
@@ -348,6 +355,14 @@ impl FailoverRound {
         };
         self.add_attempt(position, attempt);
         provider.admission.plan.refund(receipt, self.round.attempts.last(), &*log).await;
+    }
+
+    /// Makes a provider whose share by weight is used up the backup of the heavier one. It keeps its turn.
+    fn move_behind(&mut self, position: usize, heavier: usize) {
+        self.providers[position..=heavier].rotate_left(1);
+        if self.meant_for.as_ref() == Some(self.providers[heavier].provider.name()) {
+            self.meant_for = Some(self.providers[position].provider.name().clone());
+        }
     }
 
     /// The position of the last provider that has a greater weight than this one, and follows it only by chance.
@@ -415,9 +430,17 @@ impl FailoverRound {
 
         if attempt.has_class(OutcomeClass::Accepted) {
             self.log_failover(provider.name());
+            if self.takes_over(&self.providers[position]) {
+                self.offer.attempt_log.after_takeover(&attempt);
+            }
         }
         self.round.attempts.push(attempt);
         self.offer.attempt_log.after_attempt(&self.round.attempts);
+    }
+
+    /// Whether this provider has got the message in place of another. A trial goes to its provider on purpose.
+    fn takes_over(&self, Progress { provider, trial, .. }: &Progress) -> bool {
+        self.meant_for.as_ref() != Some(provider.name()) && *trial != Some(Trial::Claimed)
     }
 
     /// Counts messages that were sent without the chain's first provider, and logs the first such message of each

@@ -259,6 +259,9 @@ pub trait AttemptLog: Send + Sync {
     /// Called after each attempt, with all finished attempts of this round.
     fn after_attempt(&self, finished: &[Attempt]);
 
+    /// Called for each attempt in which a provider has accepted recipients in place of another.
+    fn after_takeover(&self, _attempt: &Attempt) {}
+
     /// Called at the end of the round for each refusal that has turned out to be the provider's fault.
     fn after_judgment(&self, _attempt: &Attempt) {}
 

@@ -302,6 +302,8 @@ pub(crate) fn shared(provider: &str, known: SharedHealth, version: i64) -> Provi
 #[derive(Default)]
 pub(crate) struct MockAttemptLog {
     steps: Mutex<Vec<String>>,
+    /// The providers that have taken over.
+    pub(crate) takeovers: Mutex<Vec<ProviderName>>,
     stop_before: Option<&'static str>,
     grants_trials: bool,
     /// The count of all providers and periods, in place of the database.
@@ -335,6 +337,10 @@ impl AttemptLog for MockAttemptLog {
         self.steps.lock().push(format!("{} / {} / {next}", finished.join(","), open.join(",")));
         let stop = self.stop_before == Some(next.as_str());
         Box::pin(async move { if stop { Proceed::Stop } else { Proceed::Continue } })
+    }
+
+    fn after_takeover(&self, attempt: &Attempt) {
+        self.takeovers.lock().extend(attempt.provider.clone());
     }
 
     fn after_attempt(&self, finished: &[Attempt]) {

@@ -21,6 +21,7 @@ mod overview_clients;
 mod problems;
 mod process;
 mod proto;
+mod provider_usage;
 mod providers;
 mod refused_emails;
 mod resend;

@@ -209,6 +209,7 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
         "messages": counts,
         "oldest_due_seconds": oldest,
         "deliveries": deliveries,
+        "saved_by_failover": overview.saved_by_failover,
         "emails": overview.clients.as_ref().map(clients_json),
         "demotions": demotions,
         "versions": overview.versions.iter().map(version_json).collect::<Value>(),
@@ -270,6 +271,7 @@ fn overview_text(overview: &GetOverviewResponse) -> String {
     let oldest = overview.oldest_due.iter().map(oldest_row);
     let mut parts = vec![table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest)];
     parts.extend(overview.deliveries.as_ref().map(deliveries_text));
+    parts.extend(wording::saved_by_failover(overview.saved_by_failover).map(|saved| saved + "\n"));
     let events_are_set_up = overview.deliveries.as_ref().is_some_and(|deliveries| deliveries.events_are_set_up);
     parts.extend(overview.clients.as_ref().map(|clients| clients_text(clients, events_are_set_up)));
     parts.extend(demotions_table(overview.demotions.iter()));

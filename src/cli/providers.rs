@@ -17,6 +17,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient, seconds_parser},
     output::{Format, cell, clear_progress, show_progress, table},
+    provider_usage::{forecast_json, limits_json, limits_table, totals_json, totals_table},
     table::{fit_lines, line_width, wrapped},
     values::{enum_name, or_null, time_text},
 };
@@ -280,6 +281,9 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         "not_watched": or_null(provider.not_watched.clone()),
         "messages_per_day": has_daily_limit(provider).then_some(provider.messages_per_day),
         "messages_today": has_daily_limit(provider).then_some(provider.messages_today),
+        "limits": limits_json(provider),
+        "totals": provider.totals.map(totals_json),
+        "forecast": provider.forecast.as_ref().map(forecast_json),
         "problem": problem,
         "demotions": provider.demotions.iter().map(demotion_json).collect::<Value>(),
         "chains": provider_chains,
@@ -321,7 +325,7 @@ fn demotion_row(demotion: &ProviderDemotion) -> [String; 5] {
     ]
 }
 
-/// Formats the table of providers, followed by their problems, their demotions, their daily limits and the chains.
+/// Formats the table of providers, followed by their problems, demotions, totals and limits, and by the chains.
 fn providers_text(response: &ListProvidersResponse) -> String {
     let ListProvidersResponse { providers, chains } = response;
     let mut parts =
@@ -332,10 +336,9 @@ fn providers_text(response: &ListProvidersResponse) -> String {
         parts.push(problems);
     }
     parts.extend(demotions_table(providers.iter().flat_map(|provider| &provider.demotions)));
-    if providers.iter().any(has_daily_limit) {
-        let rows = providers.iter().filter(|provider| has_daily_limit(provider)).map(daily_limit_row);
-        parts.push(table(["PROVIDER", "USED TODAY (UTC)", "DAILY LIMIT"], rows));
-    }
+    parts.extend(totals_table(providers));
+    parts.extend(limits_table(providers));
+    parts.extend(providers.iter().filter_map(forecast_text));
     let unwatched = providers.iter().filter(|provider| !provider.not_watched.is_empty());
     let notes: String =
         unwatched.map(|provider| note(&format!("{}: {}", provider.name, provider.not_watched))).collect();
@@ -372,8 +375,9 @@ fn note(text: &str) -> String {
     wrapped(text, line_width().unwrap_or(usize::MAX).saturating_sub(2), "\n  ") + "\n"
 }
 
-fn daily_limit_row(provider: &Provider) -> [String; 3] {
-    [provider.name.clone(), provider.messages_today.to_string(), provider.messages_per_day.to_string()]
+fn forecast_text(provider: &Provider) -> Option<String> {
+    let forecast = provider.forecast.as_ref()?;
+    Some(note(&format!("{}: {}", provider.name, forecast.summary)))
 }
 
 fn chain_row(chain: &ProviderChain) -> [String; 3] {

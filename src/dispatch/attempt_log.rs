@@ -162,6 +162,10 @@ impl AttemptLog for LeasedAttemptLog {
         steps.in_flight = None;
     }
 
+    fn after_takeover(&self, attempt: &Attempt) {
+        self.sender.statistics.count_takeover(attempt);
+    }
+
     fn after_judgment(&self, attempt: &Attempt) {
         self.sender.statistics.record_judged_refusal(self.lease.lease.id, attempt);
     }

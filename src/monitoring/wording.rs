@@ -109,6 +109,12 @@ pub fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
     duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
 }
 
+/// Says how many recipients were taken over from another provider; `None` if there were none.
+pub fn saved_by_failover(recipients: u64) -> Option<String> {
+    let emails = count(recipients, "email");
+    (recipients > 0).then(|| format!("Failover has saved {emails} in the last 7 days, counting each recipient."))
+}
+
 /// Returns a warning that lists the running versions of Postrider, or `None` unless there are several. `versions` has
 /// each version with its number of processes.
 ///

@@ -68,8 +68,8 @@ pub use outbox::{
 pub use refused_emails::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails};
 pub use sessions::SessionStore;
 pub use statistics::{
-    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals,
-    Statistics, StatisticsStore, StatisticsWriter, UnfinishedCounts,
+    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, PeriodTotals,
+    ProviderTotals, RecentTotals, SendingCounts, Statistics, StatisticsStore, StatisticsWriter, UnfinishedCounts,
 };
 pub use suppressions::{
     BounceBurst, SuppressionCursor, SuppressionFilter, SuppressionList, complaints::RecentComplaints, read_suppressed,

@@ -16,11 +16,13 @@ async fn providers_are_shown_and_turned_off_and_on() {
     assert!(set.expect_success().contains("provider gateway is turned off by an operator"), "{set:?}");
     let shown = program.run(["providers", "--json"]).await;
     let told: Value = serde_json::from_str(shown.expect_success()).expect("JSON");
+    let zeros = json!({ "sent": 0, "taken_over": 0, "failed_attempts": 0, "delivered": 0, "bounced": 0 });
     let expected = json!([{
         "name": "gateway", "kind": "http", "mode": "off", "circuit": "closed", "resting_until": null,
         "reason": "provider gateway is turned off by an operator", "condition": "unknown", "worked_at": null,
         "accepted_at": null, "checked_at": null, "last_event_at": null, "problem": null, "demotions": [],
-        "messages_per_day": null, "messages_today": null,
+        "messages_per_day": null, "messages_today": null, "limits": [], "forecast": null,
+        "totals": { "today": zeros, "week": zeros, "month": zeros },
         "not_watched": "Deliveries are not watched: its events are not set up.",
         "chains": [{ "name": "default", "has_second_provider": false }],
     }]);

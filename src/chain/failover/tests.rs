@@ -58,6 +58,31 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_tried() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_takeover_is_an_acceptance_by_another_than_the_first_provider_in_any_round() {
+    let a = Some(ProviderName::new("a"));
+    let b = Some(ProviderName::new("b"));
+    let mut copy = message(1);
+    copy.not_through = Some("a".into());
+    for (name, offer, failing, expected) in [
+        ("the first accepts", offer(1), vec![], None),
+        ("the first fails", offer(1), vec!["a"], b.clone()),
+        ("both fail", offer(1), vec!["a", "b"], None),
+        ("the first has lost a reply", Offer { try_last: a.clone(), ..offer(1) }, vec![], b.clone()),
+        ("the backup may have it", Offer { try_first: b.clone(), ..offer(1) }, vec![], b),
+        ("back at the first", Offer { try_last: a, ..offer(1) }, vec!["b"], None),
+        ("a copy avoids the first", offer_of(copy), vec![], None),
+    ] {
+        let test = TestChain::with_names(["a", "b"]);
+        for provider in failing {
+            test.mock(provider).will([down()]);
+        }
+        let log = Arc::new(MockAttemptLog::default());
+        test.send(Offer { attempt_log: log.clone(), ..offer }).await;
+        assert_eq!(*log.takeovers.lock(), expected.as_slice(), "{name}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_recipients_that_may_be_retried_go_to_the_next_provider() {
     let nobody: [Vec<u16>; 0] = [];
     let table = [

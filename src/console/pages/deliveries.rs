@@ -1,7 +1,8 @@
-//! Renders the overview's section "Last 7 days": deliveries, bounces and complaints.
+//! Renders the overview's section "Last 7 days": deliveries, bounces, complaints, and what failover has saved.
 
 use maud::{Markup, html};
 use postrider_email::delivery::DeliveryEventKind;
+use postrider_monitoring::wording;
 use postrider_operations::operator::{Deliveries, DeliveryFigure};
 
 use crate::{
@@ -9,7 +10,7 @@ use crate::{
     parameters::link,
 };
 
-pub(crate) fn section(deliveries: &Deliveries) -> Markup {
+pub(crate) fn section(deliveries: &Deliveries, saved_by_failover: u64) -> Markup {
     let statistics = &deliveries.statistics;
     html! {
         div.heading {
@@ -26,6 +27,9 @@ pub(crate) fn section(deliveries: &Deliveries) -> Markup {
             }
         }
         @if deliveries.has_events() { div.tiles.figures { @for figure in deliveries.figures { (event_tile(figure)) } } }
+        @if let Some(saved) = wording::saved_by_failover(saved_by_failover) {
+            p { (saved) " " a href="providers#totals" { "See which provider took over" } "." }
+        }
     }
 }
 

@@ -19,6 +19,7 @@ mod period;
 mod problems;
 pub(crate) mod provider_checks;
 pub(crate) mod provider_mode;
+mod provider_usage;
 pub(crate) mod providers;
 pub(crate) mod refused;
 pub(crate) mod resend;

@@ -28,6 +28,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let statistics = context.store().statistics.read(recent_hours).await?;
     let counts = context.outbox().counts().await?;
     let week = context.operator().deliveries().await?;
+    let saved = context.store().statistics.recent_totals().await?.saved_by_failover();
     let clients = ClientsView::read(context, recent_hours, week.events_are_set_up).await?;
     let versions = context.store().cluster.running_versions().await?;
     let situation = context.operator().situation_with(&problems, &providers);
@@ -48,7 +49,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         section #setup .stack data-live { (setup::steps(context, &providers)) }
         (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_WEEK))
         div #chart data-live { (chart) }
-        section #deliveries .stack data-live { (deliveries::section(&week)) }
+        section #deliveries .stack data-live { (deliveries::section(&week, saved)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         div #clients .columns data-live { (clients.busiest()) (charts::backlog(&statistics)) }
     };

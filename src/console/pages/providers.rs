@@ -4,11 +4,11 @@ use maud::{Markup, html};
 use postrider_config::{self as config, WhenBusy};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::operator::ProviderView;
-use postrider_shared_health::{Demotion, LimitPeriod, LimitUsage};
+use postrider_shared_health::Demotion;
 use postrider_store::{FailedAttempt, Statistics};
 use time::OffsetDateTime;
 
-use super::{period, problems, provider_checks, provider_mode};
+use super::{period, problems, provider_checks, provider_mode, provider_usage};
 use crate::{
     charts,
     error::PageError,
@@ -30,6 +30,8 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         cards.push(card(context, view, problems::of_provider(&problems, name), &failed_attempts));
     }
     let statistics = context.store().statistics.read(hours).await?;
+    let summaries: Vec<_> = providers.iter().map(|view| &view.provider).collect();
+    let usage = context.operator().provider_usage(&summaries).await?;
     let body = html! {
         h1 { "Providers" }
         div #providers .columns data-live {
@@ -41,6 +43,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         @for (name, chain) in &context.settings.chains {
             p { "Chain " strong { (name) } " tries " (chain_order_text(chain)) "." }
         }
+        div #totals .stack data-live { @if !providers.is_empty() { (provider_usage::section(&summaries, &usage)) } }
         (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_DAY))
         div #attempts .stack data-live {
             (charts::failures(&statistics, &charts::provider_order(&context.settings)))
@@ -125,7 +128,6 @@ fn details(context: &PageContext, view: &ProviderView) -> Markup {
                 (time_or(context, provider.check.map(|(at, _)| at), "None yet"))
             }
             (dl_item("Kind", &provider.kind))
-            @if let Some(usage) = provider.limits.iter().find(|usage| usage.period == LimitPeriod::Day) { (dl_item("Daily limit", &daily_usage_text(usage))) }
             @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
         }
         @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
@@ -154,17 +156,6 @@ fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
                 }
             }
         }
-    }
-}
-
-fn daily_usage_text(usage: &LimitUsage) -> String {
-    let used = format!("{} of {} used today (UTC)", format::number(usage.recipients), format::number(usage.limit));
-    if usage.is_reached() {
-        format!("{used}: it gets no more emails")
-    } else if usage.stops_bulk() {
-        format!("{used}: it gets no more BULK emails")
-    } else {
-        used
     }
 }
 

@@ -61,6 +61,7 @@ pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Durati
         demotions: Vec::new(),
         clients: None,
         versions: Vec::new(),
+        saved_by_failover: 0,
     }
 }
 

@@ -30,6 +30,7 @@ pub(super) struct MinuteCounts {
 pub(super) struct ProviderCounts {
     pub(super) attempts: AttemptCounts,
     pub(super) deliveries: DeliveryCounts,
+    pub(super) taken_over: u64,
     pub(super) traffic: LatestActivity,
 }
 
@@ -58,17 +59,23 @@ impl StatisticsStore {
     /// Counts an attempt at a provider, in the minute in which it ended. Counts in memory only.
     pub fn count_attempt(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
-        let accepted =
-            attempt.outcome.verdicts.iter().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted).count();
         self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
             let counts = minute.providers.entry(provider.clone()).or_default();
             counts.traffic.record(message, attempt);
-            counts.deliveries.sent += accepted as u64;
+            counts.deliveries.sent += accepted_recipients(attempt);
             if attempt.outcome.is_acceptance() {
                 counts.attempts.count_sent(attempt.duration);
             } else {
                 counts.attempts.count_failure(attempt.duration);
             }
+        });
+    }
+
+    /// Counts the recipients that this attempt's provider has accepted in place of another provider.
+    pub fn count_takeover(&self, attempt: &Attempt) {
+        let Some(provider) = &attempt.provider else { return };
+        self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
+            minute.providers.entry(provider.clone()).or_default().taken_over += accepted_recipients(attempt);
         });
     }
 
@@ -133,6 +140,10 @@ impl StatisticsStore {
             self.database.activity.record_change();
         }
     }
+}
+
+fn accepted_recipients(attempt: &Attempt) -> u64 {
+    attempt.outcome.verdicts.iter().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted).count() as u64
 }
 
 #[cfg(test)]

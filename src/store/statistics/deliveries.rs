@@ -6,7 +6,7 @@ use postrider_email::delivery::DeliveryEventKind;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::{StatisticsStore, minute_of, unsigned};
+use super::{StatisticsStore, minute_of, start_of_minute, unsigned};
 use crate::{StoreError, day::Day};
 
 /// The length of the period in days, including today (UTC).
@@ -110,12 +110,12 @@ impl StatisticsStore {
             series[((row.minute - first) / STEP_MINUTES) as usize] = counts;
             providers.entry(row.provider).or_default().add(counts);
         }
-        let counted_since = OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(counted_from);
+        let counted_since = start_of_minute(counted_from);
         Ok(DeliveryStatistics { start, counted_since, now, hours, providers })
     }
 }
 
 /// The first of the 7 days that end with today (UTC).
-fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
+pub(super) fn first_of_last_seven_days(now: OffsetDateTime) -> Day {
     Day::from_time(now).plus(1 - PERIOD_DAYS)
 }

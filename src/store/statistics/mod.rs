@@ -1,6 +1,7 @@
 //! Statistics of all processes: the emails accepted and sent in the last 24 hours, in total and by client
-//! (`clients.rs`), and the events that providers reported in the last 7 days (`deliveries.rs`). Each process counts in
-//! memory (`counters.rs`), and adds its counts to the tables every few seconds (`writer.rs`).
+//! (`clients.rs`), the events that providers reported in the last 7 days (`deliveries.rs`), and each provider's totals
+//! by day (`daily_totals.rs`). Each process counts in memory (`counters.rs`), and adds its counts to the tables every
+//! few seconds (`writer.rs`).
 //!
 //! A counter in the statements that accept and settle would make them wait for each other. The price is that a process
 //! that is killed loses the counts that it has not written. Delivery events are counted after their commit, so
@@ -9,6 +10,7 @@
 mod attempts;
 mod clients;
 mod counters;
+mod daily_totals;
 mod deliveries;
 mod traffic;
 mod writer;
@@ -21,6 +23,7 @@ use super::{Database, StoreError};
 pub use attempts::AttemptCounts;
 pub use clients::{ClientActivity, ClientCounts, ClientStatistics};
 use counters::Counters;
+pub use daily_totals::{PeriodTotals, RecentTotals, SendingCounts};
 pub use deliveries::{DeliveryCounts, DeliveryStatistics};
 pub use writer::StatisticsWriter;
 
@@ -181,7 +184,7 @@ impl Period {
     }
 
     fn start(self) -> OffsetDateTime {
-        OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(self.first)
+        start_of_minute(self.first)
     }
 
     fn step_duration(self) -> Duration {
@@ -196,6 +199,10 @@ impl Period {
 /// Minutes since 1970.
 fn minute_of(time: OffsetDateTime) -> i64 {
     time.unix_timestamp() / 60
+}
+
+fn start_of_minute(minute: i64) -> OffsetDateTime {
+    OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(minute)
 }
 
 fn unsigned(count: i64) -> u64 {

@@ -1,5 +1,5 @@
 -- Adds a batch of one process's counts, unless it was added before. Also counts the unfinished messages, and removes
--- rows that no chart shows.
+-- old rows.
 --
 -- All processes lock rows in the same order, and none waits for a row that it only wants to remove.
 --
@@ -11,6 +11,7 @@
 --  $13, $14  rows of provider_traffic as JSON, and how many failed messages a row keeps
 --  $15, $16  rows of statistics_delivery as JSON, and how many minutes it keeps
 --  $17, $18  rows of statistics_client as JSON, and the lengths of their intervals
+--  $19       rows of statistics_provider_day as JSON
 with clock as (
     select floor(extract(epoch from now()) / 60)::bigint as minute
 ),
@@ -110,6 +111,28 @@ clients as (
     set accepted = known.accepted + excluded.accepted,
         bounced = known.bounced + excluded.bounced,
         refused = known.refused + excluded.refused
+),
+days as (
+    insert into statistics_provider_day as known (day, provider, sent, taken_over, failed_attempts, delivered, bounced)
+    select day, provider, sent, taken_over, failed_attempts, delivered, bounced
+    from jsonb_populate_recordset(null::statistics_provider_day, $19)
+    where exists (select from new_batch)
+    order by day, provider
+    on conflict (day, provider) do update
+    set sent = known.sent + excluded.sent,
+        taken_over = known.taken_over + excluded.taken_over,
+        failed_attempts = known.failed_attempts + excluded.failed_attempts,
+        delivered = known.delivered + excluded.delivered,
+        bounced = known.bounced + excluded.bounced
+),
+old_days as (
+    delete from statistics_provider_day
+    where ctid = any (array(
+        select ctid
+        from statistics_provider_day
+        where day < (now() at time zone 'utc' - interval '13 months')::date
+        for update skip locked
+    ))
 ),
 -- Runs once for each interval length, so that the index finds the old rows among those of many clients.
 old_clients as (

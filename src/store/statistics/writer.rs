@@ -7,8 +7,8 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::{
-    AttemptCounts, ClientCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore,
-    clients::ClientKey, counters::Minutes, deliveries, traffic::LatestActivity,
+    AttemptCounts, ClientCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, SendingCounts, StatisticsStore,
+    clients::ClientKey, counters::Minutes, deliveries, start_of_minute, traffic::LatestActivity,
 };
 use crate::{StoreError, checks::MAX_FAILED_ATTEMPTS};
 
@@ -46,6 +46,7 @@ impl StatisticsWriter {
         let traffic = traffic_rows(&self.unconfirmed);
         let reported = delivery_rows(&self.unconfirmed);
         let clients = client_rows(&self.unconfirmed);
+        let days = day_rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
                 "statistics/write.sql",
@@ -66,7 +67,8 @@ impl StatisticsWriter {
                 &reported,
                 deliveries::KEPT_MINUTES,
                 &clients,
-                &STEPS[..]
+                &STEPS[..],
+                &days
             )
             .execute(&self.statistics.database.general_pool)
         };
@@ -96,6 +98,18 @@ fn delivery_rows(minutes: &Minutes) -> serde_json::Value {
     }
     rows.retain(|_, counts| *counts != DeliveryCounts::default());
     rows.into_iter().map(|((hour, provider), counts)| counts.row(hour, provider)).collect()
+}
+
+fn day_rows(minutes: &Minutes) -> serde_json::Value {
+    let mut rows: BTreeMap<_, SendingCounts> = BTreeMap::new();
+    for (minute, counts) in minutes {
+        let day = start_of_minute(*minute).date();
+        for (provider, counts) in &counts.providers {
+            rows.entry((day, provider.as_str())).or_default().add(SendingCounts::from_minute(counts));
+        }
+    }
+    rows.retain(|_, counts| *counts != SendingCounts::default());
+    rows.into_iter().map(|((day, provider), counts)| counts.row(day, provider)).collect()
 }
 
 #[derive(Default)]

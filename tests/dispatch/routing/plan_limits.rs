@@ -98,10 +98,8 @@ async fn two_processes_keep_the_limit_exactly_and_the_next_provider_takes_over_w
         }
     }
     let shown = run(postrider(["providers", "--address", one.url()])).await;
-    assert!(
-        shown.expect_success().lines().any(|line| line.split_whitespace().eq(["small", "100", "100"])),
-        "{shown:?}"
-    );
+    let row = ["small", "100", "100", "day", "[##########]"];
+    assert!(shown.expect_success().lines().any(|line| line.split_whitespace().take(5).eq(row)), "{shown:?}");
     chat.expect_notices(&["BEGUN PROVIDER_DAILY_LIMIT"]).await;
 
     one.kill().await;

@@ -93,6 +93,7 @@ async fn events_are_counted_once_and_shown_with_their_rates() {
     visitor.get("?hours=168").await.assert(200, "Sent 10 primary 10 Bounced 2");
     assert!(overview.body.contains(r#"href="messages?delivery=BOUNCED""#));
     visitor.get("providers").await.assert(200, "Last event 20");
+    visitor.get("providers").await.assert(200, "7 days 10 0 0 7 2");
     app.finish().await;
 }
 

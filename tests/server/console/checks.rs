@@ -79,7 +79,7 @@ async fn the_daily_count_is_shown_and_a_provider_at_its_limit_is_not_available()
     let page = visitor.get("providers").await;
     page.assert(200, "backup At its daily limit");
     page.assert(200, "Provider backup is at its daily limit until");
-    page.assert(200, "Daily limit 100 of 100 used today (UTC): it gets no more emails");
+    page.assert(200, "100 of 100 per day used: it gets no more emails");
     visitor.get("").await.assert(200, "Provider backup has used 100 of its daily limit of 100");
     system.app.finish().await;
 }

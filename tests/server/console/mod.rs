@@ -20,6 +20,7 @@ mod overview;
 mod preview;
 mod problem_list;
 mod problems;
+mod provider_usage;
 mod proxy;
 mod search;
 mod silent_faults;

@@ -93,6 +93,7 @@ impl Schemas {
             Kind::Bytes => json!({"type": "string", "contentEncoding": "base64", "format": "byte"}),
             Kind::Int32 => json!({"type": "integer", "format": "int32"}),
             Kind::Uint32 => json!({"type": "integer", "format": "int64", "minimum": 0}),
+            Kind::Double => json!({"type": "number", "format": "double"}),
             Kind::Int64 => json!({"type": "string", "pattern": "^-?[0-9]+$"}),
             Kind::Uint64 => json!({"type": "string", "pattern": "^[0-9]+$"}),
             Kind::Enum(values) if direction == Direction::Request => self.closed_enum(values),

@@ -8,6 +8,7 @@ mod checks;
 mod claim;
 mod connections;
 mod content_removal;
+mod daily_totals;
 mod decisions;
 mod erase;
 mod intake;

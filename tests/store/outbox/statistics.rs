@@ -140,6 +140,7 @@ async fn a_batch_whose_answer_was_lost_is_not_added_twice() {
 
     accept_and_count_attempt(&db.store).await;
     writer.write().await.unwrap();
+    assert_eq!(db.store.statistics.recent_totals().await.unwrap().provider("primary").week.sent, 3);
     assert_eq!(accepted_and_attempts(&db, 1).await, (3, 3));
 }
 

@@ -304,8 +304,16 @@ impl OperatorService for OperatorApi {
         let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await.or_status()?));
         let running = self.context.store.cluster.running_versions().await.or_status()?;
         let versions = running.into_iter().map(overview::running_version).collect();
+        let saved_by_failover = self.context.store.statistics.recent_totals().await.or_status()?.saved_by_failover();
         let overview = to_proto::overview(&counts, &oldest_due);
-        Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, clients, versions, ..overview }))
+        Ok(Response::new(pb::GetOverviewResponse {
+            deliveries,
+            demotions,
+            clients,
+            versions,
+            saved_by_failover,
+            ..overview
+        }))
     }
 
     async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
@@ -326,7 +334,8 @@ impl OperatorService for OperatorApi {
             }
         }
         let chains = self.operator().chains(&providers).into_iter().map(providers::chain).collect();
-        let providers = providers.into_iter().map(providers::provider).collect();
+        let usage = self.operator().provider_usage(&Vec::from_iter(&providers)).await.or_status()?;
+        let providers = providers.into_iter().zip(usage).map(providers::provider_with_usage).collect();
         Ok(Response::new(pb::ListProvidersResponse { providers, chains }))
     }
 

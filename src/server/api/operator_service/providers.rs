@@ -1,9 +1,10 @@
 //! Converts providers, chains and tests of providers to protobuf.
 
 use postrider_email::delivery::{CheckStep, StepResult};
-use postrider_operations::operator::{ProviderLabel, ProviderSummary, ProviderTest};
+use postrider_operations::operator::{BackupForecast, ProviderLabel, ProviderSummary, ProviderTest, ProviderUsage};
 use postrider_proto::v1 as pb;
-use postrider_shared_health::{ChainCondition, Condition, Demotion, DemotionReason};
+use postrider_shared_health::{ChainCondition, Condition, Demotion, DemotionReason, LimitPeriod, LimitUsage};
+use postrider_store::SendingCounts;
 
 use crate::contract::to_proto;
 
@@ -13,13 +14,13 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         Condition::Failing => pb::ProviderCondition::Failing,
         Condition::Unknown => pb::ProviderCondition::Unknown,
     };
-    let daily = summary.limits.iter().find(|usage| usage.period == postrider_config::LimitPeriod::Day);
     let label = ProviderLabel::new(&summary);
     let problem = summary.assessment.problem.map(|problem| pb::ProviderProblem {
         summary: problem.summary,
         reply: problem.reply,
         seen_at: problem.at.map(to_proto::timestamp),
     });
+    let daily = summary.limits.iter().find(|usage| usage.period == LimitPeriod::Day);
     pb::Provider {
         demotions: demotions(&summary.name, &summary.demotions),
         name: summary.name,
@@ -38,6 +39,45 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         last_event_at: summary.last_event_at.map(to_proto::timestamp),
         messages_per_day: daily.map_or(0, |usage| usage.limit),
         messages_today: daily.map_or(0, |usage| usage.recipients),
+        limits: summary.limits.iter().map(limit).collect(),
+        totals: None,
+        forecast: None,
+    }
+}
+
+pub(super) fn provider_with_usage((summary, usage): (ProviderSummary, ProviderUsage)) -> pb::Provider {
+    let totals = pb::ProviderTotals {
+        today: Some(counts(usage.totals.today)),
+        week: Some(counts(usage.totals.week)),
+        month: Some(counts(usage.totals.month)),
+    };
+    pb::Provider { totals: Some(totals), forecast: usage.forecast.map(forecast), ..provider(summary) }
+}
+
+fn limit(usage: &LimitUsage) -> pb::ProviderLimit {
+    let period = match usage.period {
+        LimitPeriod::Hour => pb::LimitPeriod::Hour,
+        LimitPeriod::Day => pb::LimitPeriod::Day,
+        LimitPeriod::Month => pb::LimitPeriod::Month,
+    };
+    pb::ProviderLimit {
+        period: period.into(),
+        limit: usage.limit,
+        used: usage.recipients,
+        resets_at: Some(to_proto::timestamp(usage.resets_at)),
+    }
+}
+
+fn counts(counts: SendingCounts) -> pb::ProviderCounts {
+    let SendingCounts { sent, taken_over, failed_attempts, delivered, bounced } = counts;
+    pb::ProviderCounts { sent, taken_over, failed_attempts, delivered, bounced }
+}
+
+fn forecast(forecast: BackupForecast) -> pb::BackupForecast {
+    pb::BackupForecast {
+        recipients_per_day: forecast.recipients_per_day,
+        lasts: forecast.runs_out.and_then(|(after, _)| after.unsigned_abs().try_into().ok()),
+        summary: forecast.to_string(),
     }
 }
 

@@ -1,0 +1,146 @@
+//! Formats the totals, the limits and the forecasts of `postrider providers`.
+
+use postrider_proto::v1::{BackupForecast, LimitPeriod, Provider, ProviderCounts, ProviderLimit, ProviderTotals};
+use serde_json::{Value, json};
+
+use super::{
+    output::{cell, table},
+    providers::time_to_second,
+    values::{enum_name, or_null},
+};
+
+/// The length of a limit's bar, in characters.
+const BAR_WIDTH: usize = 10;
+
+/// Returns `None` if the server has sent no totals.
+pub(super) fn totals_table(providers: &[Provider]) -> Option<String> {
+    let mut rows = Vec::new();
+    for provider in providers {
+        let Some(totals) = provider.totals else { continue };
+        rows.push(totals_row(provider, "today", totals.today.unwrap_or_default()));
+        rows.push(totals_row(provider, "7 days", totals.week.unwrap_or_default()));
+        rows.push(totals_row(provider, "this month", totals.month.unwrap_or_default()));
+    }
+    let headers = ["PROVIDER", "PERIOD (UTC)", "SENT", "TAKEN OVER", "FAILED ATTEMPTS", "DELIVERED", "BOUNCED"];
+    (!rows.is_empty()).then(|| table(headers, rows))
+}
+
+/// Returns `None` if no provider has a limit.
+pub(super) fn limits_table(providers: &[Provider]) -> Option<String> {
+    let mut rows = Vec::new();
+    for provider in providers {
+        rows.extend(limits(provider).iter().map(|limit| limit_row(provider, limit)));
+    }
+    (!rows.is_empty()).then(|| table(["PROVIDER", "USED", "LIMIT", "PER", "USE", "RESETS"], rows))
+}
+
+pub(super) fn totals_json(totals: ProviderTotals) -> Value {
+    json!({
+        "today": totals.today.map(counts_json),
+        "week": totals.week.map(counts_json),
+        "month": totals.month.map(counts_json),
+    })
+}
+
+pub(super) fn limits_json(provider: &Provider) -> Value {
+    limits(provider).iter().map(limit_json).collect()
+}
+
+pub(super) fn forecast_json(forecast: &BackupForecast) -> Value {
+    json!({
+        "recipients_per_day": forecast.recipients_per_day,
+        "lasts_seconds": forecast.lasts.map(|lasts| lasts.seconds),
+        "summary": forecast.summary,
+    })
+}
+
+/// An older server reports only a daily limit, in fields of its own.
+fn limits(provider: &Provider) -> Vec<ProviderLimit> {
+    if !provider.limits.is_empty() || provider.messages_per_day == 0 {
+        return provider.limits.clone();
+    }
+    vec![ProviderLimit {
+        period: LimitPeriod::Day.into(),
+        limit: provider.messages_per_day,
+        used: provider.messages_today,
+        resets_at: None,
+    }]
+}
+
+fn totals_row(provider: &Provider, period: &str, counts: ProviderCounts) -> [String; 7] {
+    [
+        provider.name.clone(),
+        period.to_owned(),
+        counts.sent.to_string(),
+        counts.taken_over.to_string(),
+        counts.failed_attempts.to_string(),
+        event_count(counts.delivered),
+        event_count(counts.bounced),
+    ]
+}
+
+/// A zero would claim too much, since the provider may not report such events.
+fn event_count(count: u64) -> String {
+    if count == 0 { cell("") } else { count.to_string() }
+}
+
+fn limit_row(provider: &Provider, limit: &ProviderLimit) -> [String; 6] {
+    let filled = (limit.used as f64 * BAR_WIDTH as f64 / limit.limit as f64) as usize;
+    [
+        provider.name.clone(),
+        limit.used.to_string(),
+        limit.limit.to_string(),
+        period_name(limit),
+        format!("[{:.<BAR_WIDTH$}]", "#".repeat(filled.min(BAR_WIDTH))),
+        cell(&time_to_second(limit.resets_at)),
+    ]
+}
+
+fn period_name(limit: &ProviderLimit) -> String {
+    enum_name(limit.period().as_str_name(), "LIMIT_PERIOD_").to_ascii_lowercase()
+}
+
+fn counts_json(counts: ProviderCounts) -> Value {
+    json!({
+        "sent": counts.sent,
+        "taken_over": counts.taken_over,
+        "failed_attempts": counts.failed_attempts,
+        "delivered": counts.delivered,
+        "bounced": counts.bounced,
+    })
+}
+
+fn limit_json(limit: &ProviderLimit) -> Value {
+    json!({
+        "period": period_name(limit),
+        "limit": limit.limit,
+        "used": limit.used,
+        "resets_at": or_null(time_to_second(limit.resets_at)),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_limit_has_a_bar_even_if_it_is_exceeded_or_from_an_older_server() {
+        let resets_at = Some(prost_types::Timestamp { seconds: 1_796_083_200, nanos: 0 });
+        let limits = vec![
+            ProviderLimit { period: LimitPeriod::Hour.into(), limit: 10, used: 25, resets_at },
+            ProviderLimit { period: LimitPeriod::Month.into(), limit: 100, used: 99, resets_at },
+        ];
+        let providers = [
+            Provider { name: "primary".into(), ..Provider::default() },
+            Provider { name: "backup".into(), limits, ..Provider::default() },
+            Provider { name: "older".into(), messages_per_day: 20, messages_today: 6, ..Provider::default() },
+        ];
+        let expected = "\
+PROVIDER  USED  LIMIT  PER    USE           RESETS
+backup    25    10     hour   [##########]  2026-12-01T00:00:00Z
+backup    99    100    month  [#########.]  2026-12-01T00:00:00Z
+older     6     20     day    [###.......]  -
+";
+        assert_eq!(limits_table(&providers).unwrap(), expected);
+    }
+}
