@@ -18,7 +18,7 @@ pub(crate) struct CallContext<'a> {
     /// Whether the last fifth of each plan limit is kept from the message: nobody waits for it, and another provider
     /// is merely busy.
     pub(crate) leaves_reserve: bool,
-    /// Whether only its weight puts the provider before one with a greater weight. The call then gets half of a month's
+    /// Whether only its weight puts the provider before one with a greater weight. The call then gets half of each plan
     /// limit, so that the rest is there in an outage.
     pub(crate) is_by_lesser_weight: bool,
     /// Whether this provider is to be tried again before any other, because it may already have the message.

@@ -368,7 +368,7 @@ impl FailoverRound {
     /// The position of the last provider that has a greater weight than this one, and follows it only by chance.
     fn heavier_provider_after(&self, position: usize) -> Option<usize> {
         let provider = &self.providers[position].provider;
-        if provider.settings.limits.per_month.is_none() || self.passed_over.has_changed_order() {
+        if provider.settings.limits.is_empty() || self.passed_over.has_changed_order() {
             return None;
         }
         (position + 1..self.providers.len())

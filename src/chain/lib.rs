@@ -309,7 +309,7 @@ impl ChainPosition {
 
     /// The providers in their order for one message. The chance of each to come first is proportional to its weight,
     /// and the remaining ones are ordered in the same way. A provider with a lesser weight comes last once it has used
-    /// half of its month's limit.
+    /// half of a plan limit.
     ///
     /// Uses weighted rendezvous hashing of the message ID and the provider names. So the order is the same in every
     /// round and process, and adding or removing a provider moves no message between the others.

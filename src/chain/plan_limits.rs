@@ -5,7 +5,7 @@
 //! The database decides about the others. A retry that the provider recognizes does not count again, but it waits at
 //! a limit too.
 
-use postrider_config::{self as config, LimitPeriod, PlanLimits};
+use postrider_config::{self as config, PlanLimits};
 use postrider_email::{
     delivery::{Attempt, DeliveryState, ProviderName},
     message::Priority,
@@ -42,10 +42,9 @@ impl PlanLimiter {
         Some(format!("{recipients} recipients, and {} allows {max}", period.setting()))
     }
 
-    /// Whether its month has room for an email that a lesser weight sends to it.
+    /// Whether it has room for an email that a lesser weight sends to it.
     pub(crate) fn has_room_by_weight(&self) -> bool {
-        let call = CallContext { is_by_lesser_weight: true, ..CallContext::ANY_MESSAGE };
-        !self.usage().iter().any(|usage| usage.period == LimitPeriod::Month && exceeds(usage, call, self.max_for(call)))
+        self.fits(CallContext { is_by_lesser_weight: true, ..CallContext::ANY_MESSAGE }).is_ok()
     }
 
     pub(crate) fn stops_test_emails(&self) -> bool {
@@ -92,12 +91,13 @@ impl PlanLimiter {
 
     /// The counts up to which the provider gets this call.
     fn max_for(&self, call: CallContext<'_>) -> PlanLimits {
-        let leaves_reserve = call.leaves_reserve || call.priority == Priority::Bulk;
-        let mut max = if leaves_reserve { self.limits.map(bulk_limit) } else { self.limits };
         if call.is_by_lesser_weight {
-            max.per_month = self.limits.per_month.map(|limit| limit / 2);
+            self.limits.map(|limit| limit / 2)
+        } else if call.leaves_reserve || call.priority == Priority::Bulk {
+            self.limits.map(bulk_limit)
+        } else {
+            self.limits
         }
-        max
     }
 
     /// The refusal for a call that does not fit. It lasts until the longest period without room has ended.

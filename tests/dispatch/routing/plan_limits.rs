@@ -259,7 +259,9 @@ async fn follows_clock(process: &Process, database: &Database) {
     let now: OffsetDateTime = database.scalar("select now()").await;
     let send_at = Some(SystemTime::from(now + time::Duration::days(6)).into());
     until("the process has the time", || async {
-        let id = process.send(SendEmailRequest { send_at, ..email_to("later@example.net") }).await;
+        let id = process
+            .send(SendEmailRequest { send_at, idempotency_key: String::new(), ..email_to("later@example.net") })
+            .await;
         id.parse::<MessageId>().unwrap().time() >= now
     })
     .await;
@@ -285,7 +287,7 @@ async fn a_mailing_at_an_hourly_limit_is_no_alarm_until_an_urgent_email_is_late(
     process.finish().await;
     database.set_clock("2041-02-26 10:40").await;
     let process = Process::start(&database, &setup).await;
-    listed(&process, "LANE_DELAYED", is_critical).await;
+    listed(&process, "LANE_DELAYED", |problem| problem.subject["priority"] == "HIGH").await;
     chat.expect_notices(&["BEGUN LANE_DELAYED"]).await;
 
     process.reload("messages_per_hour = 5", "messages_per_hour = 9");
@@ -328,10 +330,14 @@ async fn a_monthly_limit_starts_from_what_was_sent_and_is_critical_while_emails_
 }
 
 #[tokio::test]
-async fn a_lesser_weight_stops_at_half_of_the_month_and_test_emails_before_the_reserve() {
+async fn a_lesser_weight_stops_at_half_of_a_limit_and_test_emails_before_the_reserve() {
+    tokio::join!(own_traffic_leaves_room(MONTHLY), own_traffic_leaves_room(LIMIT));
+}
+
+async fn own_traffic_leaves_room(setting: &str) {
     let (database, small, large) = (database().await, gateway("small").await, gateway("large").await);
     let setup =
-        with_small(&small).http("large", &large.url()).default_chain("[{ large = 3, small = 2 }]").set(MONTHLY, 10);
+        with_small(&small).http("large", &large.url()).default_chain("[{ large = 3, small = 2 }]").set(setting, 10);
     let (one, other) = (Process::start(&database, &setup).await, Process::start(&database, &setup).await);
     burst(&one, &other, emails("receipt", 120)).await;
     assert_eq!(small.inbox().count(), 5);

@@ -131,7 +131,7 @@ pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backl
 
 /// The providers of a chain, sorted by name.
 fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>> {
-    let is_paced = is_paced_by_hour(&chain.chain, 0, snapshot);
+    let is_paced = is_paced_by_hour(&chain.chain, snapshot);
     let mut members = Vec::new();
     for name in provider_names(chain) {
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);

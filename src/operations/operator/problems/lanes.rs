@@ -41,7 +41,7 @@ pub(super) fn find(snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistic
         let backlog = backlog.lane(due.lane.id);
         let is_mailing = match due.lane.priority {
             Priority::Bulk => true,
-            Priority::Normal => backlog.waiting > 0 && is_paced_by_hour(&due.lane.chain, backlog.waiting, snapshot),
+            Priority::Normal => backlog.waiting > 0 && is_paced_by_hour(&due.lane.chain, snapshot),
             Priority::High => false,
         };
         let delay = if is_mailing { mailing_severity(backlog, *now) } else { delay_severity(due, backlog, *now) };

@@ -76,6 +76,8 @@ struct Snapshot {
     now: OffsetDateTime,
     /// Sorted by name, since not every process knows the order of the chains.
     providers: Vec<ProviderView>,
+    /// See [`plan_limits::paced_by_hour`].
+    paced_by_hour: BTreeSet<String>,
     /// Sorted with the paused lanes first.
     lanes: Vec<LaneDue>,
     has_dispatcher: bool,
@@ -164,6 +166,7 @@ impl Operator {
         let mut providers = self.provider_views().await?;
         providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
         let snapshot = Snapshot {
+            paced_by_hour: plan_limits::paced_by_hour(self, &providers).await?,
             providers,
             lanes: lanes::sorted(store.outbox.list_lanes().await?),
             now: store.outbox.clock().now(),

@@ -1,5 +1,7 @@
 //! Finds providers that are near a limit of their plan, and says what that means for the emails that wait.
 
+use std::collections::BTreeSet;
+
 use postrider_config::LimitPeriod;
 use postrider_email::message::Priority;
 use postrider_monitoring::{
@@ -8,7 +10,7 @@ use postrider_monitoring::{
 };
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{LimitUsage, bulk_limit};
-use postrider_store::{Backlog, Lane};
+use postrider_store::{Backlog, Lane, StoreError};
 
 use super::{RELOAD, Snapshot};
 use crate::operator::{Operator, ProviderLabel, ProviderView};
@@ -35,17 +37,33 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot, backlog: &Backlog) 
     problems
 }
 
-/// Whether all providers of a chain work, and hourly limits set the pace at which this many emails leave. Like a rate
-/// limit, that is no outage.
-pub(super) fn is_paced_by_hour(chain: &str, waiting: u64, snapshot: &Snapshot) -> bool {
-    let mut providers = snapshot.providers_of(chain);
-    providers.retain(|view| !matches!(view.label, ProviderLabel::AtLimit(LimitPeriod::Day | LimitPeriod::Month)));
-    snapshot.has_dispatcher && !providers.is_empty() && providers.iter().all(|view| fills_the_hour(view, waiting))
+/// The providers that work, and have come near their hourly limit in this hour or the previous one. The previous one
+/// counts because its emails leave in this one. Runs no statement unless a provider has such a limit.
+pub(super) async fn paced_by_hour(
+    operator: &Operator,
+    providers: &[ProviderView],
+) -> Result<BTreeSet<String>, StoreError> {
+    let mut paced = BTreeSet::new();
+    if providers.iter().all(|view| usage_of(view, LimitPeriod::Hour).is_none()) {
+        return Ok(paced);
+    }
+    let hours = operator.store.statistics.deliveries().await?.hours;
+    for view in providers {
+        let Some(usage) = usage_of(view, LimitPeriod::Hour) else { continue };
+        let previous = hours.get(&view.provider.name).and_then(|hours| hours.iter().nth_back(1));
+        let is_near = usage.stops_bulk() || previous.is_some_and(|hour| hour.sent >= bulk_limit(usage.limit));
+        let has_longer_wait = matches!(view.label, ProviderLabel::AtLimit(LimitPeriod::Day | LimitPeriod::Month));
+        if is_near && !has_longer_wait && !is_out_of_order(view) {
+            paced.insert(view.provider.name.clone());
+        }
+    }
+    Ok(paced)
 }
 
-fn fills_the_hour(view: &ProviderView, waiting: u64) -> bool {
-    !is_out_of_order(view)
-        && usage_of(view, LimitPeriod::Hour).is_some_and(|usage| usage.recipients + waiting >= usage.limit)
+/// Whether hourly limits set the pace at which the emails of a chain leave. Like a rate limit, that is no outage.
+pub(super) fn is_paced_by_hour(chain: &str, snapshot: &Snapshot) -> bool {
+    let providers = snapshot.providers_of(chain);
+    !providers.is_empty() && providers.iter().all(|view| snapshot.paced_by_hour.contains(&view.provider.name))
 }
 
 /// Whether emails wait that do not fit into this provider's month, and that no other provider will take in this month
