@@ -23,78 +23,76 @@ as $$
     )
 $$;
 
--- The recipients of a provider in the hour, the day and the billing month of `at`, and when each period ends.
+create function period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp) returns jsonb
+language sql stable parallel safe
+as $$
+    select jsonb_build_object(
+        'limit', max_recipients,
+        'recipients', coalesce(recipients, 0),
+        'resets_at', extract(epoch from ends_in_utc)::bigint
+    )
+$$;
+
+-- The `period_usage` of a provider in the hour and the day of `at`, and in its billing month if that has a limit.
+-- `limits` has the keys `hour`, `day`, `month` and `billing_day`, each of which may be missing.
 --
 -- Only a provider with a limit is counted exactly. So an hour or a day has at least the recipients that the statistics
 -- show, and a limit that is set later starts from those.
-create function plan_counts(provider_name text, billing_day integer, at timestamptz)
-returns table (period text, recipients bigint, resets_at timestamptz)
+create function plan_usage(provider_name text, limits jsonb, at timestamptz) returns jsonb
 language plpgsql stable set plan_cache_mode = force_generic_plan
 as $$
 declare
-    today date := (at at time zone 'utc')::date;
-    this_hour timestamptz := date_trunc('hour', at, 'utc');
-    first_day date := billing_date(today, coalesce(billing_day, 1));
+    this_hour timestamp := date_trunc('hour', at at time zone 'utc');
+    today date := this_hour::date;
+    first_minute bigint := extract(epoch from this_hour)::bigint / 60;
+    billing_day integer := coalesce((limits ->> 'billing_day')::integer, 1);
+    first_day date;
     next_first_day date;
+    in_hour bigint;
+    in_day bigint;
+    in_month bigint;
+    usage jsonb;
 begin
+    select hours[extract(hour from this_hour)::integer + 1], recipients
+    into in_hour, in_day
+    from provider_daily_count
+    where provider = provider_name
+        and day = today;
+
+    select
+        greatest(in_hour, (select sent from statistics_delivery where provider = provider_name and minute = first_minute)),
+        greatest(in_day, (select sent from statistics_provider_day where provider = provider_name and day = today))
+    into in_hour, in_day;
+
+    usage := jsonb_build_object(
+        'hour', period_usage(limits -> 'hour', in_hour, this_hour + interval '1 hour'),
+        'day', period_usage(limits -> 'day', in_day, today + 1)
+    );
+    if not limits ? 'month' then
+        return usage;
+    end if;
+
+    first_day := billing_date(today, billing_day);
     if first_day > today then
         first_day := billing_date((today - interval '1 month')::date, billing_day);
     end if;
-    next_first_day := billing_date((first_day + interval '1 month')::date, coalesce(billing_day, 1));
+    next_first_day := billing_date((first_day + interval '1 month')::date, billing_day);
 
-    return query
-    with counted as (
-        select known.day, known.recipients, known.hours
-        from provider_daily_count as known
-        where known.provider = provider_name
-            and known.day >= first_day
-            and known.day < next_first_day
-    ),
-    reported as (
-        select totals.day, totals.sent
-        from statistics_provider_day as totals
-        where totals.provider = provider_name
-            and totals.day >= first_day
-            and totals.day < next_first_day
-    ),
-    days as (
-        select day, greatest(counted.recipients, reported.sent) as total, counted.hours
-        from counted
-        full join reported using (day)
-    )
-    values
-        (
-            'hour',
-            greatest(
-                (select hours[extract(hour from at at time zone 'utc')::integer + 1] from days where day = today),
-                (
-                    select sent
-                    from statistics_delivery
-                    where minute = extract(epoch from this_hour)::bigint / 60
-                        and provider = provider_name
-                ),
-                0
-            ),
-            this_hour + interval '1 hour'
-        ),
-        ('day', coalesce((select total from days where day = today), 0), (today + 1)::timestamp at time zone 'utc'),
-        ('month', (select coalesce(sum(total), 0)::bigint from days), next_first_day::timestamp at time zone 'utc');
-end
-$$;
-
--- The use of each limit that is set, by period; null if none is. `limits` has the keys `hour`, `day`, `month` and
--- `billing_day`, each of which may be missing.
-create function plan_usage(provider_name text, limits jsonb) returns jsonb
-language plpgsql stable strict set plan_cache_mode = force_generic_plan
-as $$
-begin
-    return (
-        select jsonb_object_agg(period, jsonb_build_object(
-            'limit', limits -> period, 'recipients', recipients, 'resets_at', extract(epoch from resets_at)::bigint
-        ))
-        from plan_counts(provider_name, (limits ->> 'billing_day')::integer, now())
-        where limits ? period
-    );
+    select sum(recipients)
+    into in_month
+    from (
+        select max(recipients) as recipients
+        from (
+            select provider, day, recipients from provider_daily_count
+            union all
+            select provider, day, sent from statistics_provider_day
+        ) as known
+        where provider = provider_name
+            and day >= first_day
+            and day < next_first_day
+        group by day
+    ) as days;
+    return usage || jsonb_build_object('month', period_usage(limits -> 'month', in_month, next_first_day));
 end
 $$;
 
@@ -107,8 +105,9 @@ language plpgsql set plan_cache_mode = force_generic_plan
 as $$
 declare
     today date := (at at time zone 'utc')::date;
-    in_hour bigint;
-    in_day bigint;
+    period text;
+    total bigint;
+    changed jsonb;
 begin
     -- Around midnight, two calls change different rows of the same month. So the row's lock is not enough.
     perform pg_advisory_xact_lock('provider_daily_count'::regclass::oid::integer, hashtext(provider_name));
@@ -119,27 +118,30 @@ begin
     set recipients = known.recipients
     where false;
 
-    select
-        coalesce(bool_and(recipients + added <= (maxima ->> period)::bigint), true),
-        max(recipients) filter (where period = 'hour'),
-        max(recipients) filter (where period = 'day')
-    into is_granted, in_hour, in_day
-    from plan_counts(provider_name, (limits ->> 'billing_day')::integer, at);
+    usage := plan_usage(provider_name, limits, at);
+    changed := usage;
+    foreach period in array array['hour', 'day', 'month'] loop
+        total := greatest((usage -> period ->> 'recipients')::bigint + added, 0);
+        if total > (maxima ->> period)::bigint then
+            is_granted := false;
+            return;
+        end if;
+        changed := jsonb_set(changed, array[period, 'recipients'], to_jsonb(total));
+    end loop;
 
-    if is_granted then
-        update provider_daily_count
-        set recipients = greatest(in_day + added, 0),
-            hours[extract(hour from at at time zone 'utc')::integer + 1] = greatest(in_hour + added, 0)
-        where provider = provider_name
-            and day = today;
-    end if;
-    usage := plan_usage(provider_name, limits);
+    update provider_daily_count
+    set recipients = (changed -> 'day' ->> 'recipients')::bigint,
+        hours[extract(hour from at at time zone 'utc')::integer + 1] = (changed -> 'hour' ->> 'recipients')::bigint
+    where provider = provider_name
+        and day = today;
+    is_granted := true;
+    usage := case when at = now() then changed else plan_usage(provider_name, limits, now()) end;
 end
 $$;
 
 -- If the settings of the running processes differ, the lowest limit is shown.
 create view provider_plan_usage as
-select provider, plan_usage(provider, jsonb_object_agg(name, lowest)) as usage
+select provider, plan_usage(provider, jsonb_object_agg(name, lowest), now()) as usage
 from (
     select setting.provider, setting.name, min(setting.value::bigint) as lowest
     from dispatcher

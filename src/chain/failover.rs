@@ -141,7 +141,7 @@ impl FailoverRound {
         self.judge_refusals();
         self.judge_invalid();
         self.confirm_throttles();
-        self.count_takeovers();
+        self.judge_accepted_elsewhere();
         telemetry::end_round(&self.round);
         self.round
     }

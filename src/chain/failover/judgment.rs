@@ -50,7 +50,7 @@ impl FailoverRound {
     }
 
     /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`takeovers.rs`).
-    pub(super) fn count_takeovers(&self) {
+    pub(super) fn judge_accepted_elsewhere(&self) {
         if !self.offer.is_untried || self.providers.len() == 1 {
             return;
         }

@@ -60,14 +60,14 @@ impl fmt::Display for BackupForecast {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let traffic = format!("the usual traffic ({} a day)", wording::decimal(self.recipients_per_day));
         let Some((after, period)) = self.runs_out else {
-            return write!(f, "It could carry {traffic} without reaching a limit.");
+            return write!(f, "Its plan could carry {traffic} without reaching a limit.");
         };
         let limit = period.adjective();
         if after.is_zero() {
             return write!(f, "It cannot carry {traffic} until its {limit} limit resets.");
         }
         let after = wording::duration(after.unsigned_abs());
-        write!(f, "It could carry {traffic} for about {after}, until it reaches its {limit} limit.")
+        write!(f, "Its plan could carry {traffic} for about {after}, until it reaches its {limit} limit.")
     }
 }
 
@@ -155,9 +155,9 @@ mod tests {
     fn the_sentence_names_the_traffic_the_time_and_the_limit() {
         let limits = [used(0, 20, Day), used(100, 100, Month), used(0, 100, Hour)];
         let expected = [
-            "It could carry the usual traffic (300 a day) for about 1 h 36 min, until it reaches its daily limit.",
+            "Its plan could carry the usual traffic (300 a day) for about 1 h 36 min, until it reaches its daily limit.",
             "It cannot carry the usual traffic (300 a day) until its monthly limit resets.",
-            "It could carry the usual traffic (300 a day) without reaching a limit.",
+            "Its plan could carry the usual traffic (300 a day) without reaching a limit.",
         ];
         assert_eq!(limits.map(|usage| BackupForecast::new(&[usage], 300.0, NOW).to_string()), expected);
     }

@@ -1,7 +1,7 @@
 //! Counts the recipients of providers that have plan limits. Unlike a client's quota, nothing is reserved ahead: each
 //! attempt runs a statement, so the count is exact, and a process that dies loses only its attempts in progress.
 //!
-//! The SQL function `plan_counts` defines the periods (see `docs/schema.sql`).
+//! The SQL function `plan_usage` defines the periods (see `docs/schema.sql`).
 
 use postrider_config::{LimitPeriod, PlanLimits};
 use postrider_email::delivery::ProviderName;
@@ -57,7 +57,7 @@ pub(crate) fn write_limits(limits: PlanLimits) -> Value {
     limits.iter().map(|(period, limit)| (period.as_str(), limit)).chain(billing_day).collect()
 }
 
-/// Reads what the SQL function `plan_usage` returns, the shortest period first.
+/// Reads what the SQL function `plan_usage` returns for the periods with a limit, the shortest first.
 pub(crate) fn read_usage(json: &Value) -> Vec<LimitUsage> {
     LimitPeriod::ALL.into_iter().filter_map(|period| read_period(period, &json[period.as_str()])).collect()
 }

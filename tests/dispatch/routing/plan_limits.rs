@@ -404,7 +404,8 @@ async fn a_month_ends_on_the_billing_day_or_on_the_last_day_of_a_shorter_month()
         ("30", "2041-03-29 00:00", "2041-03-30"),
         ("31", "2041-03-31 00:00", "2041-04-30"),
     ] {
-        let month = format!("plan_counts('small', {billing_day}, '{time}Z') where period = 'month'");
-        assert_eq!(database.count(&format!("{month} and resets_at = '{end} 00:00Z'")).await, 1, "{time}");
+        let limits = format!("jsonb_build_object('month', 1, 'billing_day', {billing_day})");
+        let reset = format!("(plan_usage('small', {limits}, '{time}Z') -> 'month' ->> 'resets_at')::bigint");
+        assert!(database.scalar::<bool>(&format!("select to_timestamp({reset}) = '{end} 00:00Z'")).await, "{time}");
     }
 }

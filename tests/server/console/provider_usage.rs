@@ -96,7 +96,8 @@ async fn only_a_backup_with_traffic_to_carry_says_how_long_its_limits_would_last
         select unnest(array['primary', 'unrelated']), (now() at time zone 'utc')::date, 43200";
     system.app.database.execute(traffic).await;
 
-    let summary = "It could carry the usual traffic (43,200 a day) for about 40 s, until it reaches its monthly limit.";
+    let summary =
+        "Its plan could carry the usual traffic (43,200 a day) for about 40 s, until it reaches its monthly limit.";
     let page = Visitor::signed_in(&system.app, KEY).await.get("providers").await;
     page.assert(200, summary);
     page.assert(200, "0 of 5,000 per hour used Resets 20");
