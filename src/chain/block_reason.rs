@@ -137,9 +137,10 @@ impl Chain {
         let mut candidates = Vec::new();
         for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
             let mut others = self.providers().filter(|other| other.name() != provider.name() && may_get_them(other));
+            let call = call_context_of(reason);
             let leaves_reserve = reason.limit_demand.is_some()
-                && others.any(|other| other.health.view(call_context_of(reason)).is_sending);
-            let call = CallContext { leaves_reserve, ..call_context_of(reason) };
+                && others.any(|other| other.health.view(call).is_sending || other.waits_for_next_hour(call));
+            let call = CallContext { leaves_reserve, ..call };
             let mut candidate = self.candidate(provider, position, call, demoted);
             if let Some(suspension) = demoted.suspension(provider.name()) {
                 let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);

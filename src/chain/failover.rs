@@ -230,8 +230,13 @@ impl FailoverRound {
         };
         let was_put_off = (*has_failed || self.attempts_at(provider).any(asks_to_wait))
             && self.attempts_at(provider).all(asks_to_wait);
-        let health = provider.health.view(CallContext::for_message(&self.offer.message));
-        *turn == Turn::Busy || (*turn == Turn::Over && was_put_off && !health.refuses_sender && health.is_sending)
+        let call =
+            CallContext { recipients: self.offered.len() as u64, ..CallContext::for_message(&self.offer.message) };
+        let health = provider.health.view(call);
+        let is_slowed_down = was_put_off && !health.refuses_sender && health.is_sending;
+        let is_at_hourly_limit =
+            provider.waits_for_next_hour(call) && self.incapable_reason(provider, &self.offered).is_none();
+        *turn == Turn::Busy || (*turn == Turn::Over && (is_slowed_down || is_at_hourly_limit))
     }
 
     /// The attempts of this round at one provider.

@@ -5,7 +5,7 @@
 //! The database decides about the others. A retry that the provider recognizes does not count again, but it waits at
 //! a limit too.
 
-use postrider_config::{self as config, PlanLimits};
+use postrider_config::{self as config, LimitPeriod, PlanLimits};
 use postrider_email::{
     delivery::{Attempt, DeliveryState, ProviderName},
     message::Priority,
@@ -14,7 +14,12 @@ use postrider_shared_health::{LimitCharge, LimitUsage, UnavailableReason, bulk_l
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{AttemptLog, Chain, call_context::CallContext, health::Unavailable, managed_provider::TrackerContext};
+use super::{
+    AttemptLog, Chain,
+    call_context::CallContext,
+    health::Unavailable,
+    managed_provider::{ManagedProvider, TrackerContext},
+};
 
 /// Applies the plan limits of one provider.
 pub(crate) struct PlanLimiter {
@@ -117,6 +122,14 @@ impl PlanLimiter {
 
 fn exceeds(usage: &LimitUsage, call: CallContext<'_>, max: PlanLimits) -> bool {
     max.get(usage.period).is_some_and(|max| usage.recipients + call.recipients > max)
+}
+
+impl ManagedProvider {
+    /// Whether nothing but its hourly limit keeps the provider from a call. It then counts as busy, as at a rate limit.
+    pub(crate) fn waits_for_next_hour(&self, call: CallContext<'_>) -> bool {
+        let reason = self.admission.plan.fits(call).err().map(|unavailable| unavailable.reason);
+        reason == Some(UnavailableReason::PlanLimit(LimitPeriod::Hour)) && self.health.view(call).unavailable.is_none()
+    }
 }
 
 impl Chain {

@@ -159,3 +159,19 @@ async fn each_period_has_its_reserve_and_the_longest_one_without_room_is_named()
         assert_eq!(summary(&limited.send(1, priority).await), expected);
     }
 }
+
+#[tokio::test]
+async fn a_mailing_beyond_an_hourly_limit_leaves_the_reserve_of_the_backup() {
+    let limits = PlanLimits { per_hour: Some(10), ..PlanLimits::default() };
+    let first = (MockProvider::new("first"), config::Provider { limits, ..settings() });
+    let limited = Limited {
+        test: TestChain::with_settings([first, (MockProvider::new("small"), per_day(100))]),
+        log: Arc::default(),
+    };
+    limited.set_count(79);
+    assert!(limited.send(1, Priority::Normal).await.has_class(OutcomeClass::Accepted));
+    let round = limited.send(1, Priority::Normal).await;
+    assert_eq!(summary(&round), "first(at its hourly limit) small(at its daily limit for emails that can wait)");
+    assert_eq!(limited.test.check_block(&round.block_reason.unwrap()), BlockState::Blocked);
+    assert!(limited.send(1, Priority::High).await.has_class(OutcomeClass::Accepted));
+}

@@ -242,6 +242,8 @@ async fn two_processes_pass_an_hour_a_day_and_the_end_of_february_within_all_lim
     }
 
     let web = WebPort::of(&other).await;
+    until("the limits are exported", || async { web.metrics().await.series("postrider_provider_limit").len() == 3 })
+        .await;
     for (period, used, limit) in [("hour", 2.0, 10.0), ("day", 2.0, 15.0), ("month", 22.0, 22.0)] {
         let labels = [("provider", "small"), ("period", period)];
         until(period, || async { web.metrics().await.value("postrider_provider_limit_used", &labels) == used }).await;

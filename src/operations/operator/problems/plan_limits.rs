@@ -21,15 +21,17 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot, backlog: &Backlog) 
     let mut problems = Vec::new();
     for view in &snapshot.providers {
         let name = &view.provider.name;
-        for usage in &view.provider.limits {
+        for usage in view.provider.limits.iter().rev() {
             if usage.period == LimitPeriod::Month && holds_emails_for_the_month(view, snapshot, backlog) {
                 problems.push(problem(name, usage, Severity::Critical, fate_of_waiting(usage, snapshot)));
             } else if usage.stops_bulk() {
-                let stopped = if usage.is_reached() { "emails" } else { "BULK emails" };
                 let reset = rfc3339::rounded_up(usage.resets_at);
-                let effects = operator.chain_effects(&snapshot.providers, name, None);
-                let effects = snapshot.describe_effects(&effects, "they", "wait");
-                let detail = format!("It gets no {stopped} until {reset}. {effects}");
+                let detail = if usage.is_reached() {
+                    let effects = operator.chain_effects(&snapshot.providers, name, None);
+                    format!("It gets no emails until {reset}. {}", snapshot.describe_effects(&effects, "they", "wait"))
+                } else {
+                    format!("It gets no BULK emails until {reset}. They wait unless another provider takes them.")
+                };
                 problems.push(problem(name, usage, Severity::Warning, detail));
             }
         }
