@@ -41,15 +41,20 @@ pub(super) struct FilterArgs {
     /// With any failed attempt at this provider.
     #[arg(long, value_name = "NAME", value_parser = not_blank)]
     failed_provider: Option<String>,
+    /// From this address or domain.
+    #[arg(long, value_name = "SENDER", value_parser = not_blank)]
+    sender: Option<String>,
     /// With this address among the recipients.
     #[arg(long, value_name = "ADDRESS", value_parser = not_blank)]
     recipient: Option<String>,
     /// With a recipient at this domain.
     #[arg(long, value_name = "DOMAIN", value_parser = not_blank)]
     recipient_domain: Option<String>,
-    /// With this result, such as `unsent`, `bounced` or `none`.
+    /// With this result, such as `not-arrived`, `arrived` or `none`.
     ///
-    /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`; `blocked` for a bounce with a cause;
+    /// `not-arrived` is unsent or bounced for somebody who has no copy; `arrived` is delivered to everybody.
+    ///
+    /// Or one of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`; `blocked` for a bounce with a cause;
     /// `none` for a recipient that a provider has accepted and has not reported on; `unsent` for one that got nothing
     /// and is neither waiting nor sent a copy, even if others got the email.
     #[arg(long, value_name = "KIND")]
@@ -127,6 +132,7 @@ impl FilterArgs {
             client: self.of_client.clone().unwrap_or_default(),
             provider: self.provider.clone().unwrap_or_default(),
             failed_provider: self.failed_provider.clone().unwrap_or_default(),
+            sender: self.sender.clone().unwrap_or_default(),
             recipient: self.recipient.clone().unwrap_or_default(),
             subject: self.subject.clone().unwrap_or_default(),
             tag: self.tag.clone().unwrap_or_default(),
@@ -162,6 +168,14 @@ pub(super) fn ensure_filters_applied(
     if request.filter.as_ref().is_some_and(|filter| !filter.subject.is_empty()) && !page.subject_applied {
         return Err(CommandError::other("the service is too old for --subject"));
     }
+    request.filter.as_ref().map_or(Ok(()), |filter| ensure_sender_applied(filter, page.sender_applied))
+}
+
+/// Fails if an older service ignored the filter's sender.
+pub(super) fn ensure_sender_applied(filter: &MessageFilter, sender_applied: bool) -> Result<(), CommandError> {
+    if !filter.sender.is_empty() && !sender_applied {
+        return Err(CommandError::other("the service is too old for --sender"));
+    }
     Ok(())
 }
 
@@ -189,7 +203,8 @@ pub(super) fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty") } else { Ok(text.to_owned()) }
 }
 
-/// Parses `text` as a protobuf enum value, without `prefix` and in any letter case. The error lists the valid words.
+/// Parses `text` as a protobuf enum value, without `prefix`, in any letter case, and with `-` or `_`. The error lists
+/// the valid words.
 pub(super) fn parse_enum<T: TryFrom<i32>>(
     option: &str,
     text: &str,
@@ -199,7 +214,7 @@ pub(super) fn parse_enum<T: TryFrom<i32>>(
     let mut valid_names = Vec::new();
     for value in (1..).map_while(|number| T::try_from(number).ok()) {
         let value_name = enum_name(name(&value), prefix);
-        if value_name.eq_ignore_ascii_case(text) {
+        if value_name.eq_ignore_ascii_case(&text.replace('-', "_")) {
             return Ok(value);
         }
         valid_names.push(value_name);
@@ -375,5 +390,21 @@ impl SelectedMessages {
             }
         }
         Ok(None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_service_that_ignores_a_condition_is_too_old() {
+        let by_sender = MessageFilter { sender: "shop.example".into(), ..Default::default() };
+        let not_arrived = MessageFilter { delivery: DeliveryFilter::NotArrived.into(), ..Default::default() };
+        for (filter, option) in [(by_sender, "--sender"), (not_arrived, "--delivery")] {
+            let request = ListMessagesRequest { filter: Some(filter), ..Default::default() };
+            let error = ensure_filters_applied(&request, &ListMessagesResponse::default()).unwrap_err();
+            assert!(format!("{error:?}").contains(option), "{error:?}");
+        }
     }
 }

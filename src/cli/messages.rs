@@ -56,7 +56,7 @@ Examples:
   postrider list --search ada@example.org
   postrider list --refused --of-client shop --since 1d
   postrider list --search 'Ada invoice 4711' --since 2026-12-24
-  postrider list --delivery unsent --subject invoice
+  postrider list --delivery not-arrived --subject invoice
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {

@@ -1,12 +1,14 @@
 //! The refused emails in `postrider list`. They are printed only with `--refused`, so that no script takes one for a
 //! message.
 
-use postrider_proto::v1::{ListRefusedEmailsRequest, MessageFilter, RefusedEmail};
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{DeliveryFilter, ListRefusedEmailsRequest, MessageFilter, RefusedEmail};
 use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
+    filter::ensure_sender_applied,
     output::{self, Format, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     table::Table,
     values::{or_null, time_cell, time_text},
@@ -37,6 +39,7 @@ impl RefusedList<'_> {
         while remaining > 0 {
             let request = ListRefusedEmailsRequest { page_token, ..self.request(remaining) };
             let page = client.list_refused_emails(self.service.request(request)).await?.into_inner();
+            ensure_sender_applied(&self.filter, page.sender_applied)?;
             let printed = if format.is_json() {
                 let lines: Vec<String> = page.emails.iter().map(|email| format!("{}\n", email_json(email))).collect();
                 output::print_part(&lines.concat())?
@@ -56,8 +59,13 @@ impl RefusedList<'_> {
     /// Tells a user who looks for a certain email that a refused one matches. An error of the call is ignored: an older
     /// service lacks it, and it refuses filters that only messages can match.
     pub(super) async fn note_match(&self, client: &mut OperatorClient) -> Result<(), CommandError> {
-        if self.search.is_empty() && self.filter.recipient.is_empty() && self.filter.correlation_id.is_empty() {
-            return Ok(());
+        let filter = &self.filter;
+        if filter.delivery() == DeliveryFilter::NotArrived {
+            return self.note_count(client).await;
+        }
+        if self.search.is_empty() && filter.recipient.is_empty() && filter.correlation_id.is_empty() {
+            let is_wanted = !filter.subject.is_empty() || !filter.sender.is_empty();
+            return if is_wanted { self.note_count(client).await } else { Ok(()) };
         }
         let Ok(page) = client.list_refused_emails(self.service.request(self.request(1))).await else { return Ok(()) };
         let Some(email) = page.into_inner().emails.pop() else { return Ok(()) };
@@ -66,6 +74,18 @@ impl RefusedList<'_> {
             "a matching email was refused at {time} as {} (accepted later: {later}); add --refused to list such emails",
             email.reason
         ))
+    }
+
+    /// Says how many refused emails match, if any do.
+    async fn note_count(&self, client: &mut OperatorClient) -> Result<(), CommandError> {
+        let answer = client.list_refused_emails(self.service.request(self.request(usize::MAX))).await;
+        let page = answer.map(tonic::Response::into_inner).unwrap_or_default();
+        if page.emails.is_empty() {
+            return Ok(());
+        }
+        let more = if page.next_page_token.is_empty() { "" } else { "more than " };
+        let count = counted(page.emails.len() as u64, "refused email", "refused emails");
+        output::print_note(&format!("not in this list: {more}{count}; add --refused to list such emails"))
     }
 
     fn request(&self, page_size: usize) -> ListRefusedEmailsRequest {

@@ -31,13 +31,14 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// delivery. No recipient gets a second copy, so the command can be interrupted and run again. On a terminal, it counts
 /// and asks first. --since includes emails that were accepted earlier and sent since then.
 ///
-/// With --delivery unsent, the copies go to the recipients that got nothing instead.
+/// With --delivery not-arrived, the copies go to the recipients that are unsent or have bounced. It lists them, and says
+/// what to do for those that it skips. --delivery unsent selects only the unsent ones.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --dry-run
   postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --to ada@example.org
-  postrider resend --delivery unsent --subject invoice --since 1d
+  postrider resend --delivery not-arrived --subject invoice --since 1d
   postrider resend --provider primary --delivery none --since 3h --dry-run")]
 pub(super) struct Resend {
     /// The message ID.

@@ -3,9 +3,12 @@
 
 use std::time::SystemTime;
 
+use postrider_operations::operator::MAX_LISTED_RECIPIENTS;
 use postrider_primitives::plural::counted;
-use postrider_proto::v1::{ResendMessagesRequest, ResendMessagesResponse};
-use serde_json::json;
+use postrider_proto::v1::{
+    ResendMessagesRequest, ResendMessagesResponse, ResendStep, ResentRecipient, SkippedRecipient,
+};
+use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
@@ -14,6 +17,7 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     filter::subjects_table,
     output::{self, Format},
+    values::enum_name,
 };
 
 /// Resends all messages that match the filter of `request`.
@@ -29,8 +33,9 @@ impl ResendMatching<'_> {
         let mut client = self.service.connect_as_operator().await?;
         let filter = self.request.filter.clone().unwrap_or_default();
         let is_preview = self.request.dry_run && !self.format.is_json();
-        // Listing also shows whether the service knows `subject`. If it did not, it would resend too many.
-        let needs_list = self.needs_confirmation || is_preview || !filter.subject.is_empty();
+        // Listing also shows whether the service knows `subject` and `sender`. If not, it would resend too many.
+        let needs_list =
+            self.needs_confirmation || is_preview || !filter.subject.is_empty() || !filter.sender.is_empty();
         let subjects =
             if needs_list { subjects_table(&filter, self.service, &mut client).await? } else { String::new() };
         if is_preview {
@@ -46,7 +51,7 @@ impl ResendMatching<'_> {
             }
             let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
             let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
-            confirmation::ask(&(subjects + &skipped_lines(&plan) + &warnings), &question)?;
+            confirmation::ask(&(subjects + &resent_lines(&plan) + &skipped_lines(&plan) + &warnings), &question)?;
             self.request.max_count = plan.count;
         }
         let totals = self.call_all_pages(&mut client, self.request.clone()).await?;
@@ -85,11 +90,13 @@ impl ResendMatching<'_> {
             "sensitive": totals.sensitive,
             "other_skipped": totals.other_skipped,
             "warnings": totals.warnings,
+            "resent_recipients": totals.resent_recipients.iter().map(resent_json).collect::<Vec<_>>(),
+            "skipped_recipients": totals.skipped_recipients.iter().map(skipped_json).collect::<Vec<_>>(),
             "dry_run": dry_run,
         });
         let summary =
             if dry_run { format!("{} would be sent again", totals.count) } else { sent_again_text(totals.count) };
-        self.format.print_line(&json, &format!("{summary}\n{}", skipped_lines(totals)))?;
+        self.format.print_line(&json, &format!("{summary}\n{}{}", resent_lines(totals), skipped_lines(totals)))?;
         for warning in &totals.warnings {
             output::print_note(warning)?;
         }
@@ -104,6 +111,10 @@ fn add_page(totals: &mut ResendMessagesResponse, page: &ResendMessagesResponse) 
     totals.expired += page.expired;
     totals.sensitive += page.sensitive;
     totals.other_skipped += page.other_skipped;
+    totals.resent_recipients.extend_from_slice(&page.resent_recipients);
+    totals.resent_recipients.truncate(MAX_LISTED_RECIPIENTS);
+    totals.skipped_recipients.extend_from_slice(&page.skipped_recipients);
+    totals.skipped_recipients.truncate(MAX_LISTED_RECIPIENTS);
     for warning in &page.warnings {
         if !totals.warnings.contains(warning) {
             totals.warnings.push(warning.clone());
@@ -115,8 +126,19 @@ fn sent_again_text(count: u64) -> String {
     format!("{count} will be sent again")
 }
 
-/// Formats the numbers of skipped messages, with one line for each reason.
+fn resent_lines(totals: &ResendMessagesResponse) -> String {
+    let recipients = &totals.resent_recipients;
+    let lines: String = recipients.iter().map(|to| format!("  {}  to {}\n", to.message_id, to.address)).collect();
+    lines + &limit_line(recipients.len())
+}
+
+/// Lists the skipped recipients if the service names them, and otherwise the number of messages for each reason.
 fn skipped_lines(totals: &ResendMessagesResponse) -> String {
+    let recipients = &totals.skipped_recipients;
+    if !recipients.is_empty() {
+        let lines: String = recipients.iter().map(skipped_entry).collect();
+        return format!("skipped:\n{lines}{}", limit_line(recipients.len()));
+    }
     let reasons = [
         (totals.already_sent, "sent again before"),
         (totals.delivered, "delivered"),
@@ -126,4 +148,52 @@ fn skipped_lines(totals: &ResendMessagesResponse) -> String {
     ];
     let present = reasons.into_iter().filter(|(count, _)| *count > 0);
     present.map(|(count, reason)| format!("{count} skipped: {reason}\n")).collect()
+}
+
+fn skipped_entry(recipient: &SkippedRecipient) -> String {
+    let SkippedRecipient { message_id: id, address, reason, .. } = recipient;
+    let to = shell_word(address);
+    let step = match recipient.step() {
+        ResendStep::Resend => format!("to send it anyway: postrider resend {id} --to {to}"),
+        ResendStep::UnsuppressAndResend => {
+            format!("check the address, then: postrider resend {id} --to {to} --remove-suppression")
+        }
+        ResendStep::Retry => format!("to retry it: postrider retry {id}"),
+        ResendStep::UnsuppressAndRetry => {
+            format!("check the address, then: postrider suppressions remove {to} && postrider retry {id}")
+        }
+        ResendStep::Cancel => format!("if the copy takes its place: postrider cancel {id}"),
+        ResendStep::ResendLater => "run this command again once that has changed".to_owned(),
+        ResendStep::AskApplication => "have the application send another email".to_owned(),
+        ResendStep::Unspecified => format!("for its history: postrider show {id}"),
+    };
+    format!("  {id}  to {address}: {reason}\n    {step}\n")
+}
+
+/// Quotes an address for a command that users paste. A valid address may contain `$`, `|` and quotation marks.
+fn shell_word(address: &str) -> String {
+    if address.chars().all(|letter| letter.is_alphanumeric() || "@.+-_".contains(letter)) {
+        return address.to_owned();
+    }
+    format!("'{}'", address.replace('\'', r"'\''"))
+}
+
+fn limit_line(listed: usize) -> String {
+    if listed < MAX_LISTED_RECIPIENTS {
+        return String::new();
+    }
+    format!("  these are the newest {listed}; narrow the filter to see any others\n")
+}
+
+fn resent_json(recipient: &ResentRecipient) -> Value {
+    json!({"message_id": recipient.message_id, "address": recipient.address})
+}
+
+fn skipped_json(recipient: &SkippedRecipient) -> Value {
+    json!({
+        "message_id": recipient.message_id,
+        "address": recipient.address,
+        "reason": recipient.reason,
+        "step": enum_name(recipient.step().as_str_name(), "RESEND_STEP_"),
+    })
 }

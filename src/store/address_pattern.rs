@@ -112,6 +112,11 @@ impl AddressPattern {
     }
 }
 
+/// Matches a stored address at this domain, which is in lowercase ASCII.
+pub(super) fn domain_pattern(domain: &str) -> String {
+    format!("@{}$", literal(domain))
+}
+
 /// Splits a key into letters, each with all its spellings that give the same key.
 fn split_letters(key: &str) -> Vec<Spellings> {
     // The lower case of "İ" has two characters.

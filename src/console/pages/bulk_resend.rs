@@ -11,7 +11,7 @@ use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{filter, message_list, resend};
+use super::{filter, message_list, resend, resend_report};
 use crate::{
     error::PageError,
     format::{self, Severity},
@@ -66,10 +66,13 @@ pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> 
     html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
 }
 
-/// Like [`button`], for the recipients among these that got nothing.
+/// Like [`button`], for the recipients among these that got nothing. It includes bounces, unless the filter is UNSENT.
 pub(crate) fn unsent_button(context: &PageContext, filter: &Parameters) -> Markup {
-    let filter = filter.without(&["delivery"]).with("delivery", DeliveryFilter::Unsent.as_str());
-    button(context, &filter, "Send what is unsent…")
+    if filter.get("delivery").eq_ignore_ascii_case(DeliveryFilter::Unsent.as_str()) {
+        return button(context, filter, "Send what is unsent…");
+    }
+    let filter = filter.without(&["delivery"]).with("delivery", DeliveryFilter::NotArrived.as_str());
+    button(context, &filter, "Send what did not arrive…")
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
@@ -201,7 +204,12 @@ impl ResendSelection {
                     " would be sent again."
                 }
             }
-            @if let Some(text) = skipped_text(skip_counts(plan)) { p { (text) } }
+            (resend_report::resent(&plan.resent))
+            @if !plan.skipped.is_empty() {
+                (resend_report::skipped(&plan.skipped))
+            } @else if let Some(text) = skipped_text(skip_counts(plan)) {
+                p { (text) }
+            }
             (warnings(plan))
             @if is_empty {
                 div.buttons { a.button href=(back) { "Go back" } }
@@ -210,7 +218,13 @@ impl ResendSelection {
                 (forms::post(&context.session, PAGE, &hidden.with("count", &confirmed), controls))
             }
         };
-        let title = if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") };
+        let title = if !is_empty {
+            format!("{action}?")
+        } else if plan.skipped.is_empty() {
+            "Nothing to send again".to_owned()
+        } else {
+            "Each of these emails needs its own step".to_owned()
+        };
         Page::dialog(&title, body)
     }
 
@@ -248,7 +262,7 @@ impl ResendSelection {
         // Build a filter that finds the copies. Each copy was accepted after `counted_at`, and shares these fields with
         // the message that it was made from.
         let shared_fields =
-            ["client", "recipient", "recipient_domain", "subject", "tag", "correlation_id", "document_type"];
+            ["client", "sender", "recipient", "recipient_domain", "subject", "tag", "correlation_id", "document_type"];
         let copies = Parameters::from_pairs(&shared_fields.map(|name| (name, self.parameters.get(name))));
         let copies = copies.with("accepted_after", &filter::write_time(self.counted_at));
         let body = html! {
@@ -260,7 +274,9 @@ impl ResendSelection {
             @if is_below_confirmed || last_step.counts.other > 0 { (warnings(last_step)) }
             div.buttons {
                 a.button.primary href=(copies.link("messages")) { "Show the copies and later messages" }
-                a.button href=(self.parameters.link(PAGE)) { "Count again" }
+                a.button href=(self.parameters.link(PAGE)) {
+                    @if self.filter.is_not_arrived() { "Show what is left" } @else { "Count again" }
+                }
             }
         };
         Page::dialog(&format!("Sent {} again", format::count(progress.sent, "email")), body)

@@ -23,12 +23,13 @@ use crate::{
 
 /// The name and label of each parameter, and the access needed to use it. Searching for an address needs `Inspect`,
 /// because the result shows whether that address got email.
-const FIELDS: [(&str, &str, Access); 16] = [
+const FIELDS: [(&str, &str, Access); 17] = [
     ("search", "Search", Access::Inspect),
     ("status", "Status", Access::Monitor),
     ("delivery", "Delivery", Access::Monitor),
     ("cause", "Cause", Access::Monitor),
     ("subject", "Subject contains", Access::Inspect),
+    ("sender", "Sender or its domain", Access::Inspect),
     ("recipient", "Recipient", Access::Inspect),
     ("recipient_domain", "Recipient domain", Access::Monitor),
     ("client", "Client", Access::Monitor),
@@ -113,6 +114,7 @@ async fn read(context: &PageContext, parameters: &Parameters) -> Result<Filter, 
         client: parameters.get("client").to_owned(),
         provider: parameters.get("provider").to_owned(),
         failed_provider: parameters.get("failed_provider").to_owned(),
+        sender: parameters.get("sender").to_owned(),
         recipient: parameters.get("recipient").to_owned(),
         recipient_domain: parameters.get("recipient_domain").to_owned(),
         subject: parameters.get("subject").to_owned(),

@@ -22,13 +22,12 @@ use crate::{
 
 /// The tabs above the list: the text of each, and its values for the parameters `status` and `delivery`. Other states
 /// can be selected in the filter form.
-const STATE_TABS: [(&str, &str, &str); 7] = [
+const STATE_TABS: [(&str, &str, &str); 6] = [
     ("All", "", ""),
-    ("Bounced", "", "BOUNCED"),
-    ("Unsent", "", "UNSENT"),
+    ("Did not arrive", "", "NOT_ARRIVED"),
     ("Failed", filter::FAILED, ""),
     ("Queued", filter::QUEUED, ""),
-    ("Delivered", "", "DELIVERED"),
+    ("Delivered", "", "ARRIVED"),
     ("Complained", "", "COMPLAINED"),
 ];
 
@@ -97,6 +96,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
         @if let Some(lane) = &query.filter.lane {
             p.notice.neutral { "Only unfinished messages in the lane of " (lane.to_string()) "." }
         }
+        (sender_link(&query, parameters))
         (suppression)
         (refused)
         (resend_buttons(context, &query, &list))
@@ -105,6 +105,13 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
             (list.render(context, rows))
         }
     })
+}
+
+/// A search for an address shows the emails to it first. This link leads to the emails from it.
+fn sender_link(query: &ListQuery, parameters: &Parameters) -> Markup {
+    let Some(address) = query.search.as_ref().and_then(SearchText::address) else { return Markup::default() };
+    let filter = parameters.without(&["search", "page", "sender"]).with("sender", address.as_str());
+    html! { p { a href=(filter.link("messages")) { "Show the emails from " (address.as_str()) } } }
 }
 
 fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
@@ -124,7 +131,8 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
         _ => return Markup::default(),
     };
     let (offers_unsent, offers_undelivered) = match query.filter.delivery {
-        Some(DeliveryFilter::Unsent) => (!list.is_empty() || list.has_next_page(), false),
+        Some(DeliveryFilter::Unsent | DeliveryFilter::NotArrived) => (!list.is_empty() || list.has_next_page(), false),
+        Some(DeliveryFilter::Arrived) => (false, false),
         Some(_) => (false, list.may_have_undelivered()),
         None => (list.has_unsent(), list.may_have_undelivered()),
     };

@@ -23,6 +23,7 @@ mod provider_usage;
 pub(crate) mod providers;
 pub(crate) mod refused;
 pub(crate) mod resend;
+mod resend_report;
 pub(crate) mod setup;
 pub(crate) mod sign_in;
 pub(crate) mod suppressed;

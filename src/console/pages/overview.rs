@@ -4,7 +4,8 @@
 use maud::{Markup, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::wording;
-use postrider_store::{Backlog, RunningVersion, Statistics};
+use postrider_operations::operator::NotArrivedCount;
+use postrider_store::{Backlog, DeliveryFilter, RunningVersion, Statistics};
 
 use super::{clients::ClientsView, deliveries, lanes, period, problems, setup};
 use crate::{
@@ -27,6 +28,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let recent_hours = hours.min(Statistics::MAX_HOURS);
     let statistics = context.store().statistics.read(recent_hours).await?;
     let counts = context.outbox().counts().await?;
+    let not_arrived = context.operator().count_not_arrived().await;
     let week = context.operator().deliveries().await?;
     let saved = context.store().statistics.recent_totals().await?.saved_by_failover();
     let clients = ClientsView::read(context, recent_hours, week.events_are_set_up).await?;
@@ -50,7 +52,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         (period::heading(context, html! { h2 { "Activity" } }, hours, period::UP_TO_A_WEEK))
         div #chart data-live { (chart) }
         section #deliveries .stack data-live { (deliveries::section(&week, saved)) }
-        section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
+        section #statuses .stack data-live { (statuses(context, &counts, &backlog, not_arrived)) }
         div #clients .columns data-live { (clients.busiest()) (charts::backlog(&statistics)) }
     };
     let title = if problems.is_empty() { "Overview".to_owned() } else { format!("({}) Overview", incidents.len()) };
@@ -66,7 +68,12 @@ fn upgrade_notice(versions: &[RunningVersion]) -> Markup {
     }
 }
 
-fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Markup {
+fn statuses(
+    context: &PageContext,
+    counts: &[(Status, u64)],
+    backlog: &Backlog,
+    not_arrived: Option<NotArrivedCount>,
+) -> Markup {
     html! {
         div.heading {
             h2 { "Messages by status" }
@@ -80,11 +87,25 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
             }
         }
         div.tiles {
+            (not_arrived_tile(not_arrived))
             @for &(status, count) in counts.iter().filter(|(status, count)| *count > 0 || ALWAYS_SHOWN.contains(status)) {
                 @let severity = tile_severity(status, count, backlog);
                 a.card.(severity.class()) href=(link("messages", &[("status", status.as_str())])) {
                     strong { (format::number(count)) } " " (format::label(status.as_str()))
                 }
+            }
+        }
+    }
+}
+
+fn not_arrived_tile(count: Option<NotArrivedCount>) -> Markup {
+    html! {
+        a.card.neutral href=(link("messages", &[("delivery", DeliveryFilter::NotArrived.as_str())])) {
+            @if let Some(count) = count {
+                strong { (format::number(count.emails)) } " Did not arrive"
+                @if let Some(since) = count.since { " " small { "since " (format::time(since)) } }
+            } @else {
+                strong { "…" } " Did not arrive " small { "Not counted yet" }
             }
         }
     }

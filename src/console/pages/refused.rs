@@ -2,7 +2,7 @@
 //! them as seen.
 
 use maud::{Markup, html};
-use postrider_operations::operator::input;
+use postrider_operations::operator::{MAX_PAGE_SIZE, input};
 use postrider_store::{ListQuery, RefusedEmail};
 use uuid::Uuid;
 
@@ -48,7 +48,8 @@ pub(crate) async fn mark_seen(context: &PageContext) -> Result<PageReply, PageEr
     Ok(PageReply::flash("./", Severity::Good, &text))
 }
 
-/// The newest matching refusals, if the query looks for a certain email. `parameters` are those of the query.
+/// The newest matching refusals, if the query looks for a certain email. Their count, if it is for a subject, a sender
+/// or the emails that did not arrive. `parameters` are those of the query.
 pub(crate) async fn matching(
     context: &PageContext,
     query: &ListQuery,
@@ -56,8 +57,12 @@ pub(crate) async fn matching(
 ) -> Result<Markup, PageError> {
     let ListQuery { filter, search } = query;
     let names_an_email = search.is_some() || filter.recipient.is_some() || filter.correlation_id.is_some();
-    if !names_an_email || !filter.applies_to_refusals() || context.parameters().has("page") {
+    let is_wanted = names_an_email || filter.is_not_arrived() || filter.subject.is_some() || filter.sender.is_some();
+    if !is_wanted || !filter.applies_to_refusals() || context.parameters().has("page") {
         return Ok(Markup::default());
+    }
+    if filter.is_not_arrived() || !names_an_email {
+        return count_link(context, query, parameters).await;
     }
     let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_IN_SEARCH)).await?;
     Ok(html! {
@@ -68,6 +73,22 @@ pub(crate) async fn matching(
                     @if next.is_some() { a.button href=(parameters.link("refused")) { "Show all" } }
                 }
                 (table(context, &emails))
+            }
+        }
+    })
+}
+
+async fn count_link(context: &PageContext, query: &ListQuery, parameters: &Parameters) -> Result<Markup, PageError> {
+    let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_PAGE_SIZE)).await?;
+    Ok(html! {
+        @if !emails.is_empty() {
+            p.notice.warning {
+                "Not in this list: "
+                a href=(parameters.link("refused")) {
+                    @if next.is_some() { "more than " }
+                    (format::count(emails.len() as u64, "refused email"))
+                }
+                "."
             }
         }
     })

@@ -55,7 +55,7 @@ enum FormError {
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    context.parameters().allow_only(&["id"])?;
+    context.parameters().allow_only(&["id", "recipient"])?;
     Ok(page(context, None).await?.into())
 }
 

@@ -41,6 +41,14 @@ pub fn domain(field: &str, text: &str) -> Result<Option<String>, Error> {
     }
 }
 
+/// Normalizes an address or a domain. Only for an address does the result contain an `@`.
+pub(super) fn address_or_domain(field: &str, text: &str) -> Result<Option<String>, Error> {
+    if text.trim_start_matches('@').contains('@') {
+        return Ok(Some(address(field, text)?.as_str().to_owned()));
+    }
+    domain(field, text)
+}
+
 pub fn client(field: &str, name: &str) -> Result<Option<ClientId>, Error> {
     match name {
         "" => Ok(None),

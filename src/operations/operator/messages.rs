@@ -39,6 +39,7 @@ pub struct FilterText {
     pub client: String,
     pub provider: String,
     pub failed_provider: String,
+    pub sender: String,
     pub recipient: String,
     pub recipient_domain: String,
     pub subject: String,
@@ -165,6 +166,11 @@ impl FilterText {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{prefix}.client"), "is not the name of a client");
         }
+        let sender = input::address_or_domain("sender", &self.sender).unwrap_or_else(|_| {
+            let cause = "is neither an address such as billing@example.com nor a domain such as example.com";
+            violations.add(format!("{prefix}.sender"), cause);
+            None
+        });
         let recipient = non_empty(self.recipient).map(|recipient| EmailAddress::parse(&recipient));
         if let Some(Err(error)) = &recipient {
             violations.add(format!("{prefix}.recipient"), error.to_string());
@@ -193,6 +199,7 @@ impl FilterText {
             client: non_empty(self.client).map(|name| ClientId::new(&name)),
             provider: non_empty(self.provider).map(|name| LastProvider::Named(ProviderName::new(&name))),
             failed_provider: non_empty(self.failed_provider).map(|name| ProviderName::new(&name)),
+            sender,
             recipient: recipient.and_then(Result::ok).map(|address| address.as_str().to_owned()),
             recipient_domain,
             subject: non_empty(self.subject),

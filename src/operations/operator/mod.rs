@@ -19,6 +19,7 @@ mod error;
 pub mod input;
 mod messages;
 mod modes;
+mod not_arrived;
 mod problems;
 mod provider_tests;
 mod provider_usage;
@@ -47,13 +48,17 @@ pub use deliveries::{Deliveries, DeliveryFigure};
 pub use error::Error;
 pub use messages::{FilterText, MessageContent};
 pub use modes::LaneName;
+pub use not_arrived::NotArrivedCount;
 pub use problems::{check_advice, database_problem};
 pub use provider_tests::ProviderTest;
 pub use provider_usage::{BackupForecast, ProviderUsage};
 pub use provider_views::{ProviderLabel, ProviderView};
 pub use providers::ProviderSummary;
 pub use queues::Queue;
-pub use resend::{BulkResendPage, BulkResendRequest, ResendPlan, ResendRequest, ResendResult, resending_clients};
+pub use resend::{
+    BulkResendPage, BulkResendRequest, MAX_LISTED_RECIPIENTS, ResendPlan, ResendRequest, ResendResult, ResendStep,
+    ResentRecipient, SkippedRecipient, resending_clients,
+};
 pub use resend_refusal::ResendRefusal;
 pub use suppressed_recipients::SuppressedOnRetry;
 pub use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
@@ -82,6 +87,7 @@ pub struct Operator {
     process: SharedProcessState,
     /// Remembers which ended demotions have left emails to send again.
     demotion_searches: problems::DemotionSearches,
+    not_arrived: not_arrived::CountCache,
     /// Logs why the list of problems could not be read, at most once a minute.
     read_failures: problems::ReadFailureLog,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
@@ -121,6 +127,7 @@ impl Operator {
             notice_sender: None,
             process: SharedProcessState::default(),
             demotion_searches: problems::DemotionSearches::default(),
+            not_arrived: not_arrived::CountCache::default(),
             read_failures: problems::ReadFailureLog::default(),
         }
     }

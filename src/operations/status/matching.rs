@@ -1,5 +1,5 @@
 //! Finds the recipients of a message that a filter selects. `store/outbox/manage/list/summaries.sql` has the same
-//! conditions, and also leaves out unsent recipients that have a copy.
+//! conditions, and also leaves out recipients that have a copy, for UNSENT and NOT_ARRIVED.
 
 use postrider_email::{
     delivery::{DeliveryEventKind, RecipientState},
@@ -45,9 +45,9 @@ fn has_provider(recipient: &Recipient<'_>, filter: &Filter) -> bool {
     }
 }
 
-/// Only for unsent recipients is the last outcome a condition on the recipient, and not on the message.
+/// Only with UNSENT and NOT_ARRIVED is the last outcome a condition on the recipient, and not on the message.
 fn has_outcome(recipient: &Recipient<'_>, filter: &Filter) -> bool {
-    let wanted = filter.last_outcome.filter(|_| filter.delivery == Some(DeliveryFilter::Unsent));
+    let wanted = filter.last_outcome.filter(|_| filter.selects_unsent());
     wanted.is_none() || recipient.verdict.map(|verdict| verdict.class) == wanted
 }
 
@@ -59,7 +59,10 @@ fn has_delivery(message: &MessageStatus, recipient: &Recipient<'_>, wanted: Deli
             let has_unnamed_event = message.delivery_events.iter().any(|event| event.recipient_index.is_none());
             recipient.state == RecipientState::Accepted && !has_unnamed_event
         }
-        (DeliveryFilter::Unsent, _) => is_unsent(message, recipient),
+        (DeliveryFilter::Arrived, Some(event)) => event.kind == DeliveryEventKind::Delivered,
+        (DeliveryFilter::NotArrived, Some(event)) if event.kind == DeliveryEventKind::Bounced => true,
+        (DeliveryFilter::NotArrived, Some(event)) if event.kind.shows_delivery() => false,
+        (DeliveryFilter::Unsent | DeliveryFilter::NotArrived, _) => is_unsent(message, recipient),
         (DeliveryFilter::Blocked, Some(event)) => event.kind == DeliveryEventKind::Bounced && event.cause.is_some(),
         (_, Some(event)) => wanted.kind() == Some(event.kind),
         (_, None) => false,

@@ -131,7 +131,7 @@ same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired
 same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);
 same_names!(pub(crate) fn delivery_filter(DeliveryFilter -> DeliveryFilter): Delivered Delayed Bounced Complained
-    Unsubscribed None Blocked Unsent);
+    Unsubscribed None Blocked Unsent NotArrived Arrived);
 same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);
 same_names!(fn bounce_reason(BounceReason -> BounceReason): NoSuchAddress MailboxFull Blocked Content Other);

@@ -47,7 +47,7 @@ pub use dispatch::{
     waits::{LANE_WAIT_INTERVAL, Wait},
 };
 pub use lanes::{LaneDue, LaneMode};
-pub(super) use manage::list::texts;
+pub(super) use manage::list::{comparable, texts};
 pub use manage::{
     StatusSnapshot, StatusVersion,
     acceptance::Acceptance,

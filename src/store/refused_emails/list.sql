@@ -15,6 +15,7 @@
 --  $9      the maximum number of rows for each client and reason
 --  $10     the loose spelling of each word of $7, which may be found in its place
 --  $11, $12  the lowest and the highest id of a message since $3, so that only the partitions between them are read
+--  $13     the pattern of the sender
 with matching as (
     select id, row_number() over (partition by client, reason order by id desc) as position
     from refused_email
@@ -24,6 +25,7 @@ with matching as (
         and ($4::timestamptz is null or refused_at < $4)
         and ($5::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $5))
         and ($6::text is null or correlation_id = $6)
+        and ($13::text is null or sender ~ $13)
         and not exists (
             select
             from unnest($7::text[], $10::text[]) as word (exact, loose)

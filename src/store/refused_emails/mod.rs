@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
-use crate::day::ids_since;
+use crate::{day::ids_since, outbox::comparable};
 pub use queue::NewRefusal;
 use queue::Queue;
 pub use summary::EmailSummary;
@@ -30,6 +30,9 @@ const MAX_CLIENTS: i64 = 1_000;
 
 /// How many refusals [`RefusedEmails::newest`] returns in all.
 const MAX_NEWEST: usize = 1_000;
+
+/// How many refusals a list reads at a time, if the first read has not filled it.
+const SCAN_BATCH: usize = 2_000;
 
 /// The refused emails. Clones share those that are not written yet.
 #[derive(Clone)]
@@ -66,6 +69,16 @@ pub struct RefusedEmail {
     pub correlation_id: String,
     /// The message as which the email was probably accepted after all: see `list.sql`.
     pub accepted_as: Option<Uuid>,
+}
+
+impl RefusedEmail {
+    /// Checks the conditions that `list.sql` cannot decide.
+    fn meets(&self, filter: &Filter) -> bool {
+        if filter.is_not_arrived() && self.accepted_as.is_some() {
+            return false;
+        }
+        filter.subject.as_deref().is_none_or(|wanted| comparable(&self.subject).contains(&comparable(wanted)))
+    }
 }
 
 impl RefusedEmails {
@@ -151,10 +164,22 @@ impl RefusedEmails {
     pub async fn list(
         &self,
         query: &ListQuery,
-        below: Option<Uuid>,
+        mut below: Option<Uuid>,
         limit: usize,
     ) -> Result<Vec<RefusedEmail>, StoreError> {
-        self.read(query, below, limit, limit).await
+        let mut matching = Vec::new();
+        let mut batch_size = limit.max(1);
+        loop {
+            let batch = self.read(query, below, batch_size, batch_size).await?;
+            let is_last = batch.len() < batch_size;
+            below = batch.last().map(|email| email.id);
+            matching.extend(batch.into_iter().filter(|email| email.meets(&query.filter)));
+            if is_last || matching.len() >= limit {
+                matching.truncate(limit);
+                return Ok(matching);
+            }
+            batch_size = SCAN_BATCH;
+        }
     }
 
     /// Returns the newest refusals of each client and reason since a time.
@@ -171,7 +196,12 @@ impl RefusedEmails {
         limit_per_group: usize,
     ) -> Result<Vec<RefusedEmail>, StoreError> {
         let recipient = filter.recipient.as_deref().map(|address| AddressPattern::new(address).exact());
-        let (words, loose_words) = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
+        let (mut words, mut loose_words) = search.as_ref().map(SearchText::folded_words).unwrap_or_default();
+        // The search text includes the subject, so its words rule out most other emails.
+        for word in comparable(filter.subject.as_deref().unwrap_or_default()).split_whitespace() {
+            words.push(word.to_owned());
+            loose_words.push(word.to_owned());
+        }
         let since = filter.accepted_after.unwrap_or(OffsetDateTime::UNIX_EPOCH);
         let (min_id, max_id) = ids_since(since.saturating_sub(time::Duration::MINUTE), self.database.clock().now());
         let statement = || {
@@ -189,7 +219,8 @@ impl RefusedEmails {
                 i64::try_from(limit_per_group).unwrap_or(i64::MAX),
                 &loose_words,
                 min_id,
-                max_id
+                max_id,
+                filter.sender_pattern()
             )
             .fetch_all(&self.database.general_pool)
         };

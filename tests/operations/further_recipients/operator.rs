@@ -7,12 +7,12 @@ use postrider_test_support::problems::{commands, listed, not_listed};
 
 use super::{ACCESS_DENIED, ARCHIVE, Further, GREYLISTED, INVOICES, Kind, Shop, customer, invoice};
 
-async fn shop() -> Shop {
+pub(super) async fn shop() -> Shop {
     Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await
 }
 
 /// Sends an invoice that reaches the archive, and waits for a retry to the customer.
-async fn deferred(shop: &Shop) -> String {
+pub(super) async fn deferred(shop: &Shop) -> String {
     shop.first.set_refusal(Some(GREYLISTED));
     let id = shop.app.send(invoice(0, Further::Bcc)).await;
     shop.app.wait_for(&id, Status::RequiredResend).await;
@@ -30,9 +30,13 @@ async fn the_console_sends_an_invoice_to_the_customer_who_got_nothing() {
     assert!(sent.expect_success().contains(&format!("  PARTLY_SENT  not sent to {to}\n")), "{sent:#?}");
     assert_eq!(shop.badge("messages").await, "Partly sent");
     assert_eq!(shop.badge(&format!("address?address={ARCHIVE}")).await, "Sent");
-    for page in ["messages?delivery=UNSENT".to_owned(), format!("address?address={to}")] {
-        let list = shop.console.get(&page).await;
-        list.assert(200, "Send what is unsent…");
+    let buttons = [
+        ("messages?delivery=UNSENT".to_owned(), "Send what is unsent…"),
+        (format!("address?address={to}"), "Send what did not arrive…"),
+    ];
+    for (page, button) in &buttons {
+        let list = shop.console.get(page).await;
+        list.assert(200, button);
         assert!(!list.text().contains("again…"), "{}", list.text());
     }
 
@@ -44,8 +48,8 @@ async fn the_console_sends_an_invoice_to_the_customer_who_got_nothing() {
     shop.console.post("resend-all", &question.hidden_fields()).await.assert(200, "Sent 1 email again");
     shop.wait_until_idle().await;
     assert!(!shop.run("list --delivery unsent").await.out.contains(&to));
-    for page in ["messages?delivery=UNSENT".to_owned(), format!("address?address={to}")] {
-        assert!(!shop.console.get(&page).await.text().contains("Send what is unsent…"), "{page}");
+    for (page, button) in &buttons {
+        assert!(!shop.console.get(page).await.text().contains(button), "{page}");
     }
     assert_eq!([shop.received_by(&to), shop.received_by(ARCHIVE)], [1, 1]);
     shop.app.finish().await;
@@ -139,7 +143,7 @@ async fn a_failed_email_is_not_canceled_for_a_copy_that_reaches_only_some() {
 }
 
 /// Sends an invoice that the relay refuses for the customer.
-async fn refused_invoice(shop: &Shop, further: Further) -> String {
+pub(super) async fn refused_invoice(shop: &Shop, further: Further) -> String {
     shop.first.set_refusal(Some(ACCESS_DENIED));
     let id = shop.app.send(invoice(0, further)).await;
     shop.wait_until_idle().await;

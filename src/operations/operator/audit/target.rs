@@ -25,6 +25,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         client,
         provider,
         failed_provider,
+        sender,
         recipient,
         subject,
         tag,
@@ -47,6 +48,7 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         .public("client", client.as_ref())
         .free_text("provider", provider.as_ref().map(LastProvider::label))
         .free_text("failed provider", failed_provider.as_ref().map(|name| name.as_str()))
+        .private("sender", sender.as_deref())
         .address("recipient", recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok()))
         .private("recipient domain", recipient_domain.as_deref())
         .private("subject", subject.as_deref())

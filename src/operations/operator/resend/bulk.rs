@@ -12,11 +12,11 @@ use postrider_email::{
 };
 use postrider_monitoring::telemetry::log;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
-use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, MessageStatus, PageCursor};
+use postrider_store::{Actor, AuditAction, Filter, MessageStatus, PageCursor};
 
 use super::{
-    ResendPlan,
-    exclusive::{Avoid, Candidate, Eligible, ResendOptions, ResendSkip, SentCopy, is_replaced},
+    MAX_LISTED_RECIPIENTS, ResendPlan, ResendStep, ResentRecipient, SkippedRecipient,
+    exclusive::{Avoid, Candidate, Eligible, ResendOptions, ResendSkip, SentCopy, has_copy, is_replaced},
     not_through_suffix,
 };
 use crate::{
@@ -69,6 +69,10 @@ pub struct BulkResendRequest {
 #[derive(Default)]
 pub struct BulkResendPage {
     pub counts: ResendCounts,
+    /// For the filter NOT_ARRIVED, the first recipients that get a copy.
+    pub resent: Vec<ResentRecipient>,
+    /// For the filter NOT_ARRIVED, the first recipients that get none.
+    pub skipped: Vec<SkippedRecipient>,
     /// Sentences without a final full stop. The same warning can appear on several pages.
     pub warnings: Vec<String>,
     /// Where to continue; `None` at the end.
@@ -79,14 +83,14 @@ pub struct BulkResendPage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ResendCounts {
     pub sent: u64,
-    /// Messages that already have a copy. A message that is itself a copy is skipped too, but is counted neither here
-    /// nor in another field.
+    /// Messages that already have a copy. A message that is itself a copy is skipped too, but is counted only for the
+    /// filter NOT_ARRIVED, in `other`.
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
     /// Sensitive emails get no copy: only their application can send another one.
     pub sensitive: u64,
-    /// Messages skipped for other reasons, which the warnings name.
+    /// Messages skipped for other reasons, which the warnings or the skipped recipients name.
     pub other: u64,
 }
 
@@ -154,13 +158,12 @@ impl Operator {
         let mut first_messages = Vec::new();
         for snapshot in self.store.outbox.statuses(ids, None).await? {
             match snapshot.status {
-                Ok(first) if first.copy_of.is_some() => page.warn(COPIES_LEFT_OUT),
+                Ok(first) if first.copy_of.is_some() && !request.filter.is_not_arrived() => page.warn(COPIES_LEFT_OUT),
                 Ok(first) => first_messages.push(first),
                 Err(_) => page.add_skipped(&ResendSkip::Unreadable),
             }
         }
-        let candidates: Vec<Candidate<'_>> =
-            first_messages.iter().filter_map(|first| candidate(first, &request.filter)).collect();
+        let candidates = self.candidates(&first_messages, &request.filter).await?;
         let options = ResendOptions {
             eligible: eligible(&request.filter),
             avoid: request.not_through.as_ref().map_or(Avoid::FirstIfPossible, Avoid::Provider),
@@ -172,6 +175,9 @@ impl Operator {
 
         let results = Box::pin(self.send_copies(&candidates, options)).await?;
         for (candidate, result) in candidates.iter().zip(results) {
+            if request.filter.is_not_arrived() {
+                self.list_recipients(candidate, &result, page).await;
+            }
             match result {
                 Ok(copy) => {
                     let sent = Candidate { first: candidate.first, recipients: copy.recipients.clone() };
@@ -180,6 +186,7 @@ impl Operator {
                         page.warn(warning);
                     }
                 }
+                Err(skip) if request.filter.is_not_arrived() => page.counts.add_skipped(&skip),
                 Err(skip) => page.add_skipped(&skip),
             }
         }
@@ -187,6 +194,27 @@ impl Operator {
             Box::pin(self.cancel_failed(&first_messages, request, page)).await?;
         }
         Ok(())
+    }
+
+    /// Pairs each message with its recipients that match the filter.
+    async fn candidates<'a>(
+        &self,
+        messages: &'a [MessageStatus],
+        filter: &Filter,
+    ) -> Result<Vec<Candidate<'a>>, Error> {
+        let mut candidates: Vec<_> = messages.iter().filter_map(|first| candidate(first, filter)).collect();
+        if !filter.is_not_arrived() {
+            return Ok(candidates);
+        }
+        // A recipient with a copy must not hide why the others are skipped.
+        let ids: Vec<MessageId> = messages.iter().map(|first| first.id).collect();
+        let links = self.store.outbox.copy_links(&ids).await?;
+        for Candidate { first, recipients } in &mut candidates {
+            if !recipients.iter().all(|index| has_copy(first, *index, &links)) {
+                recipients.retain(|index| !has_copy(first, *index, &links));
+            }
+        }
+        Ok(candidates)
     }
 
     /// Cancels the failed messages whose copies take their place, also if an interrupted call has sent the copies.
@@ -206,6 +234,7 @@ impl Operator {
                 page.warn(NOT_YET_CANCELED);
                 continue;
             }
+            page.skipped.retain(|skipped| skipped.id != first.id || skipped.step != ResendStep::Cancel);
             let plan = ResendPlan { warnings: Vec::new(), ..ResendPlan::new(first, None) };
             for warning in self.cancel_replaced(first.id, plan).await.warnings {
                 page.warn(&format!("{warning} (message {})", first.id));
@@ -228,6 +257,10 @@ impl BulkResendPage {
         for warning in &later.warnings {
             self.warn(warning);
         }
+        self.resent.extend(later.resent);
+        self.resent.truncate(MAX_LISTED_RECIPIENTS);
+        self.skipped.extend(later.skipped);
+        self.skipped.truncate(MAX_LISTED_RECIPIENTS);
         self.next = later.next;
     }
 
@@ -246,21 +279,11 @@ impl BulkResendPage {
     }
 
     fn add_skipped(&mut self, skip: &ResendSkip) {
-        match skip {
-            ResendSkip::AlreadySent => self.counts.already_sent += 1,
-            ResendSkip::Delivered => self.counts.delivered += 1,
-            ResendSkip::Expired => self.counts.expired += 1,
-            ResendSkip::Sensitive => self.counts.sensitive += 1,
-            ResendSkip::NotAccepted
-            | ResendSkip::Canceled
-            | ResendSkip::NeedsRetry
-            | ResendSkip::MaybeSent
-            | ResendSkip::Suppressed
-            | ResendSkip::Unreadable
-            | ResendSkip::Refused(_) => {
-                self.counts.other += 1;
-                self.warn(&format!("an email is skipped because {skip}"));
-            }
+        let other_before = self.counts.other;
+        self.counts.add_skipped(skip);
+        // The count of other reasons does not say which they are.
+        if self.counts.other > other_before {
+            self.warn(&format!("an email is skipped because {skip}"));
         }
     }
 
@@ -276,6 +299,23 @@ impl BulkResendPage {
 }
 
 impl ResendCounts {
+    fn add_skipped(&mut self, skip: &ResendSkip) {
+        match skip {
+            ResendSkip::AlreadySent => self.already_sent += 1,
+            ResendSkip::Delivered => self.delivered += 1,
+            ResendSkip::Expired => self.expired += 1,
+            ResendSkip::Sensitive => self.sensitive += 1,
+            ResendSkip::NotAccepted
+            | ResendSkip::Canceled
+            | ResendSkip::NeedsRetry
+            | ResendSkip::MaybeSent
+            | ResendSkip::Suppressed
+            | ResendSkip::Unreadable
+            | ResendSkip::FailedCopy
+            | ResendSkip::Refused(_) => self.other += 1,
+        }
+    }
+
     /// How many messages got no copy.
     pub(crate) fn skipped(&self) -> u64 {
         self.already_sent + self.delivered + self.expired + self.sensitive + self.other
@@ -284,11 +324,10 @@ impl ResendCounts {
 
 /// Unsent recipients get a copy only if the filter asks for them, and canceled ones only if it also names that status.
 fn eligible(filter: &Filter) -> Eligible {
-    match filter.delivery {
-        Some(DeliveryFilter::Unsent) if filter.statuses.contains(&Status::Canceled) => Eligible::UnsentOrCanceled,
-        Some(DeliveryFilter::Unsent) => Eligible::Unsent,
-        _ => Eligible::Accepted,
+    if !filter.selects_unsent() {
+        return Eligible::Accepted;
     }
+    if filter.statuses.contains(&Status::Canceled) { Eligible::UnsentOrCanceled } else { Eligible::Unsent }
 }
 
 /// Pairs the message with its recipients that match the filter. Returns `None` if no recipient matches, which happens

@@ -75,6 +75,8 @@ pub(super) struct SentCopy {
 pub(crate) enum ResendSkip {
     #[error("the recipient has a copy, or the message is one")]
     AlreadySent,
+    #[error("it is a copy, and did not arrive either")]
+    FailedCopy,
     #[error("it is reported as delivered")]
     Delivered,
     #[error("its expire_at has passed")]
@@ -281,7 +283,9 @@ impl Candidate<'_> {
         suppressed: &Suppressed,
     ) -> Result<Vec<RecipientIndex>, ResendSkip> {
         if self.first.copy_of.is_some() {
-            return Err(ResendSkip::AlreadySent);
+            let is_open = self.recipients.iter().any(|index| !has_copy(self.first, *index, links));
+            let has_failed = is_open && eligible != Eligible::Accepted;
+            return Err(if has_failed { ResendSkip::FailedCopy } else { ResendSkip::AlreadySent });
         }
         let (mut allowed, mut skips) = (Vec::new(), Vec::new());
         for (index, recipient) in self.requested_recipients() {
@@ -365,7 +369,7 @@ pub(super) fn is_replaced(first: &MessageStatus, links: &CopyLinks) -> bool {
     first.status.is_failed() && has_exclusive_copy && unsent.iter().all(|index| has_copy(first, *index, links))
 }
 
-fn has_copy(first: &MessageStatus, index: RecipientIndex, links: &CopyLinks) -> bool {
+pub(super) fn has_copy(first: &MessageStatus, index: RecipientIndex, links: &CopyLinks) -> bool {
     links.conflict(first.id, CopyKind::Exclusive, &[index]).is_some()
 }
 

@@ -8,6 +8,7 @@ mod automatic;
 mod bulk;
 mod exclusive;
 mod plan;
+mod report;
 
 use postrider_config::ClientScope;
 use postrider_email::{
@@ -26,6 +27,7 @@ use super::{Error, Operator, ResendRefusal, audit::target};
 pub use automatic::resending_clients;
 pub use bulk::{BulkResendPage, BulkResendRequest};
 pub use plan::ResendPlan;
+pub use report::{MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient};
 
 /// A request to send a message again.
 pub struct ResendRequest {

@@ -5,7 +5,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_email::{
     delivery::{self, EventCause, OutcomeClass},
     message::{Attachment, Email, Mailbox, Message, MessageId},
-    policy::Violations,
+    policy::{Violation, Violations},
 };
 use postrider_operations::operator::{FilterText, NotRetryable, Selection};
 use postrider_primitives::sha256;
@@ -146,7 +146,8 @@ pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery,
         if filter.delivery.is_some() {
             return Err(errors::invalid_field("delivery", "cannot be used together with filter.delivery"));
         }
-        filter.delivery = read_enum("delivery", request.delivery, read_kind, &mut violations);
+        filter.delivery =
+            read_enum("delivery", request.delivery, read_kind, pb::DeliveryEventKind::as_str_name, &mut violations);
     }
     if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into_status()) }
 }
@@ -161,7 +162,8 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
 
     let mut statuses = Vec::new();
     for (index, &value) in filter.statuses.iter().enumerate() {
-        let status = read_status(value).ok_or_else(|| unknown_enum_value(&format!("{path}.statuses[{index}]"), value));
+        let status = read_status(value)
+            .ok_or_else(|| unknown_value(&format!("{path}.statuses[{index}]"), value, pb::Status::as_str_name));
         statuses.extend(violations.take(status));
     }
 
@@ -169,6 +171,7 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
         client: filter.client,
         provider: filter.provider,
         failed_provider: filter.failed_provider,
+        sender: filter.sender,
         recipient: filter.recipient,
         recipient_domain: filter.recipient_domain,
         subject: filter.subject,
@@ -179,9 +182,22 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
     let text = text.read(path, &mut violations);
     let accepted_after = time(&format!("{path}.accepted_after"), filter.accepted_after);
     let accepted_before = time(&format!("{path}.accepted_before"), filter.accepted_before);
-    let last_outcome = read_enum(&format!("{path}.last_outcome"), filter.last_outcome, read_class, &mut violations);
-    let delivery = read_enum(&format!("{path}.delivery"), filter.delivery, read_delivery, &mut violations);
-    let cause = read_enum(&format!("{path}.cause"), filter.cause, read_cause, &mut violations);
+    let last_outcome = read_enum(
+        &format!("{path}.last_outcome"),
+        filter.last_outcome,
+        read_class,
+        pb::OutcomeClass::as_str_name,
+        &mut violations,
+    );
+    let delivery = read_enum(
+        &format!("{path}.delivery"),
+        filter.delivery,
+        read_delivery,
+        pb::DeliveryFilter::as_str_name,
+        &mut violations,
+    );
+    let cause =
+        read_enum(&format!("{path}.cause"), filter.cause, read_cause, pb::EventCause::as_str_name, &mut violations);
 
     let filter = Filter {
         statuses,
@@ -196,11 +212,26 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
 }
 
 /// Reads an optional enum field, where 0 means "not set". An unknown value is added to `violations`.
-fn read_enum<T>(field: &str, value: i32, read: fn(i32) -> Option<T>, violations: &mut Violations) -> Option<T> {
+fn read_enum<T, P: TryFrom<i32>>(
+    field: &str,
+    value: i32,
+    read: fn(i32) -> Option<T>,
+    name: fn(&P) -> &'static str,
+    violations: &mut Violations,
+) -> Option<T> {
     if value == 0 {
         return None;
     }
-    violations.take(read(value).ok_or_else(|| unknown_enum_value(field, value)))
+    violations.take(read(value).ok_or_else(|| unknown_value(field, value, name)))
+}
+
+/// The violation for an unknown value of the protobuf enum `P`. It lists the known ones.
+fn unknown_value<P: TryFrom<i32>>(field: &str, value: i32, name: fn(&P) -> &'static str) -> Violation {
+    let known = (1..).map_while(|number| P::try_from(number).ok());
+    let names: Vec<&str> = known.map(|known| name(&known)).collect();
+    let mut violation = unknown_enum_value(field, value);
+    violation.description += &format!("; this server knows {}", names.join(", "));
+    violation
 }
 
 fn read_status(value: i32) -> Option<delivery::Status> {

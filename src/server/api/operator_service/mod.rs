@@ -67,6 +67,7 @@ impl OperatorService for OperatorApi {
             recipient_filter_applied: request.filter.as_ref().is_some_and(from_proto::has_recipient_filter),
             failed_provider_applied: query.filter.failed_provider.is_some(),
             subject_applied: query.filter.subject.is_some(),
+            sender_applied: query.filter.sender.is_some(),
             retention: self.operator().settings().retention.finished.try_into().ok(),
         })
     }
@@ -80,6 +81,7 @@ impl OperatorService for OperatorApi {
         let (query, below) = refused_emails::read_request(request)?;
         let (emails, next) = self.operator().refused_emails(&query, below, page_size).await.or_status()?;
         self.context.reply_within_budget(pb::ListRefusedEmailsResponse {
+            sender_applied: query.filter.sender.is_some(),
             emails: emails.into_iter().map(refused_emails::refused_email).collect(),
             next_page_token: next.map(|id| id.to_string()).unwrap_or_default(),
         })

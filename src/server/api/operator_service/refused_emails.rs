@@ -13,7 +13,7 @@ pub(super) fn read_request(request: pb::ListRefusedEmailsRequest) -> Result<(Lis
     let list = pb::ListMessagesRequest { filter: request.filter, search: request.search, ..Default::default() };
     let query = messages::read_query(&list)?;
     if !query.filter.applies_to_refusals() {
-        let cause = "can select refused emails only by client, recipient, correlation ID and time";
+        let cause = "can select refused emails only by client, sender, recipient, subject, correlation ID and time";
         return Err(errors::invalid_field("filter", cause));
     }
     let below = match request.page_token.as_str() {

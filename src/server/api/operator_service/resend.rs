@@ -2,7 +2,10 @@
 //! the field `not_through` names a provider that must not send the copy.
 
 use postrider_email::{delivery::ProviderName, message::EmailAddress};
-use postrider_operations::operator::{BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, input};
+use postrider_operations::operator::{
+    BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, ResendStep, ResentRecipient, SkippedRecipient,
+    input,
+};
 use postrider_proto::v1 as pb;
 use tonic::Status;
 
@@ -38,7 +41,7 @@ pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<B
 }
 
 pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResendPage) -> pb::ResendMessagesResponse {
-    let BulkResendPage { counts, warnings, next } = page;
+    let BulkResendPage { counts, resent, skipped, warnings, next } = page;
     pb::ResendMessagesResponse {
         count: counts.sent,
         already_sent: counts.already_sent,
@@ -46,9 +49,28 @@ pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResen
         expired: counts.expired,
         sensitive: counts.sensitive,
         other_skipped: counts.other,
+        resent_recipients: resent.into_iter().map(resent_recipient).collect(),
+        skipped_recipients: skipped.into_iter().map(skipped_recipient).collect(),
         warnings,
         next_page_token: next.map(|next| messages::write_page_token(&list_request(request), next)).unwrap_or_default(),
     }
+}
+
+fn resent_recipient(ResentRecipient { id, address }: ResentRecipient) -> pb::ResentRecipient {
+    pb::ResentRecipient { message_id: id.to_string(), address: address.as_str().to_owned() }
+}
+
+fn skipped_recipient(SkippedRecipient { id, address, reason, step }: SkippedRecipient) -> pb::SkippedRecipient {
+    let step = match step {
+        ResendStep::Resend => pb::ResendStep::Resend,
+        ResendStep::UnsuppressAndResend => pb::ResendStep::UnsuppressAndResend,
+        ResendStep::Retry => pb::ResendStep::Retry,
+        ResendStep::UnsuppressAndRetry => pb::ResendStep::UnsuppressAndRetry,
+        ResendStep::Cancel => pb::ResendStep::Cancel,
+        ResendStep::ResendLater => pb::ResendStep::ResendLater,
+        ResendStep::AskApplication => pb::ResendStep::AskApplication,
+    };
+    pb::SkippedRecipient { message_id: id.to_string(), address: address.as_str().to_owned(), reason, step: step.into() }
 }
 
 /// Builds the `ListMessages` request with the same filter. `ResendMessages` uses the page tokens of that call, which

@@ -28,6 +28,7 @@ with matched as (
             and ($5::text is null or correlation_id = $5)
             and ($6::text is null or document_type = $6)
             and ($7::text is null or tags @> array[$7])
+            and ($15::text is null or sender ~ $15)
             and (
                 coalesce($8::text, $14::text) is null
                 or exists (

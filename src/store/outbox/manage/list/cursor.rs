@@ -67,7 +67,7 @@ impl PageCursor {
 
     /// Returns the time of the cursor's id: all newer matches were already listed. `None` in the phase of exact
     /// matches.
-    pub(super) fn time(self) -> Option<OffsetDateTime> {
+    pub fn time(self) -> Option<OffsetDateTime> {
         if self.phase == Phase::Exact {
             return None;
         }

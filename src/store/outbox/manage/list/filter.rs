@@ -7,7 +7,11 @@ use postrider_email::{
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER};
+use crate::{
+    Lane, Outbox, StoreError,
+    address_pattern::{AddressPattern, domain_pattern},
+    outbox::dispatch::history::NO_PROVIDER,
+};
 
 /// Conditions for messages: all that are set have to match. No `Debug`, since it may contain an address.
 ///
@@ -20,12 +24,14 @@ pub struct Filter {
     pub client: Option<ClientId>,
     /// The provider that was tried last.
     ///
-    /// If `cause` is set, or `delivery` is NONE, BLOCKED or UNSENT, this condition is about a recipient instead. It
-    /// then means the provider that reported the recipient's latest event. For NONE and UNSENT, it means the provider
-    /// that was tried last for the recipient.
+    /// If `cause` is set, or `delivery` is NONE, BLOCKED, UNSENT or NOT_ARRIVED, this condition is about a recipient
+    /// instead. It then means the provider that reported the recipient's latest event or, without an event, the
+    /// provider that was tried last for the recipient.
     pub provider: Option<LastProvider>,
     /// A provider at which an attempt had no recipient accepted.
     pub failed_provider: Option<ProviderName>,
+    /// Its From address in upper or lower case, or the domain of that in lowercase ASCII.
+    pub sender: Option<String>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
     /// A text that its subject contains, in any letter case.
@@ -42,7 +48,7 @@ pub struct Filter {
     /// Whether a message from before `accepted_after` matches too, if a provider accepted it between the two times. It
     /// was scheduled, or had to wait. Only lists support this.
     pub includes_sent_later: bool,
-    /// The outcome of the last attempt. If `delivery` is UNSENT, it is the last outcome of the recipient.
+    /// The outcome of the last attempt. If `delivery` is UNSENT or NOT_ARRIVED, it is the last outcome of the recipient.
     pub last_outcome: Option<OutcomeClass>,
     /// Its lane. Only unfinished messages have one.
     pub lane: Option<Lane>,
@@ -78,6 +84,11 @@ named_enum! {
         Blocked = "BLOCKED",
         /// No provider has accepted a recipient, and none will unless an operator acts.
         Unsent = "UNSENT",
+        /// A recipient is unsent, or its latest event is a bounce, and no copy has replaced the email for it.
+        NotArrived = "NOT_ARRIVED",
+        /// The message is sent, and the latest event of every recipient is a delivery. If the query names a recipient,
+        /// only that one counts.
+        Arrived = "ARRIVED",
     }
 }
 
@@ -144,22 +155,36 @@ impl Filter {
         Status::ALL.into_iter().filter(|status| matches(status) && is_eligible(*status)).collect()
     }
 
-    /// Whether it has only conditions that a refused email can meet: client, recipient, correlation ID and time.
+    /// Whether it has only conditions that a refused email can meet: client, sender, recipient, subject, correlation
+    /// ID, time, and that it did not arrive.
     pub fn applies_to_refusals(&self) -> bool {
         self.statuses.is_empty()
             && self.provider.is_none()
-            && self.subject.is_none()
             && self.tag.is_none()
             && self.document_type.is_none()
             && self.last_outcome.is_none()
             && self.lane.is_none()
             && self.recipient_domain.is_none()
-            && !self.needs_events()
+            && self.cause.is_none()
+            && self.failed_provider.is_none()
+            && (self.delivery.is_none() || self.is_not_arrived())
+    }
+
+    /// Whether it asks for the emails that did not arrive.
+    pub fn is_not_arrived(&self) -> bool {
+        self.delivery == Some(DeliveryFilter::NotArrived)
+    }
+
+    /// Whether it asks for recipients that no provider has accepted, alone or among others.
+    pub fn selects_unsent(&self) -> bool {
+        matches!(self.delivery, Some(DeliveryFilter::Unsent | DeliveryFilter::NotArrived))
     }
 
     /// Returns the field `provider` if it is a condition on a recipient, and not on the last attempt.
     pub fn recipient_provider(&self) -> Option<&LastProvider> {
-        let is_about_recipient = self.cause.is_some() || self.delivery.is_some_and(|value| value.kind().is_none());
+        let is_about_recipient = self.cause.is_some()
+            || self.selects_unsent()
+            || matches!(self.delivery, Some(DeliveryFilter::None | DeliveryFilter::Blocked));
         self.provider.as_ref().filter(|_| is_about_recipient)
     }
 
@@ -174,6 +199,11 @@ impl Filter {
 
     pub(super) fn recipient_pattern(&self) -> Option<String> {
         self.recipient.as_deref().map(|address| AddressPattern::new(address).exact())
+    }
+
+    pub(crate) fn sender_pattern(&self) -> Option<String> {
+        let sender = self.sender.as_deref()?;
+        Some(if sender.contains('@') { AddressPattern::new(sender).exact() } else { domain_pattern(sender) })
     }
 
     /// The names of the statuses; `None` for any status.
@@ -216,7 +246,8 @@ impl Outbox {
                 filter.provider.as_ref().map(LastProvider::stored),
                 filter.last_outcome.map(OutcomeClass::as_str),
                 filter.lane_id(),
-                filter.recipient_domain.as_deref()
+                filter.recipient_domain.as_deref(),
+                filter.sender_pattern()
             )
             .fetch_one(&self.database.slow_query_pool)
         };

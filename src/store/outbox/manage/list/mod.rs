@@ -29,6 +29,7 @@ use postrider_email::message::MessageId;
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 
+pub(crate) use self::summaries::comparable;
 pub use self::{
     cursor::{PageCursor, Phase},
     filter::{DeliveryFilter, Filter, LastProvider},

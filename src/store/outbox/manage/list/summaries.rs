@@ -185,7 +185,7 @@ impl Outbox {
 }
 
 /// A subject in one letter case, with single spaces as a list shows them.
-fn comparable(subject: &str) -> String {
+pub(crate) fn comparable(subject: &str) -> String {
     Vec::from_iter(fold(subject).split_whitespace()).join(" ")
 }
 
@@ -229,7 +229,8 @@ async fn read_matching(
         filter.cause.map(EventCause::as_str),
         filter.recipient_provider().map(LastProvider::stored),
         filter.includes_sent_later,
-        filter.failed_provider.as_ref().map(ProviderName::as_str)
+        filter.failed_provider.as_ref().map(ProviderName::as_str),
+        filter.sender_pattern()
     )
     .fetch_all(tx)
     .await

@@ -10,6 +10,7 @@
 --  $22 … $24 the domain, the cause and the provider of a recipient; null matches anything
 --  $25       whether an earlier message matches too, if a provider accepted it in the period from $10 to $11
 --  $26       a provider at which an attempt had no recipient accepted; null matches anything
+--  $27       the pattern of the sender; null matches anything
 --
 -- `status::matching_recipients` has the same conditions for recipients, except that it ignores copies.
 select
@@ -60,21 +61,24 @@ select
     (delivery.kind is not null and delivery.has_unreported) as "is_partly_reported!"
 from unnest($1::uuid[]) with ordinality as examined (id, ordinal)
 cross join lateral (
-    select client, accepted_at, recipients, correlation_id, document_type
+    select client, accepted_at, recipients, correlation_id, document_type, idempotency_key
     from message
     where message.id = examined.id
         and message.id >= $2
         and message.id <= $3
-        -- $16 is the requested kind of delivery event. NONE asks for an accepted recipient without any event, UNSENT
-        -- for one that was not accepted, and BLOCKED for a bounce that has a cause. Most messages lack the requested
-        -- event, so this check avoids reading their rows.
+        -- $16 is a `DeliveryFilter`. Most messages lack the event that it requires, so this check avoids reading their
+        -- rows.
         and (
-            coalesce($16::text, 'NONE') in ('NONE', 'UNSENT') and $23::text is null
+            coalesce($16::text, 'NONE') in ('NONE', 'UNSENT', 'NOT_ARRIVED') and $23::text is null
             or (
                 select true
                 from delivery_event
                 where message_id = examined.id
-                    and ($16 is null or kind::text = case $16 when 'BLOCKED' then 'BOUNCED' else $16 end)
+                    and case
+                        when $16 in ('BLOCKED', 'NOT_ARRIVED') then kind = 'BOUNCED'
+                        when $16 = 'ARRIVED' then kind = 'DELIVERED'
+                        else $16 is null or kind::text = $16
+                    end
                     and ($23 is null or cause = $23)
                 limit 1
             )
@@ -83,6 +87,7 @@ cross join lateral (
         and ($6::text is null or correlation_id = $6)
         and ($7::text is null or document_type = $7)
         and ($8::text is null or tags @> array[$8])
+        and ($27::text is null or sender ~ $27)
         and ($9::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $9))
         and ($11::timestamptz is null or accepted_at < $11)
         and (
@@ -174,7 +179,7 @@ cross join lateral (
         select recipient, class, provider
         from unsent_recipients(examined.id, cardinality(message.recipients), $2, $3)
         -- For nearly all messages, these conditions spare reading the history.
-        where ($16 = 'UNSENT' or cardinality(message.recipients) > 1)
+        where ($16 in ('UNSENT', 'NOT_ARRIVED') or cardinality(message.recipients) > 1)
             and final.accepted_together is distinct from cardinality(message.recipients)
             and (final.status is not null or pending.status in ('FAILED_NOT_RETRYABLE', 'FAILED_RETRIES_EXHAUSTED'))
     ) as found
@@ -206,16 +211,39 @@ left join lateral (
             or listed.address ~ coalesce($9, $18)
             or not exists (select from unnest(message.recipients) as other where other ~ coalesce($9, $18))
         )
-        and ($22::text is null or right(listed.address, length($22) + 1) = '@' || $22)
+        and (
+            $22::text is null
+            or right(listed.address, length($22) + 1) = '@' || $22
+            -- An email has arrived only if its recipients at other domains have it too.
+            or $16 = 'ARRIVED' and $9 is null and exists (
+                select from unnest(message.recipients) as other where right(other, length($22) + 1) = '@' || $22
+            )
+        )
         and ($23 is null or latest.cause = $23)
         and ($16 is distinct from 'BLOCKED' or latest.kind = 'BOUNCED' and latest.cause is not null)
         and case
+            when $16 = 'NOT_ARRIVED' and latest.kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED') then false
+            -- A canceled copy replaces nothing, so its first message says whether the email has arrived.
+            when $16 = 'NOT_ARRIVED' and final.status = 'CANCELED' and (
+                select true
+                from copy_link
+                where copy_link.client = message.client
+                    and copy_link.idempotency_key = message.idempotency_key
+                limit 1
+            ) then false
             -- A failed message stays listed despite its copies, so that a bulk resend finds and cancels it.
-            when $16 = 'UNSENT' and pending.id is not null then listed.ordinal - 1 = any (unsent.matching)
-            when $16 = 'UNSENT' then coalesce(listed.ordinal - 1 = any (unsent.matching), false)
+            when $16 in ('UNSENT', 'NOT_ARRIVED') and pending.id is not null and listed.ordinal - 1 = any (unsent.matching)
+                then true
+            when $16 in ('UNSENT', 'NOT_ARRIVED') then (
+                    listed.ordinal - 1 = any (unsent.matching)
+                    or $16 = 'NOT_ARRIVED'
+                        and latest.kind = 'BOUNCED'
+                        and ($14 is null or $14 = 'ACCEPTED')
+                        and ($24 is null or latest.provider = $24)
+                ) is true
                 and listed.ordinal - 1 not in (
                     -- The recipients that have a copy, by the rules of `CopyLinks`.
-                    select unnest(coalesce(link.recipients, unsent.matching))
+                    select unnest(coalesce(link.recipients, array[listed.ordinal - 1]))
                     from copy_link as link
                     left join lateral (
                         select message_id
@@ -268,9 +296,13 @@ left join lateral (
 ) as delivery on true
 where ($12::text[] is null or coalesce(pending.status, final.status) = any ($12::status[]))
     and ($13::text is null or coalesce(pending.last_provider, final.last_provider, '') = $13)
-    and ($14 is null or $16 = 'UNSENT' or coalesce(pending.last_class, final.last_class) = $14::class)
+    and ($14 is null or $16 in ('UNSENT', 'NOT_ARRIVED') or coalesce(pending.last_class, final.last_class) = $14::class)
     and ($15::integer is null or pending.lane = $15)
     and (coalesce($16, $22, $23) is null or delivery.is_found)
-    and ($16 is null or $16 in ('NONE', 'BLOCKED', 'UNSENT') or delivery.kind = $16)
+    and case
+        when $16 = 'ARRIVED'
+            then final.status = 'SUCCESS_SENT' and delivery.kind = 'DELIVERED' and not delivery.has_unreported
+        else $16 is null or $16 in ('NONE', 'BLOCKED', 'UNSENT', 'NOT_ARRIVED') or delivery.kind = $16
+    end
 order by examined.ordinal
 limit $4

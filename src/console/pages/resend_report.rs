@@ -1,0 +1,73 @@
+//! Renders who gets a copy in a bulk resend, and who is skipped, with the step to take for each.
+
+use maud::{Markup, html};
+use postrider_operations::operator::{MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient};
+
+use crate::{format, parameters::link};
+
+pub(super) fn resent(recipients: &[ResentRecipient]) -> Markup {
+    html! {
+        @if !recipients.is_empty() {
+            h2 { "Will be sent" }
+            table #resent .rows {
+                thead { tr { th { "To" } th { "Email" } } }
+                tbody {
+                    @for recipient in recipients {
+                        tr {
+                            td data-label="To" { (recipient.address.as_str()) }
+                            td data-label="Email" { (format::message_link(&recipient.id.to_string())) }
+                        }
+                    }
+                }
+            }
+            (limit_note(recipients.len()))
+        }
+    }
+}
+
+pub(super) fn skipped(recipients: &[SkippedRecipient]) -> Markup {
+    html! {
+        h2 { "Skipped" }
+        table #skipped .rows {
+            thead { tr { th { "Email" } th { "Reason" } th { "What to do" } } }
+            tbody {
+                @for recipient in recipients {
+                    tr {
+                        td data-label="Email" {
+                            (recipient.address.as_str()) " " div { (format::message_link(&recipient.id.to_string())) }
+                        }
+                        td data-label="Reason" { (format::capitalized(&recipient.reason)) "." }
+                        td data-label="What to do" { (step(recipient)) }
+                    }
+                }
+            }
+        }
+        (limit_note(recipients.len()))
+    }
+}
+
+fn step(recipient: &SkippedRecipient) -> Markup {
+    let id = recipient.id.to_string();
+    let resend = link("resend", &[("id", &id), ("recipient", recipient.address.as_str())]);
+
+    let (url, text) = match recipient.step {
+        ResendStep::Resend => (resend, "Send it anyway, or to another address…"),
+        ResendStep::UnsuppressAndResend => (resend, "Correct the address, or remove its suppression…"),
+        ResendStep::Retry => (link("retry", &[("id", &id)]), "Retry it…"),
+        ResendStep::UnsuppressAndRetry => {
+            (link("remove-and-retry", &[("id", &id)]), "Remove the suppression and retry it…")
+        }
+        ResendStep::Cancel => (link("cancel", &[("id", &id)]), "Cancel it, if the copy takes its place…"),
+        ResendStep::ResendLater => return html! { "Reload this page once that has changed." },
+        ResendStep::AskApplication => return html! { "Have the application send another email." },
+    };
+    html! { a href=(url) { (text) } }
+}
+
+fn limit_note(listed: usize) -> Markup {
+    html! {
+        @if listed == MAX_LISTED_RECIPIENTS {
+            p.muted { "These are the newest " (listed) ". Narrow the filter to see any others." }
+        }
+    }
+}

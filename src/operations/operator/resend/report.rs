@@ -1,0 +1,158 @@
+//! Lists who gets a copy when the emails that did not arrive are sent again, who is skipped, and what can be done for
+//! those.
+//!
+//! An email can have several faults: one that was canceled may also be sensitive. So the step comes from a dry run of
+//! a single resend, and not only from the reason for the skip.
+
+use postrider_email::{
+    delivery::Status,
+    message::{EmailAddress, MessageId, RecipientIndex},
+};
+use postrider_store::MessageStatus;
+
+use super::{
+    BulkResendPage, ResendPlan, ResendRequest,
+    exclusive::{Candidate, ResendSkip, SentCopy},
+};
+use crate::{
+    operator::{Error, Operator, ResendRefusal},
+    status,
+};
+
+/// The maximum length of each of the two lists.
+pub const MAX_LISTED_RECIPIENTS: usize = 100;
+
+/// A recipient that gets a copy of the message `id`.
+pub struct ResentRecipient {
+    pub id: MessageId,
+    pub address: EmailAddress,
+}
+
+/// A recipient that gets no copy of the message `id`.
+pub struct SkippedRecipient {
+    pub id: MessageId,
+    pub address: EmailAddress,
+    /// A sentence without its full stop.
+    pub reason: String,
+    pub step: ResendStep,
+}
+
+/// What an operator can do for a skipped recipient.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ResendStep {
+    /// Send this one message again, to the recipient or to a corrected address.
+    Resend,
+    UnsuppressAndResend,
+    Retry,
+    UnsuppressAndRetry,
+    /// Cancel the failed message, if its copy takes its place.
+    Cancel,
+    /// Run the bulk resend again once the reason is gone.
+    ResendLater,
+    /// Only the application can send another email.
+    AskApplication,
+}
+
+impl Operator {
+    /// Adds the recipients of a candidate to the lists of the page, as far as those have room.
+    pub(super) async fn list_recipients(
+        &self,
+        candidate: &Candidate<'_>,
+        result: &Result<SentCopy, ResendSkip>,
+        page: &mut BulkResendPage,
+    ) {
+        let first = candidate.first;
+        for (index, recipient) in candidate.requested_recipients() {
+            let address = recipient.address.clone();
+            let skip = match result {
+                Ok(copy) if copy.recipients.contains(&index) => {
+                    page.resent.push(ResentRecipient { id: first.id, address });
+                    continue;
+                }
+                // Every other reason applies to the whole message.
+                Ok(_) => &ResendSkip::Suppressed,
+                Err(skip) => skip,
+            };
+            if page.skipped.len() < MAX_LISTED_RECIPIENTS {
+                // Copies may be stored already, so an error must not fail the call.
+                let advice = Box::pin(self.advise(first, index, &address, skip)).await;
+                let (reason, step) = advice.unwrap_or_else(|_| (reason(skip), ResendStep::ResendLater));
+                page.skipped.push(SkippedRecipient { id: first.id, address, reason, step });
+            }
+        }
+        page.resent.truncate(MAX_LISTED_RECIPIENTS);
+    }
+
+    /// Returns the reason and the step for a skipped recipient.
+    async fn advise(
+        &self,
+        first: &MessageStatus,
+        index: RecipientIndex,
+        address: &EmailAddress,
+        skip: &ResendSkip,
+    ) -> Result<(String, ResendStep), Error> {
+        match skip {
+            ResendSkip::AlreadySent => return Ok((reason(skip), ResendStep::Cancel)),
+            ResendSkip::Unreadable => return Ok((reason(skip), ResendStep::AskApplication)),
+            _ => {}
+        }
+        let is_suppressed = !self.find_suppressions(&first.client, std::slice::from_ref(address)).await?.is_empty();
+        let can_retry = is_reached_by_retry(first, index);
+        let retry = if is_suppressed { ResendStep::UnsuppressAndRetry } else { ResendStep::Retry };
+        if let Some(refusal) = self.single_refusal(first, address).await? {
+            let step = match refusal {
+                ResendRefusal::Sensitive if can_retry => return Ok((reason(&ResendSkip::Sensitive), retry)),
+                ResendRefusal::Sensitive | ResendRefusal::ContentGone => ResendStep::AskApplication,
+                _ => ResendStep::ResendLater,
+            };
+            return Ok((refusal.to_string(), step));
+        }
+        let step = match skip {
+            ResendSkip::Refused(_) => ResendStep::ResendLater,
+            ResendSkip::NeedsRetry | ResendSkip::MaybeSent if can_retry => retry,
+            _ if is_suppressed => ResendStep::UnsuppressAndResend,
+            _ => ResendStep::Resend,
+        };
+        Ok((reason(skip), step))
+    }
+
+    /// Why a single resend to this recipient would be refused, apart from the suppression list.
+    async fn single_refusal(&self, first: &MessageStatus, to: &EmailAddress) -> Result<Option<ResendRefusal>, Error> {
+        let request = ResendRequest {
+            id: first.id,
+            to: Some(to.clone()),
+            not_through: None,
+            idempotency_key: String::new(),
+            remove_suppression: false,
+            dry_run: true,
+            may_operate: true,
+        };
+        let _memory = self.reserve_content(&[first.id]).await?;
+        match self.prepare_copy(first, &request, &ResendPlan::new(first, Some(to))).await {
+            Ok(_) => Ok(None),
+            Err(Error::Resend(refusal)) => Ok(Some(refusal)),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+/// Whether a plain retry is possible, goes to this recipient, and duplicates no copy.
+fn is_reached_by_retry(first: &MessageStatus, index: RecipientIndex) -> bool {
+    matches!(first.status, Status::FailedNotRetryable | Status::FailedRetriesExhausted)
+        && !first.forbids_retry
+        && first.copies.is_empty()
+        && status::retried_recipients(first).iter().any(|(retried, _)| *retried == index)
+}
+
+/// The reason alone. The text of a [`ResendSkip`] may include advice, which the step replaces.
+fn reason(skip: &ResendSkip) -> String {
+    let text = match skip {
+        ResendSkip::AlreadySent => "it has a copy, but is still listed as failed",
+        ResendSkip::Canceled => "it was canceled",
+        ResendSkip::Expired => "it has expired, and may be out of date",
+        ResendSkip::NeedsRetry => "it has failed, and only some of its recipients can get a copy",
+        ResendSkip::MaybeSent => "it may have been sent, and would then arrive twice",
+        other => return other.to_string(),
+    };
+    text.to_owned()
+}
