@@ -168,7 +168,8 @@ impl Cancel {
             Ok(response) => response.into_inner(),
             Err(refusal) => any_client::status(service, operator, id, &refusal).await.ok()?,
         };
-        Some(status_output::unsent_recipients(&message))
+        // An older service sends no fate, and does not name these recipients either.
+        (!message.fate.is_empty()).then_some(message.unsent_recipients)
     }
 
     fn print(&self, id: &str, response: &CancelEmailResponse, unsent: Option<&[String]>) -> Result<(), CommandError> {

@@ -12,6 +12,7 @@ mod demo;
 mod dev;
 mod eml;
 mod events;
+mod export;
 mod filter;
 mod input_files;
 mod messages;

@@ -5,19 +5,21 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use clap::Args;
-use postrider_email::delivery::text_after_code;
+use clap::{Args, ValueEnum};
 use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon};
-use postrider_proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageFilter, MessageSummary, Status};
+use postrider_proto::v1::{
+    DeliveryEventKind, ExportMessagesRequest, ListMessagesRequest, MessageFilter, MessageSummary, RecipientFate,
+};
 use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
+    export,
     filter::{FilterArgs, ensure_filters_applied, not_blank},
-    output::{self, Format, SUBJECT_WIDTH, cell, one_line, recipients_cell},
+    output::{self, Format, FormatArg, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
-    status_output::{PARTLY_SENT, delivery_json, delivery_label},
+    status_output::delivery_json,
     table::Table,
     values::{enum_name, or_null, status_name, time_cell, time_text},
 };
@@ -25,16 +27,14 @@ use super::{
 const MAX_PAGE_SIZE: usize = 1_000;
 
 /// The columns of the list.
-const HEADERS: [&str; 12] = [
-    "MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE", "DELIVERY", "TO", "SUBJECT",
-    "DETAIL",
-];
+const HEADERS: [&str; 10] =
+    ["MESSAGE", "FATE", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "TO", "SUBJECT", "WHY", "DETAIL"];
 
 /// The order in which the columns get room on a terminal.
-const BY_IMPORTANCE: [&str; 12] = [
-    "MESSAGE", "STATUS", "DELIVERY", "TO", "SUBJECT", "ACCEPTED", "PROVIDER", "DETAIL", "CODE", "CLIENT", "OUTCOME",
-    "ATTEMPTS",
-];
+const BY_IMPORTANCE: [&str; 10] =
+    ["MESSAGE", "FATE", "TO", "SUBJECT", "WHY", "ACCEPTED", "PROVIDER", "DETAIL", "CLIENT", "ATTEMPTS"];
+
+const DEFAULT_LIMIT: usize = 50;
 
 const DELIVERY_KIND_PREFIX: &str = "DELIVERY_EVENT_KIND_";
 
@@ -53,6 +53,7 @@ const REPLY_WIDTH: usize = 120;
 #[command(after_help = "\
 Examples:
   postrider list --status failed
+  postrider list --subject invoice --since 7d --output csv > invoices.csv
   postrider list --search ada@example.org
   postrider list --refused --of-client shop --since 1d
   postrider list --search 'Ada invoice 4711' --since 2026-12-24
@@ -72,29 +73,66 @@ pub(super) struct List {
     /// List the emails that were refused, instead of messages.
     #[arg(long)]
     refused: bool,
-    /// Maximum number of messages.
-    #[arg(long, default_value_t = 50, value_name = "COUNT")]
-    limit: usize,
-    #[command(flatten)]
-    format: Format,
+    /// Maximum number of messages [default: 50]. CSV always has all of them.
+    #[arg(long, value_name = "COUNT")]
+    limit: Option<usize>,
+    /// Output format. CSV has one row for each recipient, for a spreadsheet.
+    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    output: ListFormat,
+    /// Short for `--output json`.
+    #[arg(long, hide = true)]
+    json: bool,
     #[command(flatten)]
     filter: FilterArgs,
     #[command(flatten)]
     service: ConnectionOptions,
 }
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+enum ListFormat {
+    #[default]
+    Text,
+    Json,
+    Csv,
+}
+
 impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let request = self.first_request()?;
+        if self.output == ListFormat::Csv {
+            return self.export(request.search).await;
+        }
         let mut client = self.service.connect_as_operator().await?;
         let refused =
             RefusedList { service: &self.service, filter: self.filter.read()?, search: request.search.clone() };
         if self.refused {
-            return refused.print(&mut client, &self.format, self.limit).await;
+            return refused.print(&mut client, &self.format(), self.limit()).await;
         }
         let status = self.list(&mut client, request).await?;
         refused.note_match(&mut client).await?;
         Ok(status)
+    }
+
+    fn limit(&self) -> usize {
+        self.limit.unwrap_or(DEFAULT_LIMIT)
+    }
+
+    fn format(&self) -> Format {
+        Format { output: FormatArg::Text, json: self.json || self.output == ListFormat::Json }
+    }
+
+    async fn export(&self, search: String) -> Result<ExitStatus, CommandError> {
+        if self.limit.is_some() {
+            return Err(CommandError::usage(
+                "--output csv exports the whole list: use a filter such as --since instead of --limit",
+            ));
+        }
+        let filter = Some(self.filter.read()?);
+        export::print(
+            &self.service,
+            ExportMessagesRequest { filter, search, refused: self.refused, page_token: String::new() },
+        )
+        .await
     }
 
     async fn list(
@@ -103,7 +141,7 @@ impl List {
         mut request: ListMessagesRequest,
     ) -> Result<ExitStatus, CommandError> {
         let mut table = Table::fitted(HEADERS, BY_IMPORTANCE).with_second_line(&["ACCEPTED", "TO", "SUBJECT"]);
-        let mut remaining = self.limit;
+        let mut remaining = self.limit();
         let mut shows_progress = false;
         let mut found: Vec<MessageSummary> = Vec::new();
         let started_at = Instant::now();
@@ -131,7 +169,7 @@ impl List {
             // because they determine the column widths.
             let is_pipe_closed = (is_last || !found.is_empty()) && self.print(&mut table, &found)?.is_break();
             found.clear();
-            let has_found_nothing = remaining == self.limit;
+            let has_found_nothing = remaining == self.limit();
             if is_last && has_found_nothing {
                 self.note_empty_search(page.searched_since)?;
             }
@@ -159,7 +197,7 @@ impl List {
                 ));
             }
         }
-        output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
+        output::print_note(&format!("there may be more: --limit {} is reached", self.limit()))?;
         Ok(ExitStatus::Done)
     }
 
@@ -190,12 +228,13 @@ impl List {
             filter: Some(filter),
             delivery: kind.unwrap_or_default().into(),
             search: self.search.clone().unwrap_or_default(),
+            with_fates: true,
             ..Default::default()
         })
     }
 
-    fn print(&self, table: &mut Table<'_, 12>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
-        if self.format.is_json() {
+    fn print(&self, table: &mut Table<'_, 10>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
+        if self.format().is_json() {
             let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
             return output::print_part(&lines);
         }
@@ -241,6 +280,21 @@ fn summary_json(message: &MessageSummary) -> Value {
         "partial_match": message.partial_match,
         "matched_recipient": matched_recipient.map(|to| json!({"address": to.address, "name": to.name})),
         "matched_value": or_null(message.matched_value.clone()),
+        "sender": or_null(message.sender.clone()),
+        "idempotency_key": or_null(message.idempotency_key.clone()),
+        "fate": or_null(message.fate.clone()),
+        "recipient_fates": Vec::from_iter(message.recipients.iter().zip(&message.recipient_fates).map(recipient_json)),
+    })
+}
+
+fn recipient_json((address, recipient): (&String, &RecipientFate)) -> Value {
+    json!({
+        "address": address,
+        "role": or_null(recipient.role.clone()),
+        "fate": recipient.fate,
+        "reason": or_null(recipient.reason.clone()),
+        "provider": or_null(recipient.provider.clone()),
+        "sent_again": recipient.sent_again,
     })
 }
 
@@ -252,56 +306,40 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
     enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
-fn summary_row(message: &MessageSummary) -> [String; 12] {
-    let status = if message.unsent_recipients.is_empty() { status_name(message.status) } else { PARTLY_SENT };
-    let is_delivered_to_some = message.partly_reported && message.delivery() == DeliveryEventKind::Delivered;
-    let delivery = if is_delivered_to_some { "-" } else { delivery_name(message) };
-    // The cell names one recipient, so those who got nothing come first.
+fn summary_row(message: &MessageSummary) -> [String; 10] {
+    // An older service sends no fates.
+    let fate = if message.fate.is_empty() { status_name(message.status) } else { &message.fate };
+    let index = message.shown_recipient as usize;
+    let shown = message.recipient_fates.get(index);
+    // The cell names only the first recipient.
     let mut recipients = message.recipients.clone();
-    recipients.sort_by_cached_key(|address| !message.unsent_recipients.contains(address));
+    recipients.rotate_left(index.min(message.recipients.len()));
     [
         message.message_id.clone(),
-        status.to_owned(),
+        fate.to_owned(),
         time_cell(message.accepted_at),
         message.client.clone(),
         message.attempts.to_string(),
-        cell(&message.last_provider),
-        outcome_name(message).to_owned(),
-        cell(&message.last_code),
-        delivery.to_owned(),
+        cell(shown.map_or(&message.last_provider, |shown| &shown.provider)),
         recipients_cell(&recipients),
         one_line(&cell(&message.subject), SUBJECT_WIDTH),
+        cell(shown.map_or("", |shown| &shown.reason)),
         detail_cell(message),
     ]
 }
 
-/// The DETAIL column: what matched a search, who got nothing, whether it was resent, and why it bounced or is delayed.
+/// The DETAIL column: what matched a search, whether it was resent, and the reply behind the reason.
 fn detail_cell(message: &MessageSummary) -> String {
-    let is_bounced_or_delayed = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
     let mut parts = Vec::new();
     if let Some(recipient) = &message.matched_recipient {
         parts.push(format!("{} <{}>", one_line(&recipient.name, SUBJECT_WIDTH), recipient.address));
     }
-    if !message.matched_value.is_empty() {
-        parts.push(one_line(&message.matched_value, REPLY_WIDTH));
-    }
-    if !message.unsent_recipients.is_empty() {
-        parts.push(one_line(&format!("not sent to {}", message.unsent_recipients.join(", ")), REPLY_WIDTH));
-        if message.status() != Status::SuccessSent {
-            parts.push(status_name(message.status).to_owned());
-        }
-    }
+    parts.push(one_line(&message.matched_value, REPLY_WIDTH));
     if message.has_copy {
         parts.push("sent again".to_owned());
     }
-    if is_bounced_or_delayed && let Some(event) = &message.delivery_event {
-        let reply = format!("{} {}", event.code, text_after_code(&event.code, &event.detail));
-        parts.push(format!("{} {}", delivery_label(event), one_line(reply.trim(), REPLY_WIDTH)));
-        // The column of the recipients shows only the first.
-        if message.recipients.iter().skip(1).any(|other| *other == event.recipient) {
-            parts.push(format!("this is about {}", event.recipient));
-        }
-    }
+    parts.push(one_line(&message.shown_reply, REPLY_WIDTH));
+    parts.retain(|part| !part.is_empty());
     parts.join("; ")
 }
 

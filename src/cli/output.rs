@@ -57,9 +57,13 @@ impl Format {
     }
 }
 
-/// Colors of statuses (ECMA-48, section 8.3.117): green for sent, yellow for retrying, red for failed or bounced,
-/// faint for finished without being sent.
-const COLORS: [(&str, &str); 9] = [
+/// Colors of statuses and fates (ECMA-48, section 8.3.117): green for sent, yellow for retrying, red for failed or
+/// bounced, faint for finished without being sent.
+const COLORS: [(&str, &str); 13] = [
+    ("SENT", "32"),
+    ("DELIVERED", "32"),
+    ("WAITING_TO_RETRY", "33"),
+    ("REJECTED", "31"),
     ("SUCCESS_SENT", "32"),
     ("REQUIRED_RESEND", "33"),
     ("FAILED_NOT_RETRYABLE", "31"),
@@ -101,10 +105,15 @@ pub(super) fn print_part_colored(text: &str) -> Result<ControlFlow<()>, CommandE
 
 /// Writes a file's content to standard output. A terminal gets escaped text; a file or a pipe gets the exact bytes.
 pub(super) fn print_file(bytes: &[u8]) -> Result<(), CommandError> {
+    print_file_part(bytes).map(drop)
+}
+
+/// Like `print_file`, for one part of a streamed file. Returns `Break` if the pipe is closed.
+pub(super) fn print_file_part(bytes: &[u8]) -> Result<ControlFlow<()>, CommandError> {
     if io::stdout().is_terminal() {
-        return print_result(&String::from_utf8_lossy(bytes).replace("\r\n", "\n"));
+        return print_part(&String::from_utf8_lossy(bytes).trim_start_matches('\u{feff}').replace("\r\n", "\n"));
     }
-    write(&mut io::stdout().lock(), bytes)
+    write_part(&mut io::stdout().lock(), bytes)
 }
 
 /// Writes a note to standard error, so that it does not mix with the result.
@@ -158,11 +167,16 @@ fn write_part(stream: &mut impl Write, bytes: &[u8]) -> Result<ControlFlow<()>, 
 }
 
 fn colored(text: &str) -> String {
-    let mut text = text.to_owned();
-    for (status, color) in COLORS {
-        text = text.replace(status, &format!("\x1b[{color}m{status}\x1b[0m"));
+    let is_outside_word = |c: char| !c.is_alphanumeric() && c != '_';
+    let mut result = String::new();
+    for part in text.split_inclusive(is_outside_word) {
+        let word = part.trim_end_matches(is_outside_word);
+        match COLORS.iter().find(|(name, _)| *name == word) {
+            Some((_, color)) => result += &format!("\x1b[{color}m{word}\x1b[0m{}", &part[word.len()..]),
+            None => result += part,
+        }
     }
-    text
+    result
 }
 
 /// The exit codes, for `--help`.

@@ -3,6 +3,7 @@
 use std::time::SystemTime;
 
 use postrider_monitoring::wording;
+use postrider_operations::status::Fate;
 use postrider_proto::v1::{self, GetStatusResponse};
 use serde_json::{Value, json};
 
@@ -27,26 +28,17 @@ pub(super) fn exit_status(status: v1::Status) -> ExitStatus {
     }
 }
 
-/// If the message is partly sent, the recipients that get nothing unless an operator acts. Otherwise empty.
-pub(super) fn unsent_recipients(response: &GetStatusResponse) -> Vec<String> {
-    let status = response.status();
-    let is_decided = exit_status(status) != ExitStatus::Waiting && status != v1::Status::FailedOutcomeUnknown;
-    let unsent = response.recipients.iter().filter(|recipient| recipient.state() != v1::RecipientState::Accepted);
-    let addresses = Vec::from_iter(unsent.map(|recipient| recipient.address.clone()));
-    if is_decided && addresses.len() < response.recipients.len() { addresses } else { Vec::new() }
-}
-
 /// The ID and the status. A status shows neither a bounce nor who got nothing, so people are shown these instead.
 fn headline(response: &GetStatusResponse) -> String {
     let deliveries = response.recipients.iter().filter_map(|recipient| recipient.delivery.as_ref());
     let bounces = deliveries.filter(|event| event.kind() == v1::DeliveryEventKind::Bounced).count();
     let recipients = response.recipients.len();
     let id = &response.message_id;
-    let unsent = unsent_recipients(response).join(", ");
+    let unsent = response.unsent_recipients.join(", ");
     if !unsent.is_empty() {
         let failure = if response.status() == v1::Status::SuccessSent { "" } else { status_name(response.status) };
         format!("{id}  {PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")"))
-    } else if bounces == 0 || response.status() != v1::Status::SuccessSent {
+    } else if Fate::parse(&response.fate) != Some(Fate::Bounced) || response.status() != v1::Status::SuccessSent {
         format!("{id}  {}", status_name(response.status))
     } else if bounces == recipients {
         format!("{id}  BOUNCED")
@@ -223,6 +215,7 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
         "copy_of": or_null(response.copy_of.clone()),
         "copies": response.copies,
         "status": status_name(response.status),
+    "fate": or_null(response.fate.clone()),
         "accepted_at": or_null(time_text(response.accepted_at)),
         "next_attempt_at": or_null(time_text(response.next_attempt_at)),
         "finished_at": or_null(time_text(response.finished_at)),

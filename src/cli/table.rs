@@ -10,7 +10,7 @@ use unicode_width::UnicodeWidthStr as _;
 const GAP: &str = "  ";
 
 /// The columns whose text may be cut. IDs, statuses and times are shown whole or not at all.
-const TEXT_COLUMNS: [&str; 3] = ["TO", "SUBJECT", "DETAIL"];
+const TEXT_COLUMNS: [&str; 4] = ["WHY", "TO", "SUBJECT", "DETAIL"];
 
 /// A text is not cut to less than this width, or to less than a sixth of the line.
 const MIN_TEXT_WIDTH: usize = 16;

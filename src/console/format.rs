@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use postrider_email::delivery::{DeliveryEventKind, Status};
-use postrider_operations::operator::ProviderLabel;
+use postrider_operations::{operator::ProviderLabel, status::Fate};
 use postrider_primitives::rfc3339;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
 
@@ -28,25 +28,30 @@ impl Severity {
         }
     }
 
-    pub(crate) fn for_status(status: Status) -> Self {
-        match status {
-            Status::SuccessSent => Self::Good,
-            Status::RequiredResend | Status::Expired => Self::Warning,
-            status if status.is_failed() => Self::Bad,
-            _ => Self::Neutral,
+    pub fn for_fate(fate: Fate) -> Self {
+        match fate {
+            Fate::Sent | Fate::Delivered => Self::Good,
+            Fate::NotYetSent | Fate::InProcess | Fate::Canceled => Self::Neutral,
+            Fate::WaitingToRetry | Fate::Expired | Fate::Delayed | Fate::Unsubscribed => Self::Warning,
+            Fate::Bounced
+            | Fate::PartlySent
+            | Fate::Rejected
+            | Fate::RetriesExhausted
+            | Fate::OutcomeUnknown
+            | Fate::Complained => Self::Bad,
         }
+    }
+
+    pub(crate) fn for_status(status: Status) -> Self {
+        Self::for_fate(Fate::of_status(status))
     }
 
     pub(crate) fn for_delivery(kind: DeliveryEventKind) -> Self {
-        match kind {
-            DeliveryEventKind::Delivered => Self::Good,
-            DeliveryEventKind::Bounced | DeliveryEventKind::Complained => Self::Bad,
-            DeliveryEventKind::Delayed | DeliveryEventKind::Unsubscribed => Self::Warning,
-        }
+        Self::for_fate(Fate::of_event(kind))
     }
 
     /// The CSS class of this severity.
-    pub(crate) fn class(self) -> &'static str {
+    pub fn class(self) -> &'static str {
         match self {
             Self::Bad => "bad",
             Self::Warning => "warning",
@@ -58,6 +63,10 @@ impl Severity {
     pub fn badge(self, text: &str) -> Markup {
         html! { span.badge.(self.class()) { (text) } }
     }
+}
+
+pub(crate) fn fate_badge(fate: Fate) -> Markup {
+    Severity::for_fate(fate).badge(&label(fate.as_str()))
 }
 
 /// Renders a date and time, to the second. The console's JavaScript converts it to the browser's time zone.

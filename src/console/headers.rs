@@ -1,7 +1,9 @@
 //! Security headers, cookies, and the static files. The headers follow OWASP's HTTP Headers Cheat Sheet.
 
-use axum::response::{IntoResponse as _, Response};
-use bytes::Bytes;
+use axum::{
+    body::Body,
+    response::{IntoResponse as _, Response},
+};
 use http::{
     HeaderMap, HeaderValue,
     header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, ORIGIN},
@@ -50,7 +52,7 @@ pub(crate) fn protect(mut response: Response) -> Response {
 
 /// Serves an attachment as a download, never inline. The file name is given in UTF-8 (RFC 6266, section 4.3), with an
 /// ASCII fallback for older clients.
-pub fn attachment(name: &str, content: Bytes) -> Response {
+pub fn attachment(name: &str, content: impl Into<Body>) -> Response {
     let name = safe_filename(name);
     let ascii = name.replace(|c: char| !c.is_ascii_alphanumeric() && !" .-".contains(c), "_");
     let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);
@@ -60,7 +62,7 @@ pub fn attachment(name: &str, content: Bytes) -> Response {
         (CONTENT_DISPOSITION, &disposition),
         (CONTENT_SECURITY_POLICY, FILE_POLICY),
     ];
-    (headers, content).into_response()
+    (headers, content.into()).into_response()
 }
 
 /// The static file at that path.

@@ -37,7 +37,7 @@ use http::Method;
 use postrider_config::{Reloadable, Settings};
 use postrider_monitoring::readiness::{DatabaseState, ProcessState};
 use postrider_net::UnauthenticatedConnection;
-use postrider_operations::operator::Operator;
+use postrider_operations::operator::{ExportPosition, Operator};
 use postrider_store::{Outbox, Store};
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -158,9 +158,8 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let _permit = match context.input.page.as_str() {
         // These pages take `count_permit` themselves if they need it.
         "retry" | "cancel" | "resend-all" => None,
-        "messages" | "refused" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
-            context.console.message_permits.acquire().await.ok()
-        }
+        "messages" | "refused" | "address" | "message" | "resend" | "preview" | "download" | "attachment"
+        | "export" | "export-refused" => context.console.message_permits.acquire().await.ok(),
         _ => context.console.page_permits.acquire().await.ok(),
     };
     let inspect = || context.require(Access::Inspect);
@@ -176,6 +175,8 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
         "lanes" => pages::lanes::show(context).await,
         "audit" => pages::audit::show(context).await,
         "address" => pages::address::show(inspect()?).await,
+        "export" => pages::export::download(inspect()?, ExportPosition::Messages(None)).await,
+        "export-refused" => pages::export::download(inspect()?, ExportPosition::Refused(None)).await,
         "preview" => pages::content::preview(inspect()?).await,
         "download" => pages::content::download(inspect()?).await,
         "attachment" => pages::content::attachment(inspect()?).await,

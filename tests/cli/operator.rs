@@ -27,9 +27,9 @@ async fn messages_are_listed_shown_and_retried() {
 
     let output = program.run(["list"]).await;
     let shown = lines(output.expect_success());
-    let heads = "MESSAGE STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER OUTCOME CODE DELIVERY TO SUBJECT DETAIL";
+    let heads = "MESSAGE FATE ACCEPTED CLIENT ATTEMPTS PROVIDER TO SUBJECT WHY DETAIL";
     assert_eq!(shown[0].join(" "), heads);
-    assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SUCCESS_SENT", "gateway"));
+    assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SENT", "gateway"));
     assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "FAILED_NOT_RETRYABLE"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");

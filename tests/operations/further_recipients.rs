@@ -3,6 +3,8 @@
 //! Each fault runs three times (alone, with a Bcc, with a Cc), behind a relay and behind an API. Every run must have the
 //! same result: what the customers got, the problems, and the badge on a customer's page.
 
+mod export;
+mod fates;
 mod not_arrived;
 mod operator;
 mod providers;

@@ -144,6 +144,7 @@ async function main() {
   const [start] = await emails.StreamEvents({ until_caught_up: true });
   assert.deepEqual(await emails.StreamEvents({ cursor: start.cursor, until_caught_up: true }), [start]);
   assert.deepEqual((await operators.ListRefusedEmails({ search: "no such email" })).emails, []);
+  assert.match((await operators.ExportMessages({})).csv.toString(), /time_utc,sender/);
   assert.equal((await operators.MarkRefusedEmailsSeen({ client: "nobody" })).count, 0);
   assert.deepEqual((await operators.ListFailedWebhooks({})).webhooks, []);
   assert.equal((await operators.RetryWebhooks({ client: "shop" })).count, 0);

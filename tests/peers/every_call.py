@@ -146,6 +146,7 @@ with grpc.secure_channel(stubs.address, credentials, compression=grpc.Compressio
     [start] = emails.StreamEvents(email.StreamEventsRequest(until_caught_up=True))
     equal(list(emails.StreamEvents(email.StreamEventsRequest(cursor=start.cursor, until_caught_up=True))), [start])
     equal(list(operators.ListRefusedEmails(operator.ListRefusedEmailsRequest(search="no such email")).emails), [])
+    equal(operators.ExportMessages(operator.ExportMessagesRequest()).csv.decode("utf-8-sig")[:8], "time_utc")
     equal(operators.MarkRefusedEmailsSeen(operator.MarkRefusedEmailsSeenRequest(client="nobody")).count, 0)
     equal(list(operators.ListFailedWebhooks(operator.ListFailedWebhooksRequest()).webhooks), [])
     equal(operators.RetryWebhooks(operator.RetryWebhooksRequest(client="shop")).count, 0)

@@ -89,6 +89,7 @@ async function manageProviders(call) {
   const paused = (await call("ListProblems", {})).problems.find(({ code }) => code === "LANE_PAUSED");
   assert.equal(paused.subject.client, "shop");
   assert.deepEqual((await call("ListRefusedEmails", { search: "no such email" })).emails, []);
+  assert.match(atob((await call("ExportMessages", {})).csv), /time_utc,sender/);
   assert.equal((await call("MarkRefusedEmailsSeen", { client: "nobody" })).count, "0");
   assert.deepEqual((await call("ListFailedWebhooks", {})).webhooks, []);
   assert.equal((await call("RetryWebhooks", { client: "shop" })).count, "0");

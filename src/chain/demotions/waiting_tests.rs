@@ -8,7 +8,7 @@ use postrider_email::{
     message::{Message, RecipientIndex, UnknownOutcome},
 };
 use postrider_shared_health::{Demotion, DemotionReason, DemotionScope, ProviderMode, ProviderStatus, SharedHealth};
-use time::Duration as Span;
+use time::{Duration as Span, OffsetDateTime};
 use tokio::time::advance;
 
 use super::*;

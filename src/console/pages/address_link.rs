@@ -15,5 +15,5 @@ pub(crate) fn url(address: &str) -> String {
 /// address. Both are shown as plain text.
 pub(crate) fn link_to(address: &str) -> Markup {
     let has_page = address != ERASED_ADDRESS && EmailAddress::parse(address).is_ok();
-    html! { @if has_page { a.address href=(url(address)) { (address) } } @else { (address) } }
+    html! { @if has_page { a.address href=(url(address)) title=(address) { (address) } } @else { (address) } }
 }

@@ -10,11 +10,11 @@ use postrider_email::{
 };
 use postrider_operations::{
     operator::MessageContent,
-    status::{self, Disclosure, HistoryItem, Recipient},
+    status::{self, Disclosure, Fate, HistoryItem, Recipient},
 };
 use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
 
-use super::{content, message_state::MessageState, suppressed};
+use super::{content, suppressed};
 use crate::{
     error::PageError,
     format::{self, Severity, dl_item},
@@ -60,7 +60,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         // The heading, the summary and the history say everything about a single recipient.
         div #recipients data-live {
             @if addressees.len() > 1 {
-                section.card { h2 { "Recipients" } (recipients(context, &message, &addressees)) }
+                section.card { h2 { "Recipients" } (recipients(context, &message)) }
             }
         }
     };
@@ -102,14 +102,14 @@ fn address(context: &PageContext, address: &EmailAddress) -> Markup {
 fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
     let disclosure = if context.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous };
     let sentence = context.operator().statuses.summary(message, context.now, disclosure);
-    let state = MessageState::of_message(message, status::worst_delivery(recipients));
+    let fate = Fate::of_message(message);
     // A rejected recipient is worth a warning even while others still wait. (`min` picks the more serious severity.)
     let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
-    let severity = state.severity();
+    let severity = Severity::for_fate(fate);
     let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
     html! {
         p #summary .notice.(severity.class()) {
-            (state.badge()) " "
+            (format::fate_badge(fate)) " "
             (format::with_times(context.hide_if_address(&sentence)))
         }
     }
@@ -266,7 +266,7 @@ fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. 
 }
 
 /// The severity and the headline of a delivery event.
-pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
+fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
     let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
     let cause = match event.cause {
         Some(EventCause::Ip) => " because of the provider's IP address",
@@ -285,35 +285,18 @@ pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup 
     }
 }
 
-fn recipient_badge(message: &MessageStatus, recipient: &Recipient<'_>) -> Markup {
-    match recipient.state {
-        // Neutral, because the badge of the delivery event has the color.
-        RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
-        RecipientState::Accepted => Severity::Good.badge("Accepted"),
-        RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),
-        RecipientState::Rejected => Severity::Bad.badge("Rejected"),
-        RecipientState::Open if status::is_unsent(message, recipient) => Severity::Bad.badge("Not sent"),
-        RecipientState::Open => Severity::Neutral.badge("Open"),
-    }
-}
-
-fn recipients(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
+fn recipients(context: &PageContext, message: &MessageStatus) -> Markup {
     html! {
         table.rows {
-            thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Answer" } th { "Delivery" } } }
+            thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Reason" } } }
             tbody {
-                @for recipient in recipients {
+                @for (recipient, result) in message.recipients.iter().zip(status::recipient_fates(message)) {
                     tr {
-                        td data-label="Address" { (address(context, recipient.address)) }
-                        td data-label="State" { (recipient_badge(message, recipient)) }
-                        td data-label="Provider" { @if let Some(provider) = recipient.provider { (provider) } }
-                        td data-label="Answer" {
-                            @if let Some(last) = recipient.verdict { (answer(context, &last.code, &last.detail)) }
-                        }
-                        td data-label="Delivery" {
-                            @if let Some((severity, text)) = recipient.delivery.map(delivery_event) {
-                                (severity.badge(&text))
-                            }
+                        td data-label="Address" { (address(context, recipient)) }
+                        td data-label="State" { (format::fate_badge(result.fate)) }
+                        td data-label="Provider" { @if let Some(provider) = &result.provider { (provider) } }
+                        td data-label="Reason" {
+                            (format::capitalized(result.reason)) " " small { (answer(context, &result.code, &result.detail)) }
                         }
                     }
                 }

@@ -1,25 +1,28 @@
 //! Loads one page of a message list, and renders it as a table. The Messages page and the Address page both use it.
 
-use std::{collections::HashMap, time::Duration};
+use std::time::Duration;
 
 use maud::{Markup, html};
-use postrider_email::{
-    delivery::{DeliveryEventKind, RecipientState, Status},
-    message::{MessageId, address_key},
-};
+use postrider_email::delivery::Status;
 use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
-use postrider_operations::{operator::way::way, status};
+use postrider_operations::{
+    operator::{ListRow, ListedRecipient, way::way},
+    status::Fate,
+};
 use postrider_primitives::letter_case::fold;
-use postrider_store::{ListQuery, MessageStatus, PageCursor, SearchText, Summary};
+use postrider_store::{ListQuery, PageCursor, SearchText, Summary};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{
-    PAGE_SIZE, address_link,
-    message::{answer, delivery_event},
-    message_state::MessageState,
+use super::{PAGE_SIZE, address_link, message::answer};
+use crate::{
+    error::PageError,
+    format::{self, Severity},
+    forms,
+    parameters::link,
+    request::PageContext,
+    session::Access,
 };
-use crate::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access};
 
 /// After this time, no further query for matches is started. The aim is a page within 2 s, which leaves 0.8 s for the
 /// last query.
@@ -27,47 +30,13 @@ const SEARCH_TIME_LIMIT: Duration = Duration::from_millis(1_200);
 
 /// The messages of one page.
 pub(crate) struct MessageList {
-    messages: Vec<Summary>,
-    details: HashMap<MessageId, RowDetails>,
+    messages: Vec<ListRow>,
     next: Option<PageCursor>,
     search: Option<SearchText>,
     /// For a search that can be continued: all matches newer than this time have been found.
     searched_back_to: Option<OffsetDateTime>,
     /// For a finished search: the start of the period that it covered.
     searched_since: Option<OffsetDateTime>,
-}
-
-/// What a row takes from the history of its message. In a list for one address, only that recipient counts.
-struct RowDetails {
-    way: String,
-    state: MessageState,
-    /// Whether a recipient got nothing, and the message has no copy, was not canceled and has not expired.
-    has_unsent: bool,
-    /// Whether a provider has accepted a recipient, and has not reported a delivery.
-    has_undelivered: bool,
-}
-
-impl RowDetails {
-    fn new(summary: &Summary, message: &MessageStatus, address_key: Option<&str>) -> Self {
-        let all = status::recipients(message);
-        let named = all.iter().find(|recipient| Some(recipient.address.key().as_str()) == address_key);
-        let state = match named {
-            Some(recipient) => MessageState::of_recipient(message, recipient),
-            None => MessageState::of_message(message, summary.delivery.as_ref().map(|event| event.kind)),
-        };
-        let shown = named.map_or(&all[..], std::slice::from_ref);
-        let is_wanted = !status::was_canceled(message) && !status::has_expired(message);
-        let mut accepted = shown.iter().filter(|recipient| recipient.state == RecipientState::Accepted);
-        Self {
-            way: way(message, None),
-            state,
-            has_unsent: is_wanted
-                && !summary.has_copy
-                && shown.iter().any(|recipient| status::is_unsent(message, recipient)),
-            has_undelivered: accepted
-                .any(|recipient| recipient.delivery.is_none_or(|event| !event.kind.shows_delivery())),
-        }
-    }
 }
 
 impl MessageList {
@@ -77,7 +46,6 @@ impl MessageList {
         let mut has_exact_matches = false;
         let mut list = Self {
             messages: Vec::new(),
-            details: HashMap::new(),
             next: cursor(context)?,
             search: query.search.clone(),
             searched_back_to: None,
@@ -86,7 +54,7 @@ impl MessageList {
         loop {
             let page_size = PAGE_SIZE - list.messages.len();
             let part = context.operator().list_messages(query, list.next, Some(page_size)).await?;
-            list.messages.extend(part.messages);
+            list.messages.extend(context.operator().list_rows(query, part.messages).await?);
             list.next = part.next;
             list.searched_back_to = part.searched_back_to;
             list.searched_since = part.searched_since;
@@ -96,8 +64,7 @@ impl MessageList {
             // other matches.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
             if !list.is_incomplete() || is_answered || started_at.elapsed() > SEARCH_TIME_LIMIT {
-                list.messages.sort_by_key(|message| message.matched.is_partial);
-                list.details = details(context, query, &list.messages).await?;
+                list.messages.sort_by_key(|row| row.summary.matched.is_partial);
                 return Ok(list);
             }
         }
@@ -111,21 +78,24 @@ impl MessageList {
     /// Whether a subject on this page contains the text as it is. A search also finds other spellings and other fields.
     pub(crate) fn has_subject_with(&self, text: &str) -> bool {
         let text = fold(text.trim());
-        self.messages.iter().filter_map(|message| message.subject.as_deref()).any(|own| fold(own).contains(&text))
+        self.messages.iter().filter_map(|row| row.summary.subject.as_deref()).any(|own| fold(own).contains(&text))
     }
 
     pub(crate) fn has_unfinished(&self) -> bool {
-        self.messages.iter().any(is_unfinished)
+        self.messages.iter().any(|row| is_unfinished(&row.summary))
     }
 
     /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
     pub(crate) fn may_have_undelivered(&self) -> bool {
-        self.has_next_page() || self.details.values().any(|row| row.has_undelivered)
+        let mut recipients = self.messages.iter().flat_map(listed_recipients);
+        self.has_next_page()
+            || recipients.any(|one| matches!(one.result.fate, Fate::Sent | Fate::Delayed | Fate::Bounced))
     }
 
     /// Whether this page has a recipient who got nothing, and should have.
     pub(crate) fn has_unsent(&self) -> bool {
-        self.details.values().any(|row| row.has_unsent)
+        let mut recipients = self.messages.iter().flat_map(listed_recipients);
+        recipients.any(|one| !one.is_sent_again && matches!(one.result.fate, Fate::Rejected | Fate::RetriesExhausted))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -194,7 +164,7 @@ impl MessageList {
                     th { "Client" } th { "Accepted" } th { "Way" }
                 } }
                 tbody {
-                    @for message in &self.messages { (row(context, message, self.details.get(&message.id), rows)) }
+                    @for message in &self.messages { (row(context, message, rows)) }
                 }
             }
         }
@@ -215,37 +185,18 @@ pub(crate) fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageEr
     Ok(Some(cursor))
 }
 
-async fn details(
-    context: &PageContext,
-    query: &ListQuery,
-    messages: &[Summary],
-) -> Result<HashMap<MessageId, RowDetails>, PageError> {
-    let ids = Vec::from_iter(messages.iter().map(|message| message.id));
-    let found = Box::pin(context.operator().statuses.find_all(&ids, None)).await?;
-    let searched = query.search.as_ref().and_then(SearchText::address).map(|address| address.key());
-    let address = query.filter.recipient.as_deref().map(address_key).or(searched);
-    let mut details = HashMap::new();
-    for summary in messages {
-        if let Some(Ok(message)) = found.get(&summary.id) {
-            details.insert(summary.id, RowDetails::new(summary, message, address.as_deref()));
-        }
-    }
-    Ok(details)
-}
-
-fn is_undelivered(message: &Summary) -> bool {
-    let latest_event = message.delivery.as_ref().map(|event| event.kind);
-    message.status == Some(Status::SuccessSent)
-        && matches!(latest_event, None | Some(DeliveryEventKind::Delayed | DeliveryEventKind::Bounced))
+/// The recipients that a row is about: in a list for one address, only that one.
+fn listed_recipients(row: &ListRow) -> &[ListedRecipient] {
+    row.named.map_or(&row.recipients, |index| &row.recipients[index..=index])
 }
 
 fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
-fn row(context: &PageContext, message: &Summary, details: Option<&RowDetails>, rows: Rows) -> Markup {
-    let way = details.map(|row| &row.way);
-    let state = details.map(|row| row.state).or(message.status.map(MessageState::Status));
+fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
+    let message = &row.summary;
+    let way = row.status.as_ref().map(|status| way(status, None));
     let id = message.id.to_string();
     let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
     html! {
@@ -258,7 +209,7 @@ fn row(context: &PageContext, message: &Summary, details: Option<&RowDetails>, r
                 }
             }
             td data-label="State" {
-                (state.unwrap_or(MessageState::Unknown).badge())
+                (row.fate.map_or_else(|| Severity::Neutral.badge("Unknown"), format::fate_badge))
                 @if message.has_copy { " " small { "Sent again" } }
             }
             @if context.may(Access::Inspect) {
@@ -266,9 +217,9 @@ fn row(context: &PageContext, message: &Summary, details: Option<&RowDetails>, r
                     (subject(&id, message.subject.as_deref()))
                     @if let Some(value) = &message.matched.value { " " small.reply { (value) } }
                 }
-                td data-label="To" { (recipients(context, message)) }
+                td data-label="To" { (recipients(row)) (reason(row)) }
             } @else {
-                td data-label="Message" { (format::message_link(&id)) }
+                td data-label="Message" { (format::message_link(&id)) (reason(row)) }
             }
             td data-label="Client" {
                 (message.client)
@@ -280,7 +231,8 @@ fn row(context: &PageContext, message: &Summary, details: Option<&RowDetails>, r
             }
             td data-label="Way" {
                 @if let Some(way) = way.filter(|way| !way.is_empty()) {
-                    (way) (receiver_answer(context, message, way).unwrap_or_default())
+                    (way)
+                    @if let Some(result) = row.trouble() { " " small.reply { (answer(context, &result.code, &result.detail)) } }
                 } @else if let Some(code) = &message.last_code {
                     span.code { (context.hide_if_address(code)) }
                 }
@@ -300,21 +252,12 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-/// Shows one recipient and counts the rest. The order of preference is: the recipient that was searched for, one who
-/// got nothing, the one whose delivery event is shown, one at the filtered domain, and the first recipient.
-fn recipients(context: &PageContext, message: &Summary) -> Markup {
-    let recipients = &message.recipients;
-    let event = message.delivery.as_ref().filter(|event| event.kind != DeliveryEventKind::Delivered);
-    let has_bounced = event.is_some_and(|event| event.kind == DeliveryEventKind::Bounced);
-    let with_event = event.and_then(|event| recipients.get(event.find_recipient(recipients)?));
-    let shown = find_by_parameter(context, "address", recipients)
-        .or_else(|| find_by_parameter(context, "recipient", recipients))
-        .or(message.matched.address.as_ref())
-        .or(message.unsent_recipients.first().filter(|_| !has_bounced))
-        .or(with_event)
-        .or_else(|| find_by_parameter(context, "recipient_domain", recipients))
-        .or(recipients.first());
-    let name = message.matched.name.as_ref().filter(|_| shown == message.matched.address.as_ref());
+/// Shows one recipient, and counts the rest. If nothing has gone wrong, it is the one that a search has found.
+fn recipients(row: &ListRow) -> Markup {
+    let Summary { recipients, matched, .. } = &row.summary;
+    let found = matched.address.as_ref().filter(|_| row.named.is_none() && row.trouble().is_none());
+    let shown = found.or(recipients.get(row.shown));
+    let name = matched.name.as_ref().filter(|_| shown == matched.address.as_ref());
     html! {
         @if let Some(shown) = shown {
             @if let Some(name) = name { bdi { (name) } " " }
@@ -324,19 +267,6 @@ fn recipients(context: &PageContext, message: &Summary) -> Markup {
     }
 }
 
-/// The first recipient that contains the value of this parameter, in any letter case.
-fn find_by_parameter<'a>(context: &PageContext, name: &str, recipients: &'a [String]) -> Option<&'a String> {
-    let text = context.parameters().all(name).next()?.to_lowercase();
-    recipients.iter().find(|recipient| recipient.to_lowercase().contains(&text))
-}
-
-/// The receiver's answer, if a sent message has bounced or is delayed.
-fn receiver_answer(context: &PageContext, message: &Summary, way: &str) -> Option<Markup> {
-    let event = message.delivery.as_ref().filter(|_| is_undelivered(message))?;
-    let (_, headline) = delivery_event(event);
-    let is_from_last = way.rsplit(' ').next() == Some(event.provider.as_str());
-    Some(html! {
-        @if !is_from_last { "; " (event.provider) }
-        ": " (headline) " " small.reply { (answer(context, &event.code, &event.detail)) }
-    })
+fn reason(row: &ListRow) -> Markup {
+    html! { @if let Some(result) = row.trouble() { " " span.reason { (format::capitalized(result.reason)) } } }
 }

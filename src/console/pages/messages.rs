@@ -7,7 +7,7 @@ use postrider_operations::operator;
 use postrider_store::{DeliveryFilter, ListQuery, SearchText};
 
 use super::{
-    address, bulk_resend, filter,
+    address, bulk_resend, export, filter,
     message_list::{MessageList, Rows},
     refused,
 };
@@ -99,7 +99,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
         (sender_link(&query, parameters))
         (suppression)
         (refused)
-        (resend_buttons(context, &query, &list))
+        div.buttons { (resend_buttons(context, &query, &list)) (export::button(context, parameters, "export")) }
         form.card action="retry" {
             @if context.may(Access::Operate) { (actions(context, &query, &list)) }
             (list.render(context, rows))

@@ -6,7 +6,7 @@ use postrider_operations::operator::{MAX_PAGE_SIZE, input};
 use postrider_store::{ListQuery, RefusedEmail};
 use uuid::Uuid;
 
-use super::{PAGE_SIZE, filter};
+use super::{PAGE_SIZE, export, filter};
 use crate::{
     error::PageError,
     format::{self, Severity},
@@ -21,21 +21,26 @@ const MAX_IN_SEARCH: usize = 5;
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let parameters = context.parameters();
-    let query = filter::read_query(context, &parameters.without(&["page"])).await?;
-    if !query.filter.applies_to_refusals() {
-        return Err(PageError::invalid("filter", "has a condition that only messages can meet"));
-    }
+    let query = read_query(context).await?;
     let below = parameters.all("page").next().map(str::parse::<Uuid>).transpose();
     let below = below.map_err(|_| PageError::invalid("page", "is not a page of this list"))?;
     let (emails, next) = context.operator().refused_emails(&query, below, Some(PAGE_SIZE)).await?;
     let body = html! {
-        h1 { "Refused emails" }
+        div.heading { h1 { "Refused emails" } (export::button(context, parameters, "export-refused")) }
         section.card {
             @if emails.is_empty() { p { "No refused email matches." } } @else { (table(context, &emails)) }
             (forms::page_links("refused", parameters, next.map(|id| id.to_string())))
         }
     };
     Ok(Page::new("Refused emails", body).into())
+}
+
+pub(super) async fn read_query(context: &PageContext) -> Result<ListQuery, PageError> {
+    let query = filter::read_query(context, &context.parameters().without(&["page"])).await?;
+    if !query.filter.applies_to_refusals() {
+        return Err(PageError::invalid("filter", "has a condition that only messages can meet"));
+    }
+    Ok(query)
 }
 
 pub(crate) async fn mark_seen(context: &PageContext) -> Result<PageReply, PageError> {

@@ -55,8 +55,17 @@ pub(crate) fn steps(context: &PageContext, views: &[ProviderView]) -> Markup {
         ("Alerts", context.settings.alerts.is_enabled(), ("Set up alerts", "setup#alerts")),
     ];
     let done = steps.iter().filter(|(_, is_done, _)| *is_done).count();
+    if done == steps.len() || !context.may(Access::Operate) {
+        return Markup::default();
+    }
     html! {
-        @if done < steps.len() && context.may(Access::Operate) {
+        // The last step may stay open for good, so it gets only a line.
+        @if done + 1 == steps.len() {
+            p.buttons {
+                span.muted { "Set up Postrider: " (done) " of " (steps.len()) " steps are done." }
+                @for (_, _, (action, url)) in steps.iter().filter(|(_, is_done, _)| !is_done) { " " a href=(url) { (action) } }
+            }
+        } @else {
             div.heading { h2 { "Set up Postrider" } p.muted { (done) " of " (steps.len()) " steps are done." } }
             ol.card.steps {
                 @for (name, is_done, (action, url)) in steps {

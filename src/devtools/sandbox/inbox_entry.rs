@@ -2,15 +2,10 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
-use postrider_email::{
-    delivery::{DeliveryEventKind, Status},
-    message::MessageId,
-};
+use postrider_console::format::Severity;
+use postrider_email::message::MessageId;
 use postrider_monitoring::wording::label;
-use postrider_operations::{
-    operator::way::way,
-    status::{recipients, worst_delivery},
-};
+use postrider_operations::{operator::way::way, status::Fate};
 use postrider_store::{MessageStatus, RefusedEmail};
 use time::OffsetDateTime;
 
@@ -84,7 +79,7 @@ impl<'a> Entry<'a> {
     /// Whether this is a copy of `other`, which has bounced.
     fn replaces(&self, other: &Self) -> bool {
         let (Some(copy), Some(first)) = (self.message, other.message) else { return false };
-        copy.copy_of == Some(first.id) && worst_delivery(&recipients(first)) == Some(DeliveryEventKind::Bounced)
+        copy.copy_of == Some(first.id) && Fate::of_message(first) == Fate::Bounced
     }
 
     /// The values that select it in a link. The message's ID stays valid when the email arrives, but only the number
@@ -108,17 +103,14 @@ impl<'a> Entry<'a> {
             return ("Refused".to_owned(), "bad");
         }
         let Some(message) = self.message else { return ("Received".to_owned(), "neutral") };
-        match (worst_delivery(&recipients(message)), message.status) {
-            (Some(kind @ DeliveryEventKind::Delivered), _) => (label(kind.as_str()), "good"),
-            (Some(kind @ DeliveryEventKind::Delayed), _) => (label(kind.as_str()), "warning"),
-            (Some(kind), _) => (label(kind.as_str()), "bad"),
-            _ if self.mail.is_some() => ("Received".to_owned(), "neutral"),
-            (None, Status::SuccessSent) => ("Not delivered yet".to_owned(), "warning"),
-            (None, Status::InProcess | Status::RequiredResend) => {
+        match Fate::of_message(message) {
+            Fate::Sent | Fate::InProcess if self.mail.is_some() => ("Received".to_owned(), "neutral"),
+            Fate::Sent => ("Not delivered yet".to_owned(), "warning"),
+            Fate::InProcess | Fate::WaitingToRetry => {
                 let seconds = (OffsetDateTime::now_utc() - self.at).whole_seconds();
                 (format!("Waiting for {seconds} s"), "warning")
             }
-            (None, status) => (label(status.as_str()), if status.is_failed() { "bad" } else { "warning" }),
+            fate => (label(fate.as_str()), Severity::for_fate(fate).class()),
         }
     }
 }

@@ -91,7 +91,7 @@ impl Operator {
     ) -> Result<(Vec<u8>, Option<String>), Error> {
         let page = self.list_suppressions(filter, token, Some(MAX_PAGE_SIZE)).await?;
         if token.is_empty() {
-            self.record_export(actor, target::suppressions(filter)).await;
+            self.record_export(actor, AuditAction::ExportSuppressions, target::suppressions(filter)).await;
         }
         let header = if token.is_empty() { CSV_HEADER } else { "" };
         Ok(([header.as_bytes(), &csv_rows(&page.entries)].concat(), page.next_token))

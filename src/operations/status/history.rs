@@ -2,8 +2,8 @@
 
 use postrider_email::{
     delivery::{
-        DeliveryEvent, DeliveryEventKind, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED,
-        Verdict, latest_event, latest_verdicts,
+        DeliveryEvent, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED, Verdict, latest_event,
+        latest_verdicts,
     },
     message::{EmailAddress, RecipientIndex},
 };
@@ -38,14 +38,6 @@ impl Recipient<'_> {
     pub fn is_suppressed(&self) -> bool {
         self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
     }
-}
-
-/// Returns the worst kind among the recipients' latest delivery events.
-pub fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
-    use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
-    let worst_first = [Bounced, Complained, Delayed, Unsubscribed, Delivered];
-    let events = recipients.iter().filter_map(|recipient| recipient.delivery);
-    worst_first.into_iter().find(|kind| events.clone().any(|event| event.kind == *kind))
 }
 
 /// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left

@@ -1,6 +1,7 @@
 //! Finds a message by its ID or an alias, and describes its status. Callers and operators get the same answer. An alias
 //! is the ID of a duplicate request, which refers to the original message.
 
+mod fate;
 mod history;
 mod matching;
 mod pending_reason;
@@ -16,12 +17,13 @@ use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 
-pub use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
+pub use fate::{Fate, RecipientFate, recipient_fates};
+pub use history::{HistoryItem, Recipient, history, recipients};
 pub use matching::matching_recipients;
 pub use pending_reason::is_scheduled;
 pub use summary::Disclosure;
-pub(crate) use unsent::retried_recipients;
-pub use unsent::{has_expired, is_partly_sent, is_unsent, was_canceled};
+pub use unsent::{has_expired, is_unsent, unsent_recipients, was_canceled};
+pub(crate) use unsent::{is_partly_sent, retried_recipients};
 
 /// Looks up the status of messages.
 #[derive(Clone)]

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use postrider_email::delivery::{
-    BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code,
-};
+use postrider_email::delivery::{DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code};
 use postrider_monitoring::wording;
 use postrider_primitives::rfc3339;
 use postrider_store::MessageStatus;
 
-use super::{Recipient, recipients};
+use super::{Recipient, fate::bounce_reason, recipients};
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
 const MAX_REPLY_CHARS: usize = 200;
@@ -73,14 +71,9 @@ fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> St
     }
 }
 
-fn bounce_cause(event: &DeliveryEvent) -> &'static str {
-    match event.bounce.map(|bounce| bounce.reason) {
-        Some(BounceReason::NoSuchAddress) => " because the address does not exist",
-        Some(BounceReason::MailboxFull) => " because the mailbox is full",
-        Some(BounceReason::Blocked) => " because the receiving server blocks the sender",
-        Some(BounceReason::Content) => " because the receiving server refuses its content or size",
-        Some(BounceReason::Other) | None => "",
-    }
+fn bounce_cause(event: &DeliveryEvent) -> String {
+    let reason = event.bounce.and_then(|bounce| bounce_reason(bounce.reason));
+    reason.map(|reason| format!(" because {reason}")).unwrap_or_default()
 }
 
 /// Describes a message that has not been sent, or not to all of its recipients.

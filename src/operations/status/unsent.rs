@@ -2,7 +2,7 @@
 
 use postrider_email::{
     delivery::{RecipientState, Status},
-    message::RecipientIndex,
+    message::{EmailAddress, RecipientIndex},
 };
 use postrider_store::{HistoryKind, MessageStatus};
 
@@ -15,11 +15,18 @@ pub fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
         && message.status != Status::FailedOutcomeUnknown
 }
 
-/// Whether a provider has accepted some recipients, and others are [unsent](is_unsent).
-pub fn is_partly_sent(message: &MessageStatus) -> bool {
+/// If a provider has accepted some recipients, those that are [unsent](is_unsent). The message is then partly sent.
+pub fn unsent_recipients(message: &MessageStatus) -> Vec<&EmailAddress> {
     let all = recipients(message);
-    all.iter().any(|recipient| recipient.state == RecipientState::Accepted)
-        && all.iter().any(|recipient| is_unsent(message, recipient))
+    let has_accepted = all.iter().any(|recipient| recipient.state == RecipientState::Accepted);
+    all.iter()
+        .filter(|recipient| has_accepted && is_unsent(message, recipient))
+        .map(|recipient| recipient.address)
+        .collect()
+}
+
+pub(crate) fn is_partly_sent(message: &MessageStatus) -> bool {
+    !unsent_recipients(message).is_empty()
 }
 
 /// Whether the message was canceled, for all recipients or for those that were still open.

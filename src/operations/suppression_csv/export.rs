@@ -65,7 +65,9 @@ pub(crate) fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
             &entry.code,
             &entry.detail,
         ];
-        writer.write_record(cells.map(escape)).expect("rows of equal length can be written to a vector");
+        writer
+            .write_record(cells.map(|cell| escape_formulas(cell, is_any_separator)))
+            .expect("rows of equal length can be written to a vector");
     }
     writer.into_inner().expect("a vector grows as needed")
 }
@@ -73,11 +75,11 @@ pub(crate) fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
 /// Prevents CSV injection by putting an apostrophe before each possible formula. A formula may begin at the start of
 /// the cell, or inside it if a spreadsheet splits the file at another separator. An existing apostrophe in these places
 /// gets a second apostrophe, so that the import can undo the escape.
-fn escape(cell: &str) -> String {
+pub(crate) fn escape_formulas(cell: &str, is_separator: fn(char) -> bool) -> String {
     let cell = cell.trim();
     let mut escaped = String::from(if is_escaped_at_start(cell) { "'" } else { "" });
     let mut copied = 0;
-    for offset in inner_formulas(cell) {
+    for offset in inner_formulas(cell, is_separator) {
         escaped.push_str(&cell[copied..offset]);
         escaped.push('\'');
         copied = offset;
@@ -96,11 +98,15 @@ pub(super) fn unescape_inside(cell: &str) -> Cow<'_, str> {
         return cell.into();
     }
     let (mut text, mut copied) = (String::new(), 0);
-    for offset in inner_formulas(cell).filter(|&offset| cell[offset..].starts_with('\'')) {
+    for offset in inner_formulas(cell, is_any_separator).filter(|&offset| cell[offset..].starts_with('\'')) {
         text.push_str(&cell[copied..offset]);
         copied = offset + 1;
     }
     (text + &cell[copied..]).into()
+}
+
+fn is_any_separator(c: char) -> bool {
+    matches!(c, ',' | ';' | '|') || c.is_whitespace() || c.is_control()
 }
 
 fn is_escaped_at_start(cell: &str) -> bool {
@@ -109,12 +115,11 @@ fn is_escaped_at_start(cell: &str) -> bool {
 
 /// Returns the offsets inside a cell at which a formula follows a separator. If the formula has leading apostrophes,
 /// the offset is that of the first. Quotation marks after the separator are skipped, since a spreadsheet drops them.
-fn inner_formulas(cell: &str) -> impl Iterator<Item = usize> {
+fn inner_formulas(cell: &str, is_separator: fn(char) -> bool) -> impl Iterator<Item = usize> {
     let mut may_begin = true;
     cell.char_indices().filter_map(move |(offset, c)| {
         let is_formula = may_begin && offset > 0 && cell[offset..].trim_start_matches('\'').starts_with(FORMULA_STARTS);
-        let is_separator = matches!(c, ',' | ';' | '|') || c.is_whitespace() || c.is_control();
-        may_begin = is_separator || (may_begin && c == '"');
+        may_begin = is_separator(c) || (may_begin && c == '"');
         is_formula.then_some(offset)
     })
 }

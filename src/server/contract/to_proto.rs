@@ -10,7 +10,7 @@ use postrider_email::{
     message::{Priority, UnknownOutcome},
 };
 use postrider_intake::IntakeResult;
-use postrider_operations::status::{HistoryItem, Recipient, history, recipients};
+use postrider_operations::status::{Fate, HistoryItem, Recipient, history, recipients, unsent_recipients};
 use postrider_proto::v1 as pb;
 use postrider_shared_health::{CircuitState, ProviderMode};
 use postrider_store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus};
@@ -33,6 +33,8 @@ pub(crate) fn intake_result(result: IntakeResult) -> pb::SendEmailResponse {
 pub(crate) fn message_status(message: MessageStatus, waiting_for: Option<String>) -> pb::GetStatusResponse {
     pb::GetStatusResponse {
         duplicate_of: String::new(),
+        fate: Fate::of_message(&message).as_str().to_owned(),
+        unsent_recipients: unsent_recipients(&message).iter().map(|address| address.as_str().to_owned()).collect(),
         copy_of: message.copy_of.map(|id| id.to_string()).unwrap_or_default(),
         copies: message.copies.iter().map(ToString::to_string).collect(),
         recipients: recipients(&message).into_iter().map(recipient).collect(),

@@ -41,6 +41,8 @@ named_enum! {
         SignOut = "SIGN_OUT",
         /// Read the content of a message.
         ViewContent = "VIEW_CONTENT",
+        /// Exported a list of messages or of refused emails.
+        ExportMessages = "EXPORT_MESSAGES",
         /// Retried failed messages.
         RetryMessages = "RETRY_MESSAGES",
         /// Sent a copy of a message.

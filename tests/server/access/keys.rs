@@ -132,6 +132,7 @@ async fn each_call_needs_its_scope() {
             &[
                 "ListMessages",
                 "ListRefusedEmails",
+                "ExportMessages",
                 "MarkRefusedEmailsSeen",
                 "GetMessage",
                 "RetryMessages",
@@ -185,7 +186,8 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     let changes = "ResendMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
         RemoveSuppressions ImportSuppressions TestProvider GetTestDelivery TestAlerts SetProviderMode SetLaneMode \
         MarkRefusedEmailsSeen";
-    let reads = "ListMessages ListRefusedEmails GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
+    let reads = "ListMessages ListRefusedEmails GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions \
+        ExportMessages";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [
         ("OperatorService", "GetOverview ListProblems ListProviders ListLanes", [Some("monitor"), None, None]),

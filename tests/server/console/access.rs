@@ -171,8 +171,15 @@ async fn a_monitor_sees_no_address_or_content_on_any_page() {
     for (url, page) in pages {
         assert!(!page.contains("private-") && !page.contains('@'), "{url}: {page}");
     }
-    for page in ["preview?id=ID", "download?id=ID", "suppressions", "messages?recipient=a@b.example", "messages?tag=a"]
-    {
+    for page in [
+        "preview?id=ID",
+        "download?id=ID",
+        "export",
+        "export-refused",
+        "suppressions",
+        "messages?recipient=a@b.example",
+        "messages?tag=a",
+    ] {
         browser.open(&page.replace("ID", &id)).await;
         browser.sees("This needs a key with the scope inspect.").await;
     }

@@ -146,6 +146,7 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
         "suppressions",
         "audit",
         "refused",
+        "export",
         "unknown",
     ]
     .map(str::to_owned);

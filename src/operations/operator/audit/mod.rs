@@ -45,9 +45,8 @@ impl Operator {
         record_read(actor, action, self.store.audit.record(actor, action, Some(id))).await;
     }
 
-    /// Records that an export of the suppression list begins.
-    pub(super) async fn record_export(&self, actor: &Actor, target: AuditTarget) {
-        let action = AuditAction::ExportSuppressions;
+    /// Records that an export begins.
+    pub(super) async fn record_export(&self, actor: &Actor, action: AuditAction, target: AuditTarget) {
         // Record an empty string as the result. An entry with `None` would look like an action that has not finished.
         record_read(actor, action, self.store.audit.add_audit_entry(actor, action, &target, Some(""))).await;
     }

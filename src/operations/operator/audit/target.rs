@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use postrider_email::message::{ClientId, EmailAddress, MessageId, may_hold_address};
 use postrider_primitives::{plural::counted, rfc3339};
-use postrider_store::{AuditTarget, Filter, LastProvider, SuppressionFilter};
+use postrider_store::{AuditTarget, Filter, LastProvider, ListQuery, SuppressionFilter};
 use time::OffsetDateTime;
 
 /// A target without personal data.
@@ -19,6 +19,17 @@ pub(in crate::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
 
 /// Describes the messages that match a filter.
 pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
+    message_conditions(filter).into_target("messages")
+}
+
+/// Describes a list. `noun` says what it lists.
+pub(in crate::operator) fn list(query: &ListQuery, noun: &str) -> AuditTarget {
+    message_conditions(&query.filter)
+        .private("search", query.search.as_ref().map(|search| search.as_str()))
+        .into_target(noun)
+}
+
+fn message_conditions(filter: &Filter) -> Conditions {
     // All fields are named, so that the compiler reports one that is missing here.
     let Filter {
         statuses,
@@ -60,7 +71,6 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         .public("cause", cause.map(|cause| cause.as_str()))
         .time("accepted since", *accepted_after)
         .time("accepted before", *accepted_before)
-        .into_target("messages")
 }
 
 /// Describes the entries of the suppression list that match a filter.

@@ -1,7 +1,7 @@
 //! Tests of the summary sentence for each path that a message can take.
 
 use postrider_email::{
-    delivery::{Bounce, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, SUPPRESSED, Verdict},
+    delivery::{Bounce, BounceReason, OutcomeClass, OutcomeScope, ProviderName, RecordedEvent, SUPPRESSED, Verdict},
     message::{EmailAddress, RecipientIndex},
 };
 use postrider_shared_health::registry::ProviderRegistry;

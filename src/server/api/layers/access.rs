@@ -31,7 +31,7 @@ impl RequiredAccess {
             ("postrider.v1.OperatorService", _) => Self::Scope(match method {
                 "GetOverview" | "ListProblems" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
                 "ListMessages" | "ListRefusedEmails" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions"
-                | "ExportSuppressions" => ClientScope::Inspect,
+                | "ExportMessages" | "ExportSuppressions" => ClientScope::Inspect,
                 "RetryMessages" | "ResendMessage" => ClientScope::Support,
                 _ => ClientScope::Operate,
             }),

@@ -7,7 +7,7 @@ use postrider_email::{
     message::{Attachment, Email, Mailbox, Message, MessageId},
     policy::{Violation, Violations},
 };
-use postrider_operations::operator::{FilterText, NotRetryable, Selection};
+use postrider_operations::operator::{FilterText, ListRow, ListedRecipient, NotRetryable, Selection};
 use postrider_primitives::sha256;
 use postrider_proto::{v1 as pb, v1::message_selection};
 use postrider_store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary};
@@ -61,6 +61,33 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
         partial_match: matched.is_partial,
         matched_recipient: matched.address.zip(matched.name).map(|(address, name)| pb::Mailbox { address, name }),
         matched_value: matched.value.unwrap_or_default(),
+        sender: message.request.sender,
+        idempotency_key: message.request.idempotency_key.unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
+/// A summary with its fates.
+pub(super) fn row(row: ListRow) -> pb::MessageSummary {
+    let reply = row
+        .trouble()
+        .map(|result| format!("{} {}", result.code, delivery::text_after_code(&result.code, &result.detail)));
+    pb::MessageSummary {
+        fate: row.fate.map_or("", |fate| fate.as_str()).to_owned(),
+        shown_recipient: u32::try_from(row.shown).unwrap_or(0),
+        shown_reply: reply.unwrap_or_default().trim().to_owned(),
+        recipient_fates: row.recipients.into_iter().map(recipient_fate).collect(),
+        ..summary(row.summary)
+    }
+}
+
+fn recipient_fate(ListedRecipient { result, role, is_sent_again }: ListedRecipient) -> pb::RecipientFate {
+    pb::RecipientFate {
+        role: role.to_owned(),
+        fate: result.fate.as_str().to_owned(),
+        reason: result.reason.to_owned(),
+        provider: result.provider.map(to_proto::name).unwrap_or_default(),
+        sent_again: is_sent_again,
     }
 }
 

@@ -18,7 +18,7 @@ use std::time::Duration;
 use postrider_config::{ClientScope, DEFAULT_CLIENT};
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
 use postrider_operations::{
-    operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
+    operator::{BulkRequest, ExportPosition, LaneName, MAX_ROWS, MessageContent, Operator, Selection, input},
     status::Disclosure,
     suppression_csv::Import,
 };
@@ -57,9 +57,15 @@ impl OperatorService for OperatorApi {
         let page_size = read_page_size(request.page_size)?;
         let from = messages::read_page_token(&request, &request.page_token)?;
         let query = messages::read_query(&request)?;
+        let page_size = page_size.map(|size| if request.with_fates { size.min(MAX_ROWS) } else { size });
         let page = self.operator().list_messages(&query, from, page_size).await.or_status()?;
+        let listed = if request.with_fates {
+            self.operator().list_rows(&query, page.messages).await.or_status()?.into_iter().map(messages::row).collect()
+        } else {
+            page.messages.into_iter().map(messages::summary).collect()
+        };
         self.context.reply_within_budget(pb::ListMessagesResponse {
-            messages: page.messages.into_iter().map(messages::summary).collect(),
+            messages: listed,
             next_page_token: page.next.map(|next| messages::write_page_token(&request, next)).unwrap_or_default(),
             searched_back_to: page.searched_back_to.map(to_proto::timestamp),
             searched_since: page.searched_since.map(to_proto::timestamp),
@@ -85,6 +91,29 @@ impl OperatorService for OperatorApi {
             emails: emails.into_iter().map(refused_emails::refused_email).collect(),
             next_page_token: next.map(|id| id.to_string()).unwrap_or_default(),
         })
+    }
+
+    async fn export_messages(&self, request: Request<pb::ExportMessagesRequest>) -> Reply<pb::ExportMessagesResponse> {
+        let (actor, pb::ExportMessagesRequest { filter, search, refused, page_token }) = split_actor(request);
+        let list = pb::ListMessagesRequest { filter: filter.clone(), search: search.clone(), ..Default::default() };
+        let (query, from) = if refused {
+            let (query, below) = refused_emails::read_request(pb::ListRefusedEmailsRequest {
+                filter,
+                search,
+                page_token,
+                ..Default::default()
+            })?;
+            (query, ExportPosition::Refused(below))
+        } else {
+            (messages::read_query(&list)?, ExportPosition::Messages(messages::read_page_token(&list, &page_token)?))
+        };
+        let page = self.operator().export(&actor, &query, from).await.or_status()?;
+        let next_page_token = match page.next {
+            Some(ExportPosition::Messages(Some(next))) => messages::write_page_token(&list, next),
+            Some(ExportPosition::Refused(Some(next))) => next.to_string(),
+            _ => String::new(),
+        };
+        self.context.reply_within_budget(pb::ExportMessagesResponse { csv: page.csv.into(), next_page_token })
     }
 
     async fn mark_refused_emails_seen(

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{
     DeliveryFilter, LastProvider, ListQuery, Phase, SearchMatch,
     folding::{Fit, fold},
-    texts::{self, MessageTexts},
+    texts::{self, MessageTexts, RequestFields},
     window::{IdWindow, Lookup, sql_limit},
 };
 use crate::{
@@ -58,6 +58,7 @@ pub struct Summary {
     pub recipients: Vec<String>,
     /// The subject; `None` if the content is gone.
     pub subject: Option<String>,
+    pub request: RequestFields,
     /// The latest delivery event. With several recipients, it is the worst among the latest events of the recipients
     /// that the query selects.
     pub delivery: Option<DeliveryEvent>,
@@ -178,7 +179,7 @@ impl Outbox {
             let texts = by_id.remove(&row.id);
             let search = criteria.query.search.as_ref().zip(texts.as_ref());
             let matched = search.map(|(search, texts)| search.explain(texts, criteria.phase)).unwrap_or_default();
-            summaries.push(row.into_summary(texts.and_then(|texts| texts.subject), matched)?);
+            summaries.push(row.into_summary(texts, matched)?);
         }
         Ok((summaries, examined))
     }
@@ -237,7 +238,8 @@ async fn read_matching(
 }
 
 impl SummaryRow {
-    fn into_summary(mut self, subject: Option<String>, matched: SearchMatch) -> Result<Summary, StoreError> {
+    fn into_summary(mut self, texts: Option<MessageTexts>, matched: SearchMatch) -> Result<Summary, StoreError> {
+        let (subject, request) = texts.map(|texts| (texts.subject, texts.request)).unwrap_or_default();
         let delivery = self.take_event();
         Ok(Summary {
             id: MessageId::from_uuid(self.id).map_err(unreadable)?,
@@ -255,6 +257,7 @@ impl SummaryRow {
             document_type: self.document_type,
             recipients: self.recipients,
             subject,
+            request,
             delivery,
             has_copy: self.has_copy,
             unsent_recipients: self.unsent_recipients,

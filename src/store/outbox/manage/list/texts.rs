@@ -42,10 +42,22 @@ pub(crate) struct MessageTexts {
     pub subject: Option<String>,
     /// The subject with its codes, if `subject` masks them. It must be neither shown nor searched.
     pub unmasked_subject: Option<String>,
+    pub request: RequestFields,
+}
+
+/// What a list shows of the request, besides its subject and recipients.
+#[derive(Clone, Default, PartialEq)]
+pub struct RequestFields {
+    pub sender: String,
+    /// `None` if the client has not chosen it, or the message was erased.
+    pub idempotency_key: Option<String>,
+    /// `TO`, `CC` or `BCC` for each recipient. The list is empty if the content is gone.
+    pub roles: Vec<&'static str>,
 }
 
 struct TextsRow {
     id: Uuid,
+    sender: String,
     recipients: Vec<String>,
     labels: Vec<String>,
     idempotency_key: Option<String>,
@@ -71,6 +83,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             r#"
             select
                 wanted.id as "id!", found.recipients as "recipients!", found.labels as "labels!",
+                found.sender as "sender!",
                 found.idempotency_key as "idempotency_key?", found.correlation_id as "correlation_id!",
                 found.is_correlation_id_chosen as "is_correlation_id_chosen!", found.is_erased as "is_erased!",
                 found.metadata as "metadata?", found.prefix as "prefix!", found.send_at as "send_at!", now() as "now!",
@@ -79,7 +92,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             cross join lateral (
                 select
                     recipients, idempotency_key, correlation_id, metadata, greatest(accepted_at, send_at) as send_at,
-                    array_remove(tags || document_type, null) as labels,
+                    sender, array_remove(tags || document_type, null) as labels,
                     correlation_id not in (substr(traceparent, 4, 32), id::text) as is_correlation_id_chosen,
                     $5::text = any (recipients || sender) as is_erased,
                     substring(content for $4::integer) as prefix
@@ -118,13 +131,12 @@ impl TextsRow {
         let head = stored::Content::decode(&self.prefix[..head_length]).unwrap_or_default();
         let has_lapsed = head.blanket_mark() != stored::BlanketMark::Unspecified
             && !BlanketMark::hides_digits(self.send_at, self.now);
-        let mut values = Vec::new();
         // An erasure leaves the key and the correlation ID, which may have the person's name.
-        if !self.is_erased {
-            let is_generated = |key: &String| GENERATED_KEY_PREFIXES.iter().any(|prefix| key.starts_with(prefix));
-            values.extend(self.idempotency_key.clone().filter(|key| !is_generated(key)));
-            values.extend(self.is_correlation_id_chosen.then(|| self.correlation_id.clone()));
-        }
+        let is_generated = |key: &String| GENERATED_KEY_PREFIXES.iter().any(|prefix| key.starts_with(prefix));
+        let chosen_key = self.idempotency_key.clone().filter(|key| !self.is_erased && !is_generated(key));
+        let mut values = Vec::from_iter(chosen_key.clone());
+        values.extend((self.is_correlation_id_chosen && !self.is_erased).then(|| self.correlation_id.clone()));
+        let roles = [vec!["TO"; head.to.len()], vec!["CC"; head.cc.len()], vec!["BCC"; head.bcc.len()]].concat();
         let metadata = Metadata::decode(self.metadata.unwrap_or_default());
         values.extend(metadata.0.iter().map(|(key, value)| format!("{key}: {value}")));
         values.extend(head.filenames);
@@ -143,6 +155,7 @@ impl TextsRow {
             values,
             subject: (!self.prefix.is_empty()).then_some(subject),
             unmasked_subject,
+            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles },
         }
     }
 }
@@ -183,6 +196,7 @@ mod tests {
             let length = head_length(&prefix).unwrap_or(prefix.len());
             let row = TextsRow {
                 id: Uuid::nil(),
+                sender: String::new(),
                 recipients: Vec::new(),
                 labels: Vec::new(),
                 idempotency_key: None,

@@ -1,0 +1,53 @@
+//! `postrider list --output csv`.
+
+use postrider_operations::operator::INCOMPLETE_EXPORT;
+use postrider_proto::v1::ExportMessagesRequest;
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::{
+    CommandError, ExitStatus,
+    connection::{ConnectionOptions, OperatorClient},
+    output,
+};
+
+/// Prints each part as it arrives. After an error or an interruption, the last line says that the file is incomplete.
+pub(super) async fn print(
+    service: &ConnectionOptions,
+    request: ExportMessagesRequest,
+) -> Result<ExitStatus, CommandError> {
+    let mut client = service.connect_as_operator().await?;
+    let mut has_begun = false;
+    let result = tokio::select! {
+        biased;
+        Ok(()) = interruption() => Err(CommandError::Other("the export was interrupted".to_owned())),
+        result = print_parts(service, &mut client, request, &mut has_begun) => result,
+    };
+    if result.is_err() && has_begun {
+        output::print_file(INCOMPLETE_EXPORT.as_bytes())?;
+    }
+    result.map(|()| ExitStatus::Done)
+}
+
+async fn print_parts(
+    service: &ConnectionOptions,
+    client: &mut OperatorClient,
+    mut request: ExportMessagesRequest,
+    has_begun: &mut bool,
+) -> Result<(), CommandError> {
+    loop {
+        let part = client.export_messages(service.request(request.clone())).await?.into_inner();
+        *has_begun = true;
+        if output::print_file_part(&part.csv)?.is_break() || part.next_page_token.is_empty() {
+            return Ok(());
+        }
+        request.page_token = part.next_page_token;
+    }
+}
+
+async fn interruption() -> std::io::Result<()> {
+    let mut terminate = signal(SignalKind::terminate())?;
+    tokio::select! {
+        result = tokio::signal::ctrl_c() => result,
+        _ = terminate.recv() => Ok(()),
+    }
+}

@@ -1,0 +1,116 @@
+//! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
+
+use postrider_store::{Actor, AuditAction, ListQuery, PageCursor, RefusedEmail};
+use time::{OffsetDateTime, macros::format_description};
+use uuid::Uuid;
+
+use super::{Error, ListRow, MAX_ROWS, Operator, audit::target};
+use crate::{status::Fate, suppression_csv::escape_formulas};
+
+/// Without the byte order mark, Excel reads the file in a legacy encoding.
+const HEADER: &str =
+    "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id\r\n";
+
+/// Whoever writes the file adds this line if it cannot get the rest.
+pub const INCOMPLETE_EXPORT: &str = "INCOMPLETE: the export was cut short here. Export the list again.\r\n";
+
+/// The largest page of several messages. It is well below the 4 MiB that gRPC clients accept.
+const MAX_PAGE_BYTES: usize = 1 << 20;
+
+/// The list to export, and where to continue it; `None` stands for its beginning.
+#[derive(Clone, Copy)]
+pub enum ExportPosition {
+    Messages(Option<PageCursor>),
+    Refused(Option<Uuid>),
+}
+
+/// A part of the file.
+pub struct ExportPage {
+    pub csv: Vec<u8>,
+    /// `None` if the file is complete.
+    pub next: Option<ExportPosition>,
+}
+
+impl Operator {
+    /// Returns the next part of an export. The first has the header, and is recorded in the audit log.
+    pub async fn export(&self, actor: &Actor, query: &ListQuery, from: ExportPosition) -> Result<ExportPage, Error> {
+        let mut page = Box::pin(self.export_page(query, from, MAX_ROWS)).await?;
+        // Each row repeats the subject, so emails with very many recipients need a smaller page.
+        if page.csv.len() > MAX_PAGE_BYTES {
+            page = Box::pin(self.export_page(query, from, 1)).await?;
+        }
+        if let ExportPosition::Messages(None) | ExportPosition::Refused(None) = from {
+            let noun = if matches!(from, ExportPosition::Refused(_)) { "refused emails" } else { "messages" };
+            self.record_export(actor, AuditAction::ExportMessages, target::list(query, noun)).await;
+            page.csv = [HEADER.as_bytes(), &page.csv].concat();
+        }
+        Ok(page)
+    }
+
+    async fn export_page(&self, query: &ListQuery, from: ExportPosition, size: usize) -> Result<ExportPage, Error> {
+        let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+        let next = match from {
+            ExportPosition::Messages(from) => {
+                let page = self.list_messages(query, from, Some(size)).await?;
+                self.list_rows(query, page.messages).await?.iter().for_each(|row| write_message(&mut writer, row));
+                page.next.map(|next| ExportPosition::Messages(Some(next)))
+            }
+            ExportPosition::Refused(below) => {
+                let (emails, next) = self.refused_emails(query, below, Some(size)).await?;
+                emails.iter().for_each(|email| write_refused(&mut writer, email));
+                next.map(|next| ExportPosition::Refused(Some(next)))
+            }
+        };
+        Ok(ExportPage { csv: writer.into_inner().expect("a vector grows as needed"), next })
+    }
+}
+
+fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow) {
+    let summary = &row.summary;
+    for (index, address) in addresses(&summary.recipients).enumerate() {
+        let recipient = row.recipients.get(index);
+        let result = recipient.map(|recipient| &recipient.result);
+        let reason = result.map(|result| result.reason).filter(|reason| !reason.is_empty());
+        let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
+        let cells: [&str; 11] = [
+            &time_cell(summary.accepted_at),
+            &summary.request.sender,
+            address,
+            recipient.map_or("", |recipient| recipient.role),
+            summary.subject.as_deref().unwrap_or_default(),
+            summary.document_type.as_deref().unwrap_or_default(),
+            summary.request.idempotency_key.as_deref().unwrap_or_default(),
+            result.map(|result| result.fate).or(row.fate).map_or("", Fate::as_str),
+            &Vec::from_iter(reason.into_iter().chain(copy)).join("; "),
+            result.and_then(|result| result.provider.as_ref()).map_or("", |provider| provider.as_str()),
+            &summary.id.to_string(),
+        ];
+        write_row(writer, cells);
+    }
+}
+
+/// The message ID is that under which the email was accepted after all, if it was.
+fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
+    let RefusedEmail { sender, subject, idempotency_key, detail, .. } = email;
+    let time = time_cell(email.refused_at);
+    let id = email.accepted_as.map(|id| id.to_string()).unwrap_or_default();
+    for address in addresses(&email.recipients) {
+        write_row(writer, [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id]);
+    }
+}
+
+/// An email whose recipients could not be read still gets a row.
+fn addresses(recipients: &[String]) -> impl Iterator<Item = &str> {
+    recipients.iter().map(String::as_str).chain(recipients.is_empty().then_some(""))
+}
+
+fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; 11]) {
+    // A space is no separator here, so that "Invoice - March" stays as it is.
+    let cells = cells.map(|cell| escape_formulas(cell, |c| c == ';' || c.is_control()));
+    writer.write_record(cells).expect("rows of equal length can be written to a vector");
+}
+
+/// The form that spreadsheets read as a time.
+fn time_cell(time: OffsetDateTime) -> String {
+    time.to_utc().format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]")).unwrap_or_default()
+}

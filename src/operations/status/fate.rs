@@ -1,0 +1,172 @@
+//! Decides what has become of an email for each recipient, and why. Badges, commands and exports all show this.
+//!
+//! The filters `ARRIVED` and `NOT_ARRIVED` select by the same rules in SQL. `tests/operations/further_recipients/fates.rs`
+//! compares the two.
+
+use postrider_email::delivery::{
+    BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, ProviderName, RecipientState, Status,
+    named_enum,
+};
+use postrider_store::MessageStatus;
+
+use super::{Recipient, has_expired, is_partly_sent, is_unsent, recipients};
+
+named_enum! {
+    /// What has become of an email, worst first. Programs rely on these names, so they never change.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Fate {
+        Bounced = "BOUNCED",
+        /// Some recipients were accepted, and others got nothing. Only a whole message has this fate.
+        PartlySent = "PARTLY_SENT",
+        Rejected = "REJECTED",
+        RetriesExhausted = "FAILED_RETRIES_EXHAUSTED",
+        Expired = "EXPIRED",
+        Canceled = "CANCELED",
+        OutcomeUnknown = "FAILED_OUTCOME_UNKNOWN",
+        WaitingToRetry = "WAITING_TO_RETRY",
+        NotYetSent = "NOT_YET_SENT",
+        InProcess = "IN_PROCESS",
+        Complained = "COMPLAINED",
+        Delayed = "DELAYED",
+        Unsubscribed = "UNSUBSCRIBED",
+        /// A provider has accepted it, and has reported nothing since.
+        Sent = "SENT",
+        Delivered = "DELIVERED",
+    }
+}
+
+/// The fate of one recipient, and what has decided it. No `Debug`, since a reply may quote an address.
+pub struct RecipientFate {
+    pub fate: Fate,
+    /// Why the email has not arrived, in a few words without personal data. Empty if nothing has gone wrong.
+    pub reason: &'static str,
+    pub provider: Option<ProviderName>,
+    /// The code of the reply; empty without a reason.
+    pub code: String,
+    /// The text of that reply.
+    pub detail: String,
+}
+
+impl Fate {
+    /// The fate of a whole message: a sent one is as good as its worst recipient.
+    pub fn of_message(message: &MessageStatus) -> Self {
+        match recipient_fates(message).iter().map(|recipient| recipient.fate).min() {
+            Some(Self::Bounced) => Self::Bounced,
+            _ if is_partly_sent(message) => Self::PartlySent,
+            Some(worst) if message.status == Status::SuccessSent => worst,
+            _ => Self::of_status(message.status),
+        }
+    }
+
+    /// The fate as far as a status tells it.
+    pub fn of_status(status: Status) -> Self {
+        match status {
+            Status::NotYetSent => Self::NotYetSent,
+            Status::InProcess => Self::InProcess,
+            Status::RequiredResend => Self::WaitingToRetry,
+            Status::SuccessSent => Self::Sent,
+            Status::FailedNotRetryable => Self::Rejected,
+            Status::FailedRetriesExhausted => Self::RetriesExhausted,
+            Status::FailedOutcomeUnknown => Self::OutcomeUnknown,
+            Status::Expired => Self::Expired,
+            Status::Canceled => Self::Canceled,
+        }
+    }
+
+    pub fn of_event(kind: DeliveryEventKind) -> Self {
+        match kind {
+            DeliveryEventKind::Delivered => Self::Delivered,
+            DeliveryEventKind::Delayed => Self::Delayed,
+            DeliveryEventKind::Bounced => Self::Bounced,
+            DeliveryEventKind::Complained => Self::Complained,
+            DeliveryEventKind::Unsubscribed => Self::Unsubscribed,
+        }
+    }
+}
+
+/// The fates of the recipients, in the order to, cc, bcc.
+pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
+    let all = recipients(message);
+    let are_alike = all.windows(2).all(|pair| pair[0].state == pair[1].state);
+    let fates = all.iter().map(|recipient| {
+        let status = if are_alike { message.status } else { own_status(message, recipient) };
+        match recipient.delivery.filter(|_| status == Status::SuccessSent) {
+            Some(event) => RecipientFate::reported(event),
+            None => RecipientFate::unreported(Fate::of_status(status), recipient),
+        }
+    });
+    fates.collect()
+}
+
+/// The status that the message would have with this recipient alone.
+fn own_status(message: &MessageStatus, recipient: &Recipient<'_>) -> Status {
+    match recipient.state {
+        RecipientState::Accepted => Status::SuccessSent,
+        RecipientState::Rejected => Status::FailedNotRetryable,
+        RecipientState::Open if is_unsent(message, recipient) && has_expired(message) => Status::Expired,
+        RecipientState::Open if message.status == Status::SuccessSent => Status::Canceled,
+        RecipientState::Open => message.status,
+    }
+}
+
+impl RecipientFate {
+    fn reported(event: &DeliveryEvent) -> Self {
+        let reason = if event.kind.shows_delivery() { "" } else { event_reason(event) };
+        Self::new(Fate::of_event(event.kind), reason, Some(&event.provider), Some((&event.code, &event.detail)))
+    }
+
+    fn unreported(fate: Fate, recipient: &Recipient<'_>) -> Self {
+        let reason = match (fate, recipient.verdict) {
+            (Fate::Expired, _) => "it expired before it could be sent",
+            (Fate::OutcomeUnknown, _) => outcome_reason(OutcomeClass::OutcomeUnknown),
+            _ if recipient.is_suppressed() => "the address is on the suppression list",
+            (_, Some(verdict)) => outcome_reason(verdict.class),
+            (Fate::Canceled, None) => "it was canceled before it was sent",
+            (Fate::Rejected | Fate::RetriesExhausted, None) => "no provider could send it",
+            (_, None) => "",
+        };
+        let reply = recipient.verdict.filter(|_| !recipient.is_suppressed());
+        Self::new(fate, reason, recipient.provider, reply.map(|verdict| (&*verdict.code, &*verdict.detail)))
+    }
+
+    fn new(fate: Fate, reason: &'static str, provider: Option<&ProviderName>, reply: Option<(&str, &str)>) -> Self {
+        let (code, detail) = reply.filter(|_| !reason.is_empty()).unwrap_or_default();
+        Self { fate, reason, provider: provider.cloned(), code: code.to_owned(), detail: detail.to_owned() }
+    }
+}
+
+/// Why an email has bounced or is delayed.
+fn event_reason(event: &DeliveryEvent) -> &'static str {
+    match (event.cause, event.bounce) {
+        (Some(EventCause::Ip), _) => "the receiver objects to the provider's IP address",
+        (Some(EventCause::Authentication), _) => "the receiver objects to SPF, DKIM or DMARC",
+        (Some(EventCause::Account), _) => "the account at the provider has a problem",
+        (None, Some(bounce)) => bounce_reason(bounce.reason).unwrap_or("the receiving server did not take it"),
+        (None, None) => "the provider keeps trying",
+    }
+}
+
+pub(super) fn bounce_reason(reason: BounceReason) -> Option<&'static str> {
+    match reason {
+        BounceReason::NoSuchAddress => Some("the address does not exist"),
+        BounceReason::MailboxFull => Some("the mailbox is full"),
+        BounceReason::Blocked => Some("the receiving server blocks the sender"),
+        BounceReason::Content => Some("the receiving server refuses its content or size"),
+        BounceReason::Other => None,
+    }
+}
+
+fn outcome_reason(class: OutcomeClass) -> &'static str {
+    match class {
+        OutcomeClass::Accepted => "",
+        OutcomeClass::RecipientRejected => "the address was rejected",
+        OutcomeClass::MessageRejected => "the email was rejected",
+        OutcomeClass::Declined => "no provider would take it",
+        OutcomeClass::Deferred => "the provider deferred it",
+        OutcomeClass::Unavailable => "the provider was unavailable",
+        OutcomeClass::Throttled => "the provider throttled it",
+        OutcomeClass::QuotaUsedUp => "the provider's quota was used up",
+        OutcomeClass::Misconfigured => "the provider refused the account or the sender",
+        OutcomeClass::OutcomeUnknown => "a reply was lost, so it may have been sent",
+    }
+}

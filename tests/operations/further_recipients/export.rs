@@ -1,0 +1,98 @@
+//! Lists as CSV, by command and in the console.
+
+use postrider_operations::operator::{INCOMPLETE_EXPORT, MAX_ROWS};
+use postrider_test_support::caller::until;
+use reqwest::Method;
+
+use super::{Further, Kind, Shop, UNKNOWN_USER, customer, invoice};
+
+const HEADER: &str =
+    "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id\r\n";
+
+async fn shop() -> Shop {
+    Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await
+}
+
+/// The bytes that the console sends, and whether its response has ended properly.
+async fn download(shop: &Shop, page: &str) -> (String, bool) {
+    let mut response = shop.console.request(Method::GET, page).send().await.unwrap();
+    let mut bytes = Vec::new();
+    loop {
+        match response.chunk().await {
+            Ok(Some(chunk)) => bytes.extend(chunk),
+            end => return (String::from_utf8(bytes).unwrap(), end.is_ok()),
+        }
+    }
+}
+
+#[tokio::test]
+async fn subjects_stay_text_and_codes_stay_masked() {
+    let shop = shop().await;
+    let subjects = [
+        ("Rechnung für Müller - März", "Rechnung für Müller - März"),
+        ("=1+1", "'=1+1"),
+        ("@SUM(A1);-2+3", "'@SUM(A1);'-2+3"),
+        ("Say \"hi\", Ada", "\"Say \"\"hi\"\", Ada\""),
+        ("Code 482913", "Code ****"),
+    ];
+    for (number, (subject, _)) in subjects.into_iter().enumerate() {
+        let mut request = invoice(number, Further::Nobody);
+        request.sensitive = subject.starts_with("Code");
+        request.email.as_mut().unwrap().subject = subject.into();
+        shop.app.send(request).await;
+    }
+    shop.wait_until_idle().await;
+    let csv = shop.run("list --output csv --search billing").await.out;
+    assert!(csv.starts_with(HEADER), "{csv}");
+    for (number, (_, cell)) in subjects.into_iter().enumerate() {
+        assert!(csv.contains(&format!(",billing@shop.example,{},TO,{cell},", customer(number))), "{csv}");
+    }
+    assert_eq!(download(&shop, "export?search=billing").await, (csv, true));
+    assert_eq!(
+        shop.app.database.count("audit_log where action = 'EXPORT_MESSAGES' and terms like '%billing%'").await,
+        2
+    );
+    assert_eq!(shop.run("list --output csv --tag none").await.out, HEADER);
+    assert_eq!(shop.run("list --output csv --limit 2").await.code, 2);
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_replaced_recipient_and_a_refused_email_say_so() {
+    let shop = shop().await;
+    shop.first.set_refusal(Some(UNKNOWN_USER));
+    let id = shop.app.send(invoice(0, Further::Bcc)).await;
+    shop.wait_until_idle().await;
+    shop.run(&format!("resend {id} --to ada@example.org")).await.expect_success();
+    shop.wait_until_idle().await;
+    let csv = shop.run("list --output csv").await.out;
+    assert!(csv.contains(&format!(",REJECTED,the address was rejected; sent again,first,{id}")), "{csv}");
+    assert!(csv.contains(&format!(",SENT,,first,{id}")), "{csv}");
+
+    assert_eq!(shop.run("send --from shop@shop.example --to ada@@example.org --subject Bill --text Hi").await.code, 5);
+    until("it is recorded", || async { shop.app.database.count("refused_email").await == 1 }).await;
+    let csv = shop.run("list --refused --output csv").await.out;
+    assert!(csv.contains(",shop@shop.example,ada@@example.org,,Bill,") && csv.contains(",REFUSED,"), "{csv}");
+    assert_eq!(download(&shop, "export-refused").await, (csv, true));
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn an_export_has_all_pages_or_says_that_it_is_incomplete() {
+    let shop = shop().await;
+    let oldest = shop.app.send(invoice(0, Further::Bcc)).await;
+    shop.wait_until_idle().await;
+    shop.app.send_all((1..MAX_ROWS + 10).map(|number| invoice(number, Further::Bcc))).await;
+    shop.wait_until_idle().await;
+    let csv = shop.run("list --output csv").await.out;
+    assert_eq!(csv.lines().count(), 1 + 2 * (MAX_ROWS + 10));
+    assert_eq!(download(&shop, "export").await, (csv, true));
+    assert_eq!(shop.app.database.count("audit_log where action = 'EXPORT_MESSAGES'").await, 2);
+
+    // The page with this row cannot be read.
+    shop.app.database.execute(&format!("update message set recipients[2] = null where id = '{oldest}'")).await;
+    let cut = shop.run("list --output csv").await;
+    assert!(cut.code != 0 && cut.out.ends_with(INCOMPLETE_EXPORT), "{cut:?}");
+    assert_eq!(download(&shop, "export").await, (cut.out, false));
+    shop.app.finish().await;
+}

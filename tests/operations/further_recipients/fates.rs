@@ -1,0 +1,121 @@
+//! The badge, the tabs, the command's table, its JSON and the export agree on every fate.
+
+use std::time::{Duration, SystemTime};
+
+use postrider_email::delivery::DeliveryEventKind;
+use postrider_monitoring::wording::label;
+use postrider_operations::status::Fate;
+use postrider_proto::v1::Status;
+use postrider_test_support::events::reports::{event, record};
+use serde_json::{Value, json};
+
+use super::{ARCHIVE, Further, GREYLISTED, Kind, Shop, UNKNOWN_USER, customer, invoice};
+
+const DEFERRED: &str = "the provider deferred it";
+
+/// The customer's fate, its reason, and the fate of the email if an archive in Bcc has got it.
+const CASES: [(Fate, &str, Fate); Fate::ALL.len() - 1] = [
+    (Fate::Delivered, "", Fate::Delivered),
+    (Fate::Sent, "", Fate::Sent),
+    (Fate::Unsubscribed, "", Fate::Unsubscribed),
+    (Fate::Complained, "", Fate::Complained),
+    (Fate::Delayed, "the provider keeps trying", Fate::Delayed),
+    (Fate::Bounced, "the receiving server did not take it", Fate::Bounced),
+    (Fate::Rejected, "the address was rejected", Fate::PartlySent),
+    (Fate::RetriesExhausted, DEFERRED, Fate::PartlySent),
+    (Fate::Expired, "it expired before it could be sent", Fate::PartlySent),
+    (Fate::Canceled, DEFERRED, Fate::PartlySent),
+    (Fate::OutcomeUnknown, "a reply was lost, so it may have been sent", Fate::OutcomeUnknown),
+    (Fate::WaitingToRetry, DEFERRED, Fate::WaitingToRetry),
+    (Fate::NotYetSent, "", Fate::NotYetSent),
+    (Fate::InProcess, DEFERRED, Fate::InProcess),
+];
+
+#[tokio::test]
+async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
+    for further in [Further::Nobody, Further::Bcc] {
+        let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
+        for (number, (fate, reason, with_bcc)) in CASES.into_iter().enumerate() {
+            let id = Box::pin(bring_about(&shop, number, further, fate)).await;
+            let of_email = if further == Further::Bcc { with_bcc } else { fate };
+            let run = format!("{fate:?}, {further:?}");
+            let to = customer(number);
+
+            assert_eq!(shop.badge("messages").await, label(of_email.as_str()), "{run}");
+            assert_eq!(shop.badge(&format!("message?id={id}")).await, label(of_email.as_str()), "{run}");
+            assert_eq!(shop.badge(&format!("address?address={to}")).await, label(fate.as_str()), "{run}");
+            let is_missing = matches!(with_bcc, Fate::Bounced | Fate::PartlySent);
+            assert_eq!(tab(&shop, "Did not arrive").await.contains(&to), is_missing, "{run}");
+            assert_eq!(tab(&shop, "Delivered").await.contains(&to), fate == Fate::Delivered, "{run}");
+            let row = shop.console.get(&format!("messages?tag=case{number}")).await.text().to_lowercase();
+            assert!(row.contains(&to) && row.contains(reason), "{run}: {row}");
+
+            let list = format!("list --tag case{number}");
+            let table = shop.run(&list).await.out;
+            assert!(table.contains(&format!("{id}  {} ", of_email.as_str())), "{run}: {table}");
+            assert!(table.contains(&to) && table.contains(reason), "{run}: {table}");
+            let listed: Value = serde_json::from_str(&shop.run(&format!("{list} --output json")).await.out).unwrap();
+            let provider = (fate != Fate::NotYetSent).then_some("first");
+            let expected = json!({
+                "address": to, "role": "TO", "fate": fate.as_str(), "reason": (!reason.is_empty()).then_some(reason),
+                "provider": provider, "sent_again": false,
+            });
+            assert_eq!(
+                (&listed["fate"], &listed["recipient_fates"][0]),
+                (&json!(of_email.as_str()), &expected),
+                "{run}"
+            );
+            assert_eq!(shop.app.status(&id).await.fate, of_email.as_str(), "{run}");
+
+            let csv = shop.run(&format!("{list} --output csv")).await.out.replace('"', "");
+            let cells = format!(
+                "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id}\r\n",
+                fate.as_str(),
+                provider.unwrap_or("")
+            );
+            assert!(csv.contains(&cells), "{run}: {csv}");
+            assert_eq!(csv.contains(&format!("{ARCHIVE},BCC,")), further == Further::Bcc, "{run}: {csv}");
+        }
+        shop.app.database.execute("update pending set status = 'REQUIRED_RESEND', token = null, provider = null, begun_at = null where status = 'IN_PROCESS'").await;
+        shop.app.finish().await;
+    }
+}
+
+/// The text of the page behind a tab.
+async fn tab(shop: &Shop, name: &str) -> String {
+    let page = shop.console.get("messages").await.body;
+    let (before, _) = page.split_once(&format!("\">{name}</a>")).expect(name);
+    shop.console.get(before.rsplit('"').next().unwrap()).await.text()
+}
+
+/// Sends an invoice whose customer meets this fate, and returns its ID.
+async fn bring_about(shop: &Shop, number: usize, further: Further, fate: Fate) -> String {
+    let mut request = invoice(number, further);
+    request.email.as_mut().unwrap().tags = vec![format!("case{number}")];
+    if fate == Fate::NotYetSent {
+        request.send_at = Some((SystemTime::now() + Duration::from_hours(1)).into());
+        return shop.app.send(request).await;
+    }
+    let report = DeliveryEventKind::parse(fate.as_str());
+    let is_accepted = report.is_some() || fate == Fate::Sent;
+    shop.first.set_refusal((!is_accepted).then_some(if fate == Fate::Rejected { UNKNOWN_USER } else { GREYLISTED }));
+    let id = shop.app.send(request).await;
+    shop.app.wait(&id, |status| !matches!(status.status(), Status::NotYetSent | Status::InProcess)).await;
+    if further == Further::Bcc {
+        shop.report_delivery(&id, "first", ARCHIVE).await;
+    }
+    if let Some(kind) = report {
+        record(&shop.app.database, vec![event(id.parse().unwrap(), "first", kind, &customer(number))]).await;
+    }
+    let change = match fate {
+        Fate::RetriesExhausted => "give_up_at = now(), due_at = now()",
+        Fate::Expired => "expire_at = now(), due_at = now()",
+        Fate::Canceled => "cancel_requested = true, due_at = now()",
+        Fate::OutcomeUnknown => "unknown_since = now(), give_up_at = now(), due_at = now()",
+        Fate::InProcess => "status = 'IN_PROCESS', token = 1, provider = 'first', begun_at = now()",
+        _ => return id,
+    };
+    shop.app.database.execute(&format!("update pending set {change} where id = '{id}'")).await;
+    shop.app.wait(&id, |status| status.fate == fate.as_str() || status.fate == "PARTLY_SENT").await;
+    id
+}
