@@ -13,14 +13,14 @@ use super::{
 /// Prints each part as it arrives. After an error or an interruption, the last line says that the file is incomplete.
 pub(super) async fn print(
     service: &ConnectionOptions,
+    client: &mut OperatorClient,
     request: ExportMessagesRequest,
 ) -> Result<ExitStatus, CommandError> {
-    let mut client = service.connect_as_operator().await?;
     let mut has_begun = false;
     let result = tokio::select! {
         biased;
         Ok(()) = interruption() => Err(CommandError::Other("the export was interrupted".to_owned())),
-        result = print_parts(service, &mut client, request, &mut has_begun) => result,
+        result = print_parts(service, client, request, &mut has_begun) => result,
     };
     if result.is_err() && has_begun {
         output::print_file(INCOMPLETE_EXPORT.as_bytes())?;

@@ -99,17 +99,21 @@ enum ListFormat {
 impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let request = self.first_request()?;
-        if self.output == ListFormat::Csv {
-            return self.export(request.search).await;
-        }
         let mut client = self.service.connect_as_operator().await?;
         let refused =
             RefusedList { service: &self.service, filter: self.filter.read()?, search: request.search.clone() };
-        if self.refused {
+        let is_csv = self.output == ListFormat::Csv;
+        if self.refused && !is_csv {
             return refused.print(&mut client, &self.format(), self.limit()).await;
         }
-        let status = self.list(&mut client, request).await?;
-        refused.note_match(&mut client).await?;
+        let status = if is_csv {
+            self.export(&mut client, request.search).await?
+        } else {
+            self.list(&mut client, request).await?
+        };
+        if !self.refused {
+            refused.note_match(&mut client).await?;
+        }
         Ok(status)
     }
 
@@ -121,7 +125,7 @@ impl List {
         Format { output: FormatArg::Text, json: self.json || self.output == ListFormat::Json }
     }
 
-    async fn export(&self, search: String) -> Result<ExitStatus, CommandError> {
+    async fn export(&self, client: &mut OperatorClient, search: String) -> Result<ExitStatus, CommandError> {
         if self.limit.is_some() {
             return Err(CommandError::usage(
                 "--output csv exports the whole list: use a filter such as --since instead of --limit",
@@ -130,6 +134,7 @@ impl List {
         let filter = Some(self.filter.read()?);
         export::print(
             &self.service,
+            client,
             ExportMessagesRequest { filter, search, refused: self.refused, page_token: String::new() },
         )
         .await
@@ -238,6 +243,9 @@ impl List {
             let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
             return output::print_part(&lines);
         }
+        if !messages.is_empty() && messages.iter().all(|message| message.fate.is_empty()) {
+            output::print_note("the service is older than this command: FATE shows only the status, and no bounce")?;
+        }
         output::print_part_colored(&table.format_rows(messages.iter().map(summary_row)))
     }
 }
@@ -307,7 +315,6 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
 }
 
 fn summary_row(message: &MessageSummary) -> [String; 10] {
-    // An older service sends no fates.
     let fate = if message.fate.is_empty() { status_name(message.status) } else { &message.fate };
     let index = message.shown_recipient as usize;
     let shown = message.recipient_fates.get(index);

@@ -132,12 +132,12 @@ fn resent_lines(totals: &ResendMessagesResponse) -> String {
     lines + &limit_line(recipients.len())
 }
 
-/// Lists the skipped recipients if the service names them, and otherwise the number of messages for each reason.
+/// Lists the skipped recipients that the service names. Unless those are all, it also counts each reason.
 fn skipped_lines(totals: &ResendMessagesResponse) -> String {
     let recipients = &totals.skipped_recipients;
-    if !recipients.is_empty() {
-        let lines: String = recipients.iter().map(skipped_entry).collect();
-        return format!("skipped:\n{lines}{}", limit_line(recipients.len()));
+    let lines: String = recipients.iter().map(skipped_entry).collect();
+    if (1..MAX_LISTED_RECIPIENTS).contains(&recipients.len()) {
+        return format!("skipped:\n{lines}");
     }
     let reasons = [
         (totals.already_sent, "sent again before"),
@@ -147,7 +147,8 @@ fn skipped_lines(totals: &ResendMessagesResponse) -> String {
         (totals.other_skipped, "other reasons"),
     ];
     let present = reasons.into_iter().filter(|(count, _)| *count > 0);
-    present.map(|(count, reason)| format!("{count} skipped: {reason}\n")).collect()
+    let counts: String = present.map(|(count, reason)| format!("{count} skipped: {reason}\n")).collect();
+    counts + &lines + &limit_line(recipients.len())
 }
 
 fn skipped_entry(recipient: &SkippedRecipient) -> String {

@@ -35,10 +35,11 @@ fn headline(response: &GetStatusResponse) -> String {
     let recipients = response.recipients.len();
     let id = &response.message_id;
     let unsent = response.unsent_recipients.join(", ");
-    if !unsent.is_empty() {
+    let fate = Fate::parse(&response.fate);
+    if fate == Some(Fate::PartlySent) {
         let failure = if response.status() == v1::Status::SuccessSent { "" } else { status_name(response.status) };
         format!("{id}  {PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")"))
-    } else if Fate::parse(&response.fate) != Some(Fate::Bounced) || response.status() != v1::Status::SuccessSent {
+    } else if fate != Some(Fate::Bounced) {
         format!("{id}  {}", status_name(response.status))
     } else if bounces == recipients {
         format!("{id}  BOUNCED")

@@ -30,7 +30,7 @@ async fn messages_are_listed_shown_and_retried() {
     let heads = "MESSAGE FATE ACCEPTED CLIENT ATTEMPTS PROVIDER TO SUBJECT WHY DETAIL";
     assert_eq!(shown[0].join(" "), heads);
     assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SENT", "gateway"));
-    assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "FAILED_NOT_RETRYABLE"));
+    assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "REJECTED"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["message_id"], &told["finished_at"]), (&refused.as_str().into(), &Value::Null));
@@ -81,9 +81,9 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     let output = program.run(["list", "--search", "Anna INVOICE #7"]).await;
     assert!(output.err.contains("kept for 7 days") && output.err.lines().count() == 1, "{output:?}");
     let shown = lines(output.expect_success());
-    assert_eq!((shown.len(), shown[1][0]), (2, sent.as_str()));
-    let detail = "BOUNCED (BLOCKED, temporary, cause IP) 550 IP listed";
-    let end = format!("BOUNCED anna@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
+    assert_eq!((shown.len(), shown[1][0], shown[1][1]), (2, sent.as_str(), "BOUNCED"));
+    let detail = "the receiver objects to the provider's IP address 550 IP listed";
+    let end = format!("bob@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
     assert!(shown[1].join(" ").ends_with(&end), "{output:?}");
     let output = program.run(["list", "--json", "--delivery", "bounced"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use maud::{Markup, html};
-use postrider_operations::operator::{BulkResendPage, BulkResendRequest, Operator};
+use postrider_operations::operator::{BulkResendPage, BulkResendRequest, MAX_LISTED_RECIPIENTS, Operator};
 use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -207,7 +207,9 @@ impl ResendSelection {
             (resend_report::resent(&plan.resent))
             @if !plan.skipped.is_empty() {
                 (resend_report::skipped(&plan.skipped))
-            } @else if let Some(text) = skipped_text(skip_counts(plan)) {
+            }
+            @let names_all = (1..MAX_LISTED_RECIPIENTS).contains(&plan.skipped.len());
+            @if let Some(text) = skipped_text(skip_counts(plan)).filter(|_| !names_all) {
                 p { (text) }
             }
             (warnings(plan))

@@ -7,7 +7,7 @@ use postrider_email::delivery::Status;
 use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
     operator::{ListRow, ListedRecipient, way::way},
-    status::Fate,
+    status::{Fate, RecipientFate},
 };
 use postrider_primitives::letter_case::fold;
 use postrider_store::{ListQuery, PageCursor, SearchText, Summary};
@@ -232,7 +232,7 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
             td data-label="Way" {
                 @if let Some(way) = way.filter(|way| !way.is_empty()) {
                     (way)
-                    @if let Some(result) = row.trouble() { " " small.reply { (answer(context, &result.code, &result.detail)) } }
+                    @if let Some(result) = row.trouble() { " " (reply(context, message, result)) }
                 } @else if let Some(code) = &message.last_code {
                     span.code { (context.hide_if_address(code)) }
                 }
@@ -269,4 +269,15 @@ fn recipients(row: &ListRow) -> Markup {
 
 fn reason(row: &ListRow) -> Markup {
     html! { @if let Some(result) = row.trouble() { " " span.reason { (format::capitalized(result.reason)) } } }
+}
+
+/// The reply behind a reason. It names its provider, unless that is the last one of the way.
+fn reply(context: &PageContext, message: &Summary, result: &RecipientFate) -> Markup {
+    let earlier = result.provider.as_ref().filter(|_| result.provider != message.last_provider);
+    html! {
+        small.reply {
+            @if let Some(provider) = earlier { (provider) ": " }
+            (answer(context, &result.code, &result.detail))
+        }
+    }
 }

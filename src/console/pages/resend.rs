@@ -5,7 +5,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use postrider_email::{
-    delivery::{DeliveryEventKind, ProviderName, RecipientState, Status, SuppressionEntry, text_after_code},
+    delivery::{ProviderName, Status, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId},
 };
 use postrider_operations::{
@@ -78,6 +78,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
             // `to`, so that field must not have changed since the page was rendered.
             remove_suppression: parameters.get("remove") == removal_value(parameters),
             not_through: not_through(parameters),
+            in_place_of: selected_recipient(parameters).ok().flatten(),
             dry_run: false,
             ..dry_run_request(context, id, to)
         };
@@ -133,6 +134,7 @@ fn dry_run_request(context: &PageContext, id: MessageId, to: Option<EmailAddress
     ResendRequest {
         id,
         to,
+        in_place_of: None,
         not_through: None,
         idempotency_key: String::new(),
         remove_suppression: false,
@@ -290,18 +292,10 @@ impl ResendForm<'_> {
 
     /// Renders a recipient's address, with a badge that says whether the first message reached it.
     fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
-        let (severity, state) = match (recipient.delivery.map(|event| event.kind), recipient.state) {
-            (Some(DeliveryEventKind::Delivered), _) => (Severity::Good, "Delivered".to_owned()),
-            (Some(DeliveryEventKind::Bounced), _) => (Severity::Bad, "Bounced".to_owned()),
-            (Some(kind), _) => (Severity::Warning, format::label(kind.as_str())),
-            (None, RecipientState::Accepted) => (Severity::Good, "Sent".to_owned()),
-            (None, RecipientState::Rejected) => (Severity::Bad, "Rejected".to_owned()),
-            (None, RecipientState::Open) if self.first.status == Status::FailedOutcomeUnknown => {
-                (Severity::Warning, "May have been sent".to_owned())
-            }
-            (None, RecipientState::Open) => (Severity::Neutral, "Not sent".to_owned()),
-        };
-        html! { (recipient.address.as_str()) " " (severity.badge(&state)) }
+        let mut fates = self.first.recipients.iter().zip(status::recipient_fates(&self.first));
+        let badge =
+            fates.find(|(address, _)| *address == recipient.address).map(|(_, one)| format::fate_badge(one.fate));
+        html! { (recipient.address.as_str()) " " (badge.unwrap_or_default()) }
     }
 
     /// Describes the effects of the resend. The text must hold for any choice of recipient, since the page does not

@@ -34,10 +34,12 @@ pub struct ExportPage {
 impl Operator {
     /// Returns the next part of an export. The first has the header, and is recorded in the audit log.
     pub async fn export(&self, actor: &Actor, query: &ListQuery, from: ExportPosition) -> Result<ExportPage, Error> {
-        let mut page = Box::pin(self.export_page(query, from, MAX_ROWS)).await?;
+        let mut size = MAX_ROWS;
+        let mut page = Box::pin(self.export_page(query, from, size)).await?;
         // Each row repeats the subject, so emails with very many recipients need a smaller page.
-        if page.csv.len() > MAX_PAGE_BYTES {
-            page = Box::pin(self.export_page(query, from, 1)).await?;
+        while page.csv.len() > MAX_PAGE_BYTES && size > 1 {
+            size /= 2;
+            page = Box::pin(self.export_page(query, from, size)).await?;
         }
         if let ExportPosition::Messages(None) | ExportPosition::Refused(None) = from {
             let noun = if matches!(from, ExportPosition::Refused(_)) { "refused emails" } else { "messages" };

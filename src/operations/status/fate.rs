@@ -52,8 +52,8 @@ impl Fate {
     pub fn of_message(message: &MessageStatus) -> Self {
         match recipient_fates(message).iter().map(|recipient| recipient.fate).min() {
             Some(Self::Bounced) => Self::Bounced,
-            _ if is_partly_sent(message) => Self::PartlySent,
-            Some(worst) if message.status == Status::SuccessSent => worst,
+            Some(worst) if worst <= Self::Canceled && is_partly_sent(message) => Self::PartlySent,
+            Some(worst) if message.status == Status::SuccessSent || is_replaced(message) => worst,
             _ => Self::of_status(message.status),
         }
     }
@@ -89,13 +89,22 @@ pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
     let all = recipients(message);
     let are_alike = all.windows(2).all(|pair| pair[0].state == pair[1].state);
     let fates = all.iter().map(|recipient| {
-        let status = if are_alike { message.status } else { own_status(message, recipient) };
-        match recipient.delivery.filter(|_| status == Status::SuccessSent) {
+        let status = if are_alike && !is_replaced(message) { message.status } else { own_status(message, recipient) };
+        // A recipient that was never accepted can have an event too, if a reply was lost.
+        match recipient
+            .delivery
+            .filter(|event| status == Status::SuccessSent || event.kind != DeliveryEventKind::Delayed)
+        {
             Some(event) => RecipientFate::reported(event),
             None => RecipientFate::unreported(Fate::of_status(status), recipient),
         }
     });
     fates.collect()
+}
+
+/// A resend cancels a failed message. That must not hide why it has failed.
+fn is_replaced(message: &MessageStatus) -> bool {
+    message.status == Status::Canceled && !message.copies.is_empty()
 }
 
 /// The status that the message would have with this recipient alone.

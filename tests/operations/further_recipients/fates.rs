@@ -81,6 +81,38 @@ async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
     }
 }
 
+#[tokio::test]
+async fn a_delivery_outweighs_a_rejection_and_a_copy_does_not_hide_one() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+    let delivered = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Rejected)).await;
+    shop.report_delivery(&delivered, "first", &customer(0)).await;
+    assert_eq!(shop.badge("messages?delivery=ARRIVED").await, "Delivered");
+
+    let replaced = Box::pin(bring_about(&shop, 1, Further::Nobody, Fate::Rejected)).await;
+    shop.run(&format!("resend {replaced} --to ada@example.org")).await.expect_success();
+    assert_eq!(shop.app.wait_for(&replaced, Status::Canceled).await.fate, "REJECTED");
+    shop.wait_until_idle().await;
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn each_of_two_wrong_addresses_can_be_corrected() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+    shop.first.set_refusal(Some(UNKNOWN_USER));
+    let mut request = invoice(0, Further::Bcc);
+    request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
+    let id = shop.app.send(request).await;
+    for number in 0..2 {
+        shop.wait_until_idle().await;
+        assert!(tab(&shop, "Did not arrive").await.contains(&customer(number)));
+        let fields = format!("id={id}&key={number}&recipient={}&to=right{number}@example.org", customer(number));
+        assert_eq!(shop.console.post("resend", &fields).await.status, 303);
+    }
+    shop.wait_until_idle().await;
+    assert!(tab(&shop, "Did not arrive").await.contains("No message matches"));
+    shop.app.finish().await;
+}
+
 /// The text of the page behind a tab.
 async fn tab(shop: &Shop, name: &str) -> String {
     let page = shop.console.get("messages").await.body;
@@ -111,7 +143,7 @@ async fn bring_about(shop: &Shop, number: usize, further: Further, fate: Fate) -
         Fate::RetriesExhausted => "give_up_at = now(), due_at = now()",
         Fate::Expired => "expire_at = now(), due_at = now()",
         Fate::Canceled => "cancel_requested = true, due_at = now()",
-        Fate::OutcomeUnknown => "unknown_since = now(), give_up_at = now(), due_at = now()",
+        Fate::OutcomeUnknown => "unknown_since = now(), expire_at = now(), due_at = now()",
         Fate::InProcess => "status = 'IN_PROCESS', token = 1, provider = 'first', begun_at = now()",
         _ => return id,
     };

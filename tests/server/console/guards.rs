@@ -146,7 +146,6 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
         "suppressions",
         "audit",
         "refused",
-        "export",
         "unknown",
     ]
     .map(str::to_owned);

@@ -24,12 +24,12 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     let other = system.reported("full@example.org", "Welcome").await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let all = visitor.get("messages").await;
-    all.assert(200, "Bounced Invoice 8 full@example.net shop");
+    all.assert(200, "Bounced Invoice 8 full@example.net The mailbox is full shop");
     all.assert(200, "Delivered Invoice &lt;b&gt;7&lt;/b&gt; ada@example.net shop");
-    all.assert(200, "primary: Bounced (mailbox full)");
+    all.assert(200, "primary 552");
     let from_earlier = format!("update delivery_event set provider = 'earlier' where message_id = '{bounced}'");
     system.app.database.execute(&from_earlier).await;
-    visitor.get("messages").await.assert(200, "primary; earlier: Bounced (mailbox full)");
+    visitor.get("messages").await.assert(200, "primary earlier: 552");
     let copy =
         system.sent(SendEmailRequest { idempotency_key: "copy".into(), ..email_about("ada@example.net", "Copy") });
     let copy = copy.await;

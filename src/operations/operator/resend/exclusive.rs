@@ -352,7 +352,7 @@ fn check_unsent(first: &MessageStatus, recipients: &[RecipientIndex], links: &Co
 
 /// Whether an attempt has an unknown outcome for one of these recipients. In a failed message, any unknown outcome
 /// counts, because it can prevent the cancellation.
-fn may_have_been_sent(first: &MessageStatus, recipients: &[RecipientIndex]) -> bool {
+pub(super) fn may_have_been_sent(first: &MessageStatus, recipients: &[RecipientIndex]) -> bool {
     first.events.iter().any(|entry| {
         let counts_for_all = first.status.is_failed() || entry.verdicts.is_empty();
         let mut verdicts = entry.verdicts.iter().filter(|(index, _)| recipients.contains(index));

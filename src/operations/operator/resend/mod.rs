@@ -34,6 +34,8 @@ pub struct ResendRequest {
     pub id: MessageId,
     /// The only recipient of the copy; `None` for all recipients of the first message.
     pub to: Option<EmailAddress>,
+    /// The recipient whose address `to` corrects. It matters only if several recipients were not reached.
+    pub in_place_of: Option<EmailAddress>,
     /// The provider that must not get the copy. With `None`, a copy of a copy avoids the same provider as the earlier
     /// copy.
     pub not_through: Option<ProviderName>,
@@ -91,7 +93,7 @@ impl Operator {
 
     async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<ResendResult, Error> {
         let first = self.message(request.id).await?;
-        let plan = ResendPlan::new(&first, request.to.as_ref());
+        let plan = ResendPlan::new(&first, request.to.as_ref()).replacing(&first, request.in_place_of.as_ref());
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
             return Err(ResendRefusal::NeedsOperate.into());
         }

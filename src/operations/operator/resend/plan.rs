@@ -80,6 +80,15 @@ impl ResendPlan {
         }
     }
 
+    /// Lets a copy to another address stand in for this recipient, if that is one of those who were not reached.
+    pub(super) fn replacing(mut self, first: &MessageStatus, recipient: Option<&EmailAddress>) -> Self {
+        let missed = recipient.filter(|recipient| self.is_to_another_address && self.not_reached.contains(recipient));
+        if let Some((_, index)) = first.recipients.iter().zip(0..).find(|(address, _)| Some(*address) == missed) {
+            self.covered_recipients = vec![RecipientIndex(index)];
+        }
+        self
+    }
+
     /// `Single` is a copy that an operator requests for one message. It is refused if a bulk or automatic resend has
     /// sent a recipient a copy already. A `Redirected` copy goes to another address, and is not refused for that.
     pub(super) fn kind(&self) -> CopyKind {

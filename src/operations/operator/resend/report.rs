@@ -12,7 +12,7 @@ use postrider_store::MessageStatus;
 
 use super::{
     BulkResendPage, ResendPlan, ResendRequest,
-    exclusive::{Candidate, ResendSkip, SentCopy},
+    exclusive::{Candidate, ResendSkip, SentCopy, may_have_been_sent},
 };
 use crate::{
     operator::{Error, Operator, ResendRefusal},
@@ -113,6 +113,9 @@ impl Operator {
             _ if is_suppressed => ResendStep::UnsuppressAndResend,
             _ => ResendStep::Resend,
         };
+        if *skip != ResendSkip::MaybeSent && may_have_been_sent(first, &[index]) {
+            return Ok((format!("{}; {}", reason(skip), reason(&ResendSkip::MaybeSent)), step));
+        }
         Ok((reason(skip), step))
     }
 
@@ -121,6 +124,7 @@ impl Operator {
         let request = ResendRequest {
             id: first.id,
             to: Some(to.clone()),
+            in_place_of: None,
             not_through: None,
             idempotency_key: String::new(),
             remove_suppression: false,

@@ -23,7 +23,16 @@ pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool)
     let id = read_id(&message_id)?;
     let to = if to.is_empty() { None } else { Some(input::address("to", &to).or_status()?) };
     let not_through = read_provider(&not_through);
-    Ok(ResendRequest { id, to, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
+    Ok(ResendRequest {
+        id,
+        to,
+        in_place_of: None,
+        not_through,
+        idempotency_key,
+        remove_suppression,
+        dry_run,
+        may_operate,
+    })
 }
 
 pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<BulkResendRequest, Status> {
