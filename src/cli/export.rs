@@ -46,7 +46,9 @@ async fn print_parts(
 
 async fn interruption() -> std::io::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
+    let mut hangup = signal(SignalKind::hangup())?;
     tokio::select! {
+        _ = hangup.recv() => Ok(()),
         result = tokio::signal::ctrl_c() => result,
         _ = terminate.recv() => Ok(()),
     }

@@ -116,6 +116,9 @@ impl FilterArgs {
                 "FAILED" => statuses.extend(FAILED.map(i32::from)),
                 "QUEUED" => statuses.extend(QUEUED.map(i32::from)),
                 PARTLY_SENT => return Err(CommandError::usage("--delivery unsent selects partly sent messages")),
+                "BOUNCED" | "DELIVERED" => {
+                    return Err(CommandError::usage(format!("--delivery {text} selects those messages")));
+                }
                 "SENT" => statuses.push(Status::SuccessSent.into()),
                 _ => statuses.push(parse_enum("--status", text, "STATUS_", Status::as_str_name)?.into()),
             }

@@ -64,7 +64,7 @@ impl RefusedList<'_> {
             return self.note_count(client).await;
         }
         if self.search.is_empty() && filter.recipient.is_empty() && filter.correlation_id.is_empty() {
-            let is_wanted = !filter.subject.is_empty() || !filter.sender.is_empty();
+            let is_wanted = !filter.subject.is_empty() || !filter.sender.is_empty() || !filter.document_type.is_empty();
             return if is_wanted { self.note_count(client).await } else { Ok(()) };
         }
         let Ok(page) = client.list_refused_emails(self.service.request(self.request(1))).await else { return Ok(()) };
@@ -78,14 +78,18 @@ impl RefusedList<'_> {
 
     /// Says how many refused emails match, if any do.
     async fn note_count(&self, client: &mut OperatorClient) -> Result<(), CommandError> {
-        let answer = client.list_refused_emails(self.service.request(self.request(usize::MAX))).await;
+        // A refused email has neither a document type nor tags, so it may be one of those that are wanted.
+        let filter = MessageFilter { document_type: String::new(), tag: String::new(), ..self.filter.clone() };
+        let except = if filter == self.filter { "" } else { ", and leave out --document-type and --tag" };
+        let request = ListRefusedEmailsRequest { filter: Some(filter), ..self.request(usize::MAX) };
+        let answer = client.list_refused_emails(self.service.request(request)).await;
         let page = answer.map(tonic::Response::into_inner).unwrap_or_default();
         if page.emails.is_empty() {
             return Ok(());
         }
         let more = if page.next_page_token.is_empty() { "" } else { "more than " };
         let count = counted(page.emails.len() as u64, "refused email", "refused emails");
-        output::print_note(&format!("not in this list: {more}{count}; add --refused to list such emails"))
+        output::print_note(&format!("not in this list: {more}{count}; add --refused to list such emails{except}"))
     }
 
     fn request(&self, page_size: usize) -> ListRefusedEmailsRequest {

@@ -48,6 +48,9 @@ pub(super) struct Resend {
     /// Nobody in To, Cc or Bcc gets a copy. Unless it is a recipient of the message, this needs the scope operate.
     #[arg(long, value_name = "ADDRESS", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     to: Option<String>,
+    /// The recipient whose address --to corrects, if several got nothing.
+    #[arg(long, value_name = "ADDRESS", requires = "to", value_parser = not_blank)]
+    in_place_of: Option<String>,
     /// Send through any provider but this one.
     ///
     /// With filters, the default is the provider that has accepted the first message, if the chain has another. With
@@ -107,6 +110,7 @@ impl Resend {
         let mut client = self.service.connect_as_operator().await?;
         let request = ResendMessageRequest {
             message_id: id.to_owned(),
+            in_place_of: self.in_place_of.clone().unwrap_or_default(),
             to: self.to.clone().unwrap_or_default(),
             idempotency_key: self.idempotency_key.clone().unwrap_or_else(|| format!("{:032x}", rand::random::<u128>())),
             remove_suppression: self.remove_suppression,

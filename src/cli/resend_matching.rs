@@ -100,6 +100,9 @@ impl ResendMatching<'_> {
         for warning in &totals.warnings {
             output::print_note(warning)?;
         }
+        if totals.skipped_recipients.iter().any(|skipped| skipped.step() == ResendStep::UnsuppressAndResend) {
+            output::print_note("to correct an address: postrider resend ID --to RIGHT --in-place-of WRONG")?;
+        }
         Ok(ExitStatus::Done)
     }
 }

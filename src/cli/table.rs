@@ -10,7 +10,7 @@ use unicode_width::UnicodeWidthStr as _;
 const GAP: &str = "  ";
 
 /// The columns whose text may be cut. IDs, statuses and times are shown whole or not at all.
-const TEXT_COLUMNS: [&str; 4] = ["WHY", "TO", "SUBJECT", "DETAIL"];
+const TEXT_COLUMNS: [&str; 3] = ["TO", "SUBJECT", "DETAIL"];
 
 /// A text is not cut to less than this width, or to less than a sixth of the line.
 const MIN_TEXT_WIDTH: usize = 16;
@@ -90,7 +90,10 @@ impl<'a, const N: usize> Table<'a, N> {
         let mut room = line_width.saturating_add(GAP.len());
         for &column in &columns {
             let mut width = self.content_widths[column];
-            if TEXT_COLUMNS.contains(&self.headers[column]) {
+            if self.headers[column] == "WHY" {
+                // Reasons begin alike, so this text is cut only at the end of the line.
+                width = width.min(MIN_TEXT_WIDTH.max(room.saturating_sub(GAP.len())));
+            } else if TEXT_COLUMNS.contains(&self.headers[column]) {
                 width = width.min(MIN_TEXT_WIDTH.max(line_width / 6));
             }
             if width + GAP.len() > room && column != columns[0] {

@@ -82,10 +82,12 @@ pub(crate) async fn read_for_action(context: &PageContext, parameters: &Paramete
 /// filter would select too many messages.
 fn check_names(context: &PageContext, parameters: &Parameters) -> Result<(), PageError> {
     for (name, value) in parameters.pairs().filter(|(name, _)| *name != "lane") {
-        let (name, _, access) = FIELDS
-            .into_iter()
-            .find(|(field, ..)| *field == name)
-            .ok_or_else(|| PageError::invalid(name, "is not a filter"))?;
+        let (name, _, access) = FIELDS.into_iter().find(|(field, ..)| *field == name).ok_or_else(|| {
+            PageError::invalid(
+                name,
+                format!("is not a filter. The filters are {}", FIELDS.map(|(field, ..)| field).join(", ")),
+            )
+        })?;
         context.require(access_for_value(value, access))?;
         if name != "status" && parameters.all(name).count() > 1 {
             return Err(PageError::invalid(name, "is given more than once"));

@@ -268,7 +268,14 @@ fn recipients(row: &ListRow) -> Markup {
 }
 
 fn reason(row: &ListRow) -> Markup {
-    html! { @if let Some(result) = row.trouble() { " " span.reason { (format::capitalized(result.reason)) } } }
+    let Some(result) = row.trouble() else { return Markup::default() };
+    let role = row.recipients[row.shown].role;
+    html! {
+        " " span.reason {
+            (format::capitalized(result.reason))
+            @if matches!(role, "CC" | "BCC") { " (" (format::label(role)) ")" }
+        }
+    }
 }
 
 /// The reply behind a reason. It names its provider, unless that is the last one of the way.

@@ -102,7 +102,7 @@ fn not_arrived_tile(count: Option<NotArrivedCount>) -> Markup {
     html! {
         a.card.neutral href=(link("messages", &[("delivery", DeliveryFilter::NotArrived.as_str())])) {
             @if let Some(count) = count {
-                strong { (format::number(count.emails)) } " Did not arrive"
+                strong { (format::number(count.emails)) @if count.since.is_some() { "+" } } " Did not arrive"
                 @if let Some(since) = count.since { " " small { "since " (format::time(since)) } }
             } @else {
                 strong { "…" } " Did not arrive " small { "Not counted yet" }

@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 use postrider_operations::operator::{MAX_PAGE_SIZE, input};
-use postrider_store::{ListQuery, RefusedEmail};
+use postrider_store::{Filter, ListQuery, RefusedEmail};
 use uuid::Uuid;
 
 use super::{PAGE_SIZE, export, filter};
@@ -60,13 +60,21 @@ pub(crate) async fn matching(
     query: &ListQuery,
     parameters: &Parameters,
 ) -> Result<Markup, PageError> {
+    // A refused email has neither a document type nor tags, so it may be one of those that are wanted.
+    let has_label = query.filter.document_type.is_some() || query.filter.tag.is_some();
+    let query = &ListQuery {
+        filter: Filter { document_type: None, tag: None, ..query.filter.clone() },
+        search: query.search.clone(),
+    };
+    let parameters = &parameters.without(&["document_type", "tag"]);
     let ListQuery { filter, search } = query;
     let names_an_email = search.is_some() || filter.recipient.is_some() || filter.correlation_id.is_some();
-    let is_wanted = names_an_email || filter.is_not_arrived() || filter.subject.is_some() || filter.sender.is_some();
+    let is_wanted =
+        names_an_email || filter.is_not_arrived() || filter.subject.is_some() || filter.sender.is_some() || has_label;
     if !is_wanted || !filter.applies_to_refusals() || context.parameters().has("page") {
         return Ok(Markup::default());
     }
-    if filter.is_not_arrived() || !names_an_email {
+    if filter.is_not_arrived() || has_label || !names_an_email {
         return count_link(context, query, parameters).await;
     }
     let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_IN_SEARCH)).await?;

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use postrider_operations::operator::{MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient};
 
+use super::address_link::link_to;
 use crate::{format, parameters::link};
 
 pub(super) fn resent(recipients: &[ResentRecipient]) -> Markup {
@@ -14,7 +15,7 @@ pub(super) fn resent(recipients: &[ResentRecipient]) -> Markup {
                 tbody {
                     @for recipient in recipients {
                         tr {
-                            td data-label="To" { (recipient.address.as_str()) }
+                            td data-label="To" { (link_to(recipient.address.as_str())) }
                             td data-label="Email" { (format::message_link(&recipient.id.to_string())) }
                         }
                     }
@@ -34,7 +35,7 @@ pub(super) fn skipped(recipients: &[SkippedRecipient]) -> Markup {
                 @for recipient in recipients {
                     tr {
                         td data-label="Email" {
-                            (recipient.address.as_str()) " " div { (format::message_link(&recipient.id.to_string())) }
+                            (link_to(recipient.address.as_str())) " " div { (format::message_link(&recipient.id.to_string())) }
                         }
                         td data-label="Reason" { (format::capitalized(&recipient.reason)) "." }
                         td data-label="What to do" { (step(recipient)) }

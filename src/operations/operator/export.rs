@@ -69,6 +69,7 @@ impl Operator {
 
 fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow) {
     let summary = &row.summary;
+    let origin = row.status.as_ref().and_then(|status| status.copy_of).map(|first| format!("a copy of {first}"));
     for (index, address) in addresses(&summary.recipients).enumerate() {
         let recipient = row.recipients.get(index);
         let result = recipient.map(|recipient| &recipient.result);
@@ -83,7 +84,7 @@ fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow) {
             summary.document_type.as_deref().unwrap_or_default(),
             summary.request.idempotency_key.as_deref().unwrap_or_default(),
             result.map(|result| result.fate).or(row.fate).map_or("", Fate::as_str),
-            &Vec::from_iter(reason.into_iter().chain(copy)).join("; "),
+            &Vec::from_iter(reason.into_iter().chain(origin.as_deref()).chain(copy)).join("; "),
             result.and_then(|result| result.provider.as_ref()).map_or("", |provider| provider.as_str()),
             &summary.id.to_string(),
         ];
@@ -107,9 +108,17 @@ fn addresses(recipients: &[String]) -> impl Iterator<Item = &str> {
 }
 
 fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; 11]) {
+    writer.write_record(cells.map(as_text)).expect("rows of equal length can be written to a vector");
+}
+
+/// Keeps a spreadsheet from running a cell as a formula, and from dropping digits of a key.
+fn as_text(cell: &str) -> String {
+    const MAX_EXACT_DIGITS: usize = 15;
+    if cell.bytes().all(|byte| byte.is_ascii_digit()) && (cell.starts_with('0') || cell.len() > MAX_EXACT_DIGITS) {
+        return format!("'{cell}");
+    }
     // A space is no separator here, so that "Invoice - March" stays as it is.
-    let cells = cells.map(|cell| escape_formulas(cell, |c| c == ';' || c.is_control()));
-    writer.write_record(cells).expect("rows of equal length can be written to a vector");
+    escape_formulas(cell, |c| c == ';' || c.is_control())
 }
 
 /// The form that spreadsheets read as a time.

@@ -30,6 +30,7 @@ async fn subjects_stay_text_and_codes_stay_masked() {
     let shop = shop().await;
     let subjects = [
         ("Rechnung für Müller - März", "Rechnung für Müller - März"),
+        ("00123", "'00123"),
         ("=1+1", "'=1+1"),
         ("@SUM(A1);-2+3", "'@SUM(A1);'-2+3"),
         ("Say \"hi\", Ada", "\"Say \"\"hi\"\", Ada\""),
@@ -67,10 +68,15 @@ async fn a_replaced_recipient_and_a_refused_email_say_so() {
     shop.wait_until_idle().await;
     let csv = shop.run("list --output csv").await.out;
     assert!(csv.contains(&format!(",REJECTED,the address was rejected; sent again,first,{id}")), "{csv}");
+    assert!(csv.contains(&format!(",SENT,a copy of {id},first,")), "{csv}");
     assert!(csv.contains(&format!(",SENT,,first,{id}")), "{csv}");
 
     assert_eq!(shop.run("send --from shop@shop.example --to ada@@example.org --subject Bill --text Hi").await.code, 5);
     until("it is recorded", || async { shop.app.database.count("refused_email").await == 1 }).await;
+    assert!(
+        shop.run("list --document-type INVOICE --output csv").await.err.contains("not in this list: 1 refused email")
+    );
+    shop.console.get("messages?document_type=INVOICE").await.assert(200, "Not in this list: 1 refused email");
     let csv = shop.run("list --refused --output csv").await.out;
     assert!(csv.contains(",shop@shop.example,ada@@example.org,,Bill,") && csv.contains(",REFUSED,"), "{csv}");
     assert_eq!(download(&shop, "export-refused").await, (csv, true));

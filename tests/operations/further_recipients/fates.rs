@@ -102,12 +102,17 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
     let mut request = invoice(0, Further::Bcc);
     request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
     let id = shop.app.send(request).await;
-    for number in 0..2 {
-        shop.wait_until_idle().await;
-        assert!(tab(&shop, "Did not arrive").await.contains(&customer(number)));
-        let fields = format!("id={id}&key={number}&recipient={}&to=right{number}@example.org", customer(number));
-        assert_eq!(shop.console.post("resend", &fields).await.status, 303);
-    }
+    shop.wait_until_idle().await;
+    let fields = format!("id={id}&key=1&recipient={}&to=ada@example.org", customer(0));
+    assert_eq!(shop.console.post("resend", &fields).await.status, 303);
+    assert!(
+        tab(&shop, "Did not arrive")
+            .await
+            .contains(&format!("{} and 2 more The address was rejected (Cc)", customer(1)))
+    );
+    let correct = format!("resend {id} --to bob@example.org --in-place-of");
+    assert!(shop.run(&format!("{correct} nobody@example.org")).await.err.contains("is not a recipient"));
+    shop.run(&format!("{correct} {}", customer(1))).await.expect_success();
     shop.wait_until_idle().await;
     assert!(tab(&shop, "Did not arrive").await.contains("No message matches"));
     shop.app.finish().await;

@@ -23,7 +23,7 @@ async fn each_filter_selects_its_messages_and_is_in_the_address_bar() {
     let browser = system.browser(Scripts::Off, "messages").await;
     let finds = async |parameter: &str, expected: &[&str]| {
         browser.press("Filter").await;
-        assert_eq!(column(&browser, "To").await, expected, "{parameter}");
+        assert_eq!(browser.texts(".messages .address").await, expected, "{parameter}");
         assert!(browser.url().await.contains(parameter), "{parameter}");
         browser.open_filters().await;
         browser.press("Clear").await;
@@ -87,7 +87,7 @@ async fn a_million_messages_are_counted_listed_and_searched() {
             browser.sees("Older messages may match").await;
             browser.press("Continue the search").await;
         }
-        assert_eq!(column(&browser, "To").await, ["rare-0@example.net"], "{filter}");
+        assert_eq!(browser.texts(".messages .address").await, ["rare-0@example.net"], "{filter}");
     }
 
     browser.press("Overview").await;

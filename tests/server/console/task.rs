@@ -66,7 +66,8 @@ async fn support_finds_a_bounced_invoice_sees_why_and_sends_it_again() {
     let mut user = User::at_overview(&browser, &url(&api, ""), "support").await;
 
     user.search("INVOICE 1042").await;
-    assert_eq!(column(&browser, "To").await, ["full@customer.example"]);
+    assert_eq!(browser.texts(".messages .address").await, ["full@customer.example"]);
+    assert_eq!(browser.texts(".messages .reason").await, ["The mailbox is full"]);
     assert_eq!(column(&browser, "State").await, ["Bounced"]);
     user.press(INVOICE).await;
     browser.sees_in("h1", INVOICE).await;

@@ -83,9 +83,11 @@ pub(crate) enum ResendSkip {
     Expired,
     #[error("it is marked as sensitive")]
     Sensitive,
-    #[error("no provider has accepted it for the recipient; retry it if it has failed, or filter by delivery unsent")]
+    #[error(
+        "no provider has accepted it for the recipient; retry it if it has failed, or filter by delivery not-arrived"
+    )]
     NotAccepted,
-    #[error("it was canceled; to send it anyway, also filter by both statuses: canceled,sent")]
+    #[error("it was canceled; to send it anyway, send this one email again")]
     Canceled,
     #[error("it has failed, and has further recipients to reach; retry it")]
     NeedsRetry,

@@ -3,6 +3,7 @@
 use postrider_email::{
     delivery::{DeliveryEventKind, RecipientState, Status},
     message::{EmailAddress, RecipientIndex},
+    policy::Violations,
 };
 use postrider_store::{CopyKind, MessageStatus};
 
@@ -80,13 +81,21 @@ impl ResendPlan {
         }
     }
 
-    /// Lets a copy to another address stand in for this recipient, if that is one of those who were not reached.
-    pub(super) fn replacing(mut self, first: &MessageStatus, recipient: Option<&EmailAddress>) -> Self {
-        let missed = recipient.filter(|recipient| self.is_to_another_address && self.not_reached.contains(recipient));
-        if let Some((_, index)) = first.recipients.iter().zip(0..).find(|(address, _)| Some(*address) == missed) {
+    /// Lets a copy to another address stand in for this recipient.
+    pub(super) fn replacing(
+        mut self,
+        first: &MessageStatus,
+        recipient: Option<&EmailAddress>,
+    ) -> Result<Self, Violations> {
+        let Some(recipient) = recipient.filter(|_| self.is_to_another_address) else { return Ok(self) };
+        let mut indexed = first.recipients.iter().zip(0..);
+        let Some((address, index)) = indexed.find(|(address, _)| is_same_address(address, recipient)) else {
+            return Err(Violations::one("in_place_of", "is not a recipient of the message"));
+        };
+        if self.not_reached.contains(address) {
             self.covered_recipients = vec![RecipientIndex(index)];
         }
-        self
+        Ok(self)
     }
 
     /// `Single` is a copy that an operator requests for one message. It is refused if a bulk or automatic resend has

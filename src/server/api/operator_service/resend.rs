@@ -18,21 +18,20 @@ use crate::api::{
 /// `may_operate` says whether the caller has the scope (permission) `operate`. Without it, the caller may neither
 /// resend to another address nor remove a suppression.
 pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool) -> Result<ResendRequest, Status> {
-    let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run, not_through } =
-        request;
-    let id = read_id(&message_id)?;
-    let to = if to.is_empty() { None } else { Some(input::address("to", &to).or_status()?) };
-    let not_through = read_provider(&not_through);
-    Ok(ResendRequest {
-        id,
+    let pb::ResendMessageRequest {
+        message_id,
         to,
-        in_place_of: None,
-        not_through,
         idempotency_key,
         remove_suppression,
         dry_run,
-        may_operate,
-    })
+        not_through,
+        in_place_of,
+    } = request;
+    let id = read_id(&message_id)?;
+    let to = optional_address("to", &to)?;
+    let in_place_of = optional_address("in_place_of", &in_place_of)?;
+    let not_through = read_provider(&not_through);
+    Ok(ResendRequest { id, to, in_place_of, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
 }
 
 pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<BulkResendRequest, Status> {
@@ -86,6 +85,10 @@ fn skipped_recipient(SkippedRecipient { id, address, reason, step }: SkippedReci
 /// are valid only with the same filter.
 fn list_request(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
     pb::ListMessagesRequest { filter: request.filter.clone(), ..Default::default() }
+}
+
+fn optional_address(field: &'static str, text: &str) -> Result<Option<EmailAddress>, Status> {
+    if text.is_empty() { Ok(None) } else { input::address(field, text).map(Some).or_status() }
 }
 
 fn read_provider(name: &str) -> Option<ProviderName> {
