@@ -134,6 +134,15 @@ END;
 
 COMMENT ON FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) IS 'Turns attempts from arrays into rows. Only versions up to 0.8 call it.';
 
+CREATE FUNCTION postrider.billing_date(day date, billing_day integer) RETURNS date
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select least(
+        date_trunc('month', day::timestamp)::date + billing_day - 1,
+        (date_trunc('month', day::timestamp) + interval '1 month')::date - 1
+    )
+$$;
+
 CREATE FUNCTION postrider.claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone) RETURNS TABLE(message_id uuid, fingerprint bigint, "position" bigint, occurred_at timestamp with time zone, received_at timestamp with time zone, kind text, bounce_reason text, permanent boolean, recipient text, provider text, code text, detail text, cause text, status text, attempts integer)
     LANGUAGE plpgsql
     SET plan_cache_mode TO 'force_generic_plan'
@@ -191,6 +200,46 @@ begin
         limit 1
     ) as stored
     order by claimed.position;
+end
+$$;
+
+CREATE FUNCTION postrider.count_recipients(provider_name text, added bigint, at timestamp with time zone, limits jsonb, maxima jsonb, OUT is_granted boolean, OUT usage jsonb) RETURNS record
+    LANGUAGE plpgsql
+    SET plan_cache_mode TO 'force_generic_plan'
+    AS $$
+declare
+    today date := (at at time zone 'utc')::date;
+    period text;
+    total bigint;
+    changed jsonb;
+begin
+    -- Around midnight, two calls change different rows of the same month. So the row's lock is not enough.
+    perform pg_advisory_xact_lock('provider_daily_count'::regclass::oid::integer, hashtext(provider_name));
+    -- An older version takes only the row's lock.
+    insert into provider_daily_count as known (provider, day, recipients)
+    values (provider_name, today, 0)
+    on conflict (provider, day) do update
+    set recipients = known.recipients
+    where false;
+
+    usage := plan_usage(provider_name, limits, at);
+    changed := usage;
+    foreach period in array array['hour', 'day', 'month'] loop
+        total := greatest((usage -> period ->> 'recipients')::bigint + added, 0);
+        if total > (maxima ->> period)::bigint then
+            is_granted := false;
+            return;
+        end if;
+        changed := jsonb_set(changed, array[period, 'recipients'], to_jsonb(total));
+    end loop;
+
+    update provider_daily_count
+    set recipients = (changed -> 'day' ->> 'recipients')::bigint,
+        hours[extract(hour from at at time zone 'utc')::integer + 1] = (changed -> 'hour' ->> 'recipients')::bigint
+    where provider = provider_name
+        and day = today;
+    is_granted := true;
+    usage := case when at = now() then changed else plan_usage(provider_name, limits, now()) end;
 end
 $$;
 
@@ -351,6 +400,75 @@ CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS
                     and traffic.accepted_at >= state.resting_until
             )
         )
+$$;
+
+CREATE FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp without time zone) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select jsonb_build_object(
+        'limit', max_recipients,
+        'recipients', coalesce(recipients, 0),
+        'resets_at', extract(epoch from ends_in_utc)::bigint
+    )
+$$;
+
+CREATE FUNCTION postrider.plan_usage(provider_name text, limits jsonb, at timestamp with time zone) RETURNS jsonb
+    LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_generic_plan'
+    AS $$
+declare
+    this_hour timestamp := date_trunc('hour', at at time zone 'utc');
+    today date := this_hour::date;
+    first_minute bigint := extract(epoch from this_hour)::bigint / 60;
+    billing_day integer := coalesce((limits ->> 'billing_day')::integer, 1);
+    first_day date;
+    next_first_day date;
+    in_hour bigint;
+    in_day bigint;
+    in_month bigint;
+    usage jsonb;
+begin
+    select hours[extract(hour from this_hour)::integer + 1], recipients
+    into in_hour, in_day
+    from provider_daily_count
+    where provider = provider_name
+        and day = today;
+
+    select
+        greatest(in_hour, (select sent from statistics_delivery where provider = provider_name and minute = first_minute)),
+        greatest(in_day, (select sent from statistics_provider_day where provider = provider_name and day = today))
+    into in_hour, in_day;
+
+    usage := jsonb_build_object(
+        'hour', period_usage(limits -> 'hour', in_hour, this_hour + interval '1 hour'),
+        'day', period_usage(limits -> 'day', in_day, today + 1)
+    );
+    if not limits ? 'month' then
+        return usage;
+    end if;
+
+    first_day := billing_date(today, billing_day);
+    if first_day > today then
+        first_day := billing_date((today - interval '1 month')::date, billing_day);
+    end if;
+    next_first_day := billing_date((first_day + interval '1 month')::date, billing_day);
+
+    select sum(recipients)
+    into in_month
+    from (
+        select max(recipients) as recipients
+        from (
+            select provider, day, recipients from provider_daily_count
+            union all
+            select provider, day, sent from statistics_provider_day
+        ) as known
+        where provider = provider_name
+            and day >= first_day
+            and day < next_first_day
+        group by day
+    ) as days;
+    return usage || jsonb_build_object('month', period_usage(limits -> 'month', in_month, next_first_day));
+end
 $$;
 
 CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint
@@ -930,7 +1048,8 @@ CREATE TABLE postrider.dispatcher (
     reload_failed_at timestamp with time zone,
     content_version smallint,
     problems jsonb,
-    daily_limits jsonb
+    daily_limits jsonb,
+    plan_limits jsonb
 )
 WITH (vacuum_truncate='false');
 
@@ -1360,11 +1479,12 @@ COMMENT ON TABLE postrider.provider_check IS 'The schedule and the last result o
 CREATE TABLE postrider.provider_daily_count (
     provider text NOT NULL,
     day date NOT NULL,
-    recipients bigint NOT NULL
+    recipients bigint NOT NULL,
+    hours bigint[] DEFAULT array_fill((0)::bigint, ARRAY[24]) NOT NULL
 )
 WITH (fillfactor='50', vacuum_truncate='false');
 
-COMMENT ON TABLE postrider.provider_daily_count IS 'The recipients counted against the daily limit of a provider, by day in UTC.';
+COMMENT ON TABLE postrider.provider_daily_count IS 'The recipients counted against the plan limits of a provider, by day and hour in UTC.';
 
 CREATE VIEW postrider.provider_daily_usage AS
  SELECT limits.provider,
@@ -1380,7 +1500,30 @@ CREATE VIEW postrider.provider_daily_usage AS
           GROUP BY setting.key) limits
      LEFT JOIN postrider.provider_daily_count counted ON (((counted.provider = limits.provider) AND (counted.day = limits.day))));
 
-COMMENT ON VIEW postrider.provider_daily_usage IS 'The daily limit of each provider that has one, and its count for today.';
+COMMENT ON VIEW postrider.provider_daily_usage IS 'The daily limit of each provider and its count for today, for versions before 0.11.';
+
+CREATE VIEW postrider.provider_plan_usage AS
+ SELECT settings.provider,
+    postrider.plan_usage(settings.provider, jsonb_object_agg(settings.name, settings.lowest), now()) AS usage
+   FROM ( SELECT setting.provider,
+            setting.name,
+            min((setting.value)::bigint) AS lowest
+           FROM (postrider.dispatcher
+             CROSS JOIN LATERAL ( SELECT plan.key,
+                    entry.key,
+                    entry.value
+                   FROM (jsonb_each(dispatcher.plan_limits) plan(key, value)
+                     CROSS JOIN LATERAL jsonb_each_text(plan.value) entry(key, value))
+                UNION ALL
+                 SELECT jsonb_each_text.key,
+                    'day'::text,
+                    jsonb_each_text.value
+                   FROM jsonb_each_text(dispatcher.daily_limits) jsonb_each_text(key, value)) setting(provider, name, value))
+          WHERE (dispatcher.seen_at > (now() - '00:01:00'::interval))
+          GROUP BY setting.provider, setting.name) settings
+  GROUP BY settings.provider;
+
+COMMENT ON VIEW postrider.provider_plan_usage IS 'The plan limits of each provider that has one, and how much of each is used.';
 
 CREATE TABLE postrider.provider_test_request (
     id uuid NOT NULL,
@@ -1512,6 +1655,19 @@ CREATE TABLE postrider.statistics_provider (
 WITH (vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.statistics_provider IS 'Successes, failures and latencies of attempts, by provider and interval.';
+
+CREATE TABLE postrider.statistics_provider_day (
+    provider text NOT NULL,
+    day date NOT NULL,
+    sent bigint DEFAULT 0 NOT NULL,
+    taken_over bigint DEFAULT 0 NOT NULL,
+    failed_attempts bigint DEFAULT 0 NOT NULL,
+    delivered bigint DEFAULT 0 NOT NULL,
+    bounced bigint DEFAULT 0 NOT NULL
+)
+WITH (vacuum_truncate='false');
+
+COMMENT ON TABLE postrider.statistics_provider_day IS 'Recipients sent and taken over, failed attempts, deliveries and bounces, by provider and day (UTC).';
 
 CREATE TABLE postrider.statistics_status (
     minute bigint NOT NULL,
@@ -1754,6 +1910,9 @@ ALTER TABLE ONLY postrider.statistics_client
 
 ALTER TABLE ONLY postrider.statistics_delivery
     ADD CONSTRAINT statistics_delivery_pkey PRIMARY KEY (minute, provider);
+
+ALTER TABLE ONLY postrider.statistics_provider_day
+    ADD CONSTRAINT statistics_provider_day_pkey PRIMARY KEY (day, provider);
 
 ALTER TABLE ONLY postrider.statistics_provider
     ADD CONSTRAINT statistics_provider_pkey PRIMARY KEY (step, minute, provider);
