@@ -78,7 +78,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
             // `to`, so that field must not have changed since the page was rendered.
             remove_suppression: parameters.get("remove") == removal_value(parameters),
             not_through: not_through(parameters),
-            in_place_of: selected_recipient(parameters).ok().flatten(),
+            in_place_of: selected_recipient(parameters).ok().flatten().filter(|_| parameters.has("to")),
             dry_run: false,
             ..dry_run_request(context, id, to)
         };
