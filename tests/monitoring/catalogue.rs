@@ -59,7 +59,10 @@ fn with_idle_webhook(setup: Setup) -> Setup {
 /// A service that has had every kind of event once, and its metrics once the messages are counted.
 async fn after_traffic() -> (Traffic, Metrics) {
     // Messages on the express path are never claimed.
-    let traffic = Traffic::with_content_store(|setup| with_idle_webhook(setup.set("dispatch.express", false))).await;
+    let traffic = Traffic::with_content_store(|setup| {
+        with_idle_webhook(setup.set("dispatch.express", false).set("providers.backup.messages_per_month", 1000))
+    })
+    .await;
     let gauges = ["waiting", "given_up", "oldest_seconds"].map(|name| format!("postrider_webhook_{name}"));
     let has_gauges = |metrics: Metrics| gauges.iter().all(|name| is_given(name, &metrics));
     until("webhooks are counted", || async { has_gauges(traffic.web.metrics().await) }).await;
