@@ -67,7 +67,7 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
 
     let api = with_clients(&system).await;
     let for_monitor = Visitor::signed_in(&api, "monitor").await.get("messages?cause=ip").await;
-    for_monitor.assert(200, "primary: Bounced");
+    for_monitor.assert(200, "The receiver objects to the provider's IP address");
     assert!(!for_monitor.body.contains("private"), "{}", for_monitor.body);
     tokio::join!(system.app.finish(), api.finish());
 }
