@@ -99,7 +99,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
         (sender_link(&query, parameters))
         (suppression)
         (refused)
-        div.buttons { (resend_buttons(context, &query, &list)) (export::button(context, parameters, "export")) }
+        div.buttons.list-actions { (resend_buttons(context, &query, &list)) (export::button(context, parameters, "export")) }
         form.card action="retry" {
             @if context.may(Access::Operate) { (actions(context, &query, &list)) }
             (list.render(context, rows))

@@ -37,7 +37,7 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
     browser.sees("Retried 53 messages.").await;
     system.reach(&counted, Status::SuccessSent).await;
     assert_eq!((system.count(RETRIED).await, system.inbox.count()), (53, 53));
-    assert_eq!(column(&browser, "To").await, ["later-0@example.net"]);
+    assert_eq!(column(&browser, "To").await, ["later-0@example.net The email was rejected"]);
 
     browser.press("Overview").await;
     browser.press_near("client billing", "Cancel…").await;

@@ -207,7 +207,7 @@ async fn expired_messages_are_reported_and_listed() {
     system.reach(&ids, Status::Expired).await;
     let browser = system.browser(Scripts::Off, "").await;
     browser.press_near("expired before they could be sent 1 of 2 accepted", "Show messages").await;
-    assert_eq!(column(&browser, "To").await, ["late@example.net"]);
+    assert_eq!(column(&browser, "To").await, ["late@example.net It expired before it could be sent"]);
 
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let add_sent = async |count: i32| {
@@ -333,7 +333,7 @@ async fn the_filter_for_no_provider_lists_and_cancels_only_suppressed_recipients
     browser.open_filters().await;
     browser.choose("Status", "Any").await;
     browser.press("Filter").await;
-    assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
+    assert_eq!(column(&browser, "To").await, ["listed-0@example.net The address is on the suppression list"]);
     browser.open("cancel?all=1&provider=(none)").await;
     browser.press("Cancel 1 message").await;
     system.reach(&suppressed, Status::Canceled).await;
