@@ -44,11 +44,11 @@ pub(super) fn with_a_terminal(program: &Program, arguments: &str, environment: &
 async fn colours_and_progress_appear_only_on_a_terminal() {
     let (_gateway, program) = service().await;
     program.run([&EMAIL[..], &["--wait"]].concat()).await.expect_success();
-    let green = "\u{1b}[32mSUCCESS_SENT\u{1b}[0m";
+    let green = "\u{1b}[32mSENT\u{1b}[0m";
     assert!(on_a_terminal(&program, "list", &[]).await.contains(green));
     for plain in [("NO_COLOR", "1"), ("TERM", "dumb")] {
         let shown = on_a_terminal(&program, "list", &[plain]).await;
-        assert!(shown.contains("SUCCESS_SENT") && !shown.contains('\u{1b}'), "{plain:?}: {shown:?}");
+        assert!(shown.contains(" SENT ") && !shown.contains('\u{1b}'), "{plain:?}: {shown:?}");
     }
     assert!(!on_a_terminal(&program, "list --json", &[]).await.contains('\u{1b}'));
     assert!(!program.run(["list"]).await.expect_success().contains('\u{1b}'));

@@ -198,8 +198,8 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
             &["exit code 1"],
             &["backup", "smtp", " working "],
             &["primary", "postmark", " working "],
-            &["DAILY LIMIT"],
-            &["backup", " 1000"],
+            &["USED", "LIMIT"],
+            &["backup", " 1000 ", "day"],
         ],
     );
 }

@@ -100,11 +100,14 @@ fn every_problem_fires_one_alert_of_its_severity() {
         for severity in ["critical", "warning"] {
             let series = format!(r#"postrider_problems{{job="postrider", code="{code}", severity="{severity}"}}"#);
             let firing = format!(r#"count(ALERTS{{alertstate="firing", code="{code}", severity="{severity}"}})"#);
+            // A mailing that reaches an hourly limit is no alarm.
+            let is_silent = code == "PROVIDER_HOURLY_LIMIT" && severity == "warning";
+            let expected = if is_silent { json!([]) } else { json!([{ "value": 1 }]) };
             tests.push(json!({
                 "name": format!("{severity} {code}"),
                 "interval": "5m",
                 "input_series": [{ "series": series, "values": "1x60" }],
-                "promql_expr_test": [{ "expr": firing, "eval_time": "5h", "exp_samples": [{ "value": 1 }] }],
+                "promql_expr_test": [{ "expr": firing, "eval_time": "5h", "exp_samples": expected }],
             }));
         }
     }
