@@ -63,7 +63,11 @@ impl Chain {
             priority: offer.message.priority,
             client: offer.message.client.clone(),
         });
-        let demand = LimitDemand { recipients: call.recipients, is_bulk: call.priority == Priority::Bulk };
+        let demand = LimitDemand {
+            recipients: call.recipients,
+            is_bulk: call.priority == Priority::Bulk,
+            is_awaited: offer.is_awaited(self.clock.now()),
+        };
         BlockReason {
             chain: self.name().to_owned(),
             bound_to: offer.try_first.clone().filter(|_| offer.only_first),
@@ -138,7 +142,7 @@ impl Chain {
         for (position, provider) in self.providers().filter(|provider| may_get_them(provider)).enumerate() {
             let mut others = self.providers().filter(|other| other.name() != provider.name() && may_get_them(other));
             let call = call_context_of(reason);
-            let leaves_reserve = reason.limit_demand.is_some()
+            let leaves_reserve = reason.limit_demand.is_some_and(|demand| !demand.is_awaited)
                 && others.any(|other| other.health.view(call).is_sending || other.waits_for_next_hour(call));
             let call = CallContext { leaves_reserve, ..call };
             let mut candidate = self.candidate(provider, position, call, demoted);

@@ -216,7 +216,7 @@ impl FailoverRound {
     /// See [`CallContext::leaves_reserve`].
     fn leaves_reserve(&self, provider: &ManagedProvider) -> bool {
         !provider.settings.limits.is_empty()
-            && self.offer.urgency(provider.now()) < Urgency::Awaited
+            && !self.offer.is_awaited(provider.now())
             && self.providers.iter().any(|other| other.provider.name() != provider.name() && self.is_merely_busy(other))
     }
 

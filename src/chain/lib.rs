@@ -216,6 +216,10 @@ impl Offer {
         self.message.urgency(self.times.expire_at, now)
     }
 
+    fn is_awaited(&self, now: OffsetDateTime) -> bool {
+        self.urgency(now) >= Urgency::Awaited
+    }
+
     fn is_urgent(&self, now: OffsetDateTime) -> bool {
         self.urgency(now) >= Urgency::Urgent
     }

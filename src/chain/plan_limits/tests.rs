@@ -89,7 +89,11 @@ async fn messages_that_do_not_fit_wait_for_the_next_day_while_others_are_sent() 
         let round = limited.send(recipients, priority).await;
         assert!(!round.counts() && round.attempts.is_empty());
         let block_reason = round.block_reason.unwrap();
-        let demand = LimitDemand { recipients: recipients.into(), is_bulk: priority == Priority::Bulk };
+        let demand = LimitDemand {
+            recipients: recipients.into(),
+            is_bulk: priority == Priority::Bulk,
+            is_awaited: priority == Priority::High,
+        };
         assert_eq!(
             (block_reason.limit_demand, limited.test.check_block(&block_reason)),
             (Some(demand), BlockState::Blocked)
@@ -174,4 +178,24 @@ async fn a_mailing_beyond_an_hourly_limit_leaves_the_reserve_of_the_backup() {
     assert_eq!(summary(&round), "first(at its hourly limit) small(at its daily limit for emails that can wait)");
     assert_eq!(limited.test.check_block(&round.block_reason.unwrap()), BlockState::Blocked);
     assert!(limited.send(1, Priority::High).await.has_class(OutcomeClass::Accepted));
+}
+
+#[tokio::test]
+async fn a_blocked_email_that_may_use_the_reserve_is_released_to_it() {
+    let limits = PlanLimits { per_hour: Some(10), ..PlanLimits::default() };
+    let first = (MockProvider::new("first"), config::Provider { limits, ..settings() });
+    let limited = Limited {
+        test: TestChain::with_settings([first, (MockProvider::new("small"), per_day(12))]),
+        log: Arc::default(),
+    };
+    // Two recipients fit only into the reserve of `small`.
+    limited.set_count(9);
+    limited.test.set_mode("small", ProviderMode::Off, 1);
+    let code = limited.send(2, Priority::High).await.block_reason.unwrap();
+    limited.test.set_mode("small", ProviderMode::On, 2);
+    let mailing = limited.send(2, Priority::Normal).await.block_reason.unwrap();
+
+    assert_eq!(limited.test.check_block(&mailing), BlockState::Blocked);
+    assert!(matches!(limited.test.check_block(&code), BlockState::Clear(_)));
+    assert!(limited.send(2, Priority::High).await.has_class(OutcomeClass::Accepted));
 }

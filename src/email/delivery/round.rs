@@ -189,6 +189,8 @@ pub struct BlockReason {
 pub struct LimitDemand {
     pub recipients: u64,
     pub is_bulk: bool,
+    /// Whether it may use a provider's reserve even if the other providers are merely busy.
+    pub is_awaited: bool,
 }
 
 /// What the messages that wait because of the same demotions have in common.

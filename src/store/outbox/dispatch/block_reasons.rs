@@ -30,6 +30,9 @@ struct StoredBlockReason {
     /// `manage/backlog.sql` reads it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     daily_demand: Option<(u64, bool)>,
+    /// The rest of that demand. It has a key of its own, which older versions ignore.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_awaited: bool,
 }
 
 /// A stored block reason with a [`DemotionWait`]. It has no key `chain` of its own, so versions that do not wait for
@@ -220,6 +223,7 @@ pub(crate) fn write(block_reason: &BlockReason) -> Option<String> {
         sender_domain: block_reason.sender_domain.clone(),
         sender_hash: block_reason.sender_hash,
         daily_demand: block_reason.limit_demand.map(|demand| (demand.recipients, demand.is_bulk)),
+        is_awaited: block_reason.limit_demand.is_some_and(|demand| demand.is_awaited),
     };
     let json = match &block_reason.demotion_wait {
         Some(wait) => serde_json::to_string(&StoredDemotionWait::new(stored, wait)),
@@ -247,7 +251,11 @@ fn read(json: &str) -> Option<BlockReason> {
         sender_domain: stored.sender_domain,
         sender_hash: stored.sender_hash,
         demotion_wait: demotion_wait.map(Box::new),
-        limit_demand: stored.daily_demand.map(|(recipients, is_bulk)| LimitDemand { recipients, is_bulk }),
+        limit_demand: stored.daily_demand.map(|(recipients, is_bulk)| LimitDemand {
+            recipients,
+            is_bulk,
+            is_awaited: stored.is_awaited,
+        }),
     })
 }
 
@@ -300,7 +308,7 @@ mod tests {
             bound_to: Some(ProviderName::new("primary")),
             incapable: ["backup", "other"].map(ProviderName::new).to_vec(),
             sender_domain: Some("shop.example".into()),
-            limit_demand: Some(LimitDemand { recipients: 2, is_bulk: true }),
+            limit_demand: Some(LimitDemand { recipients: 2, is_bulk: true, is_awaited: true }),
             ..plain.clone()
         };
         assert_eq!(write(&plain).as_deref(), Some(r#"{"chain":"default"}"#));
