@@ -297,6 +297,31 @@ async fn a_mailing_at_an_hourly_limit_is_no_alarm_until_an_urgent_email_is_late(
     process.finish().await;
 }
 
+#[tokio::test]
+async fn a_mailing_at_an_hourly_limit_is_not_late_beside_a_backup_at_its_monthly_reserve() {
+    let (database, small, backup) = (database().await, gateway("small").await, gateway("backup").await);
+    let setup = with_small(&small).http("backup", &backup.url()).set(HOURLY, 5);
+    let setup = setup.set("providers.backup.messages_per_month", 5);
+    let process = Process::start(&database, &setup).await;
+    for request in emails("early", 9) {
+        sent_by(&process, request).await;
+    }
+    let ids = process.send_all(emails("late", 3)).await;
+    until("three wait", || async { database.count("pending where obstacle is not null").await == 3 }).await;
+
+    process.finish().await;
+    database.set_clock("2041-02-26 10:20").await;
+    let process = Process::start(&database, &setup).await;
+    listed(&process, "PROVIDER_HOURLY_LIMIT", |_| true).await;
+    let mut codes = Vec::from_iter(problems(&process).await.into_iter().map(|problem| problem.code));
+    codes.sort();
+    assert_eq!(codes, ["PROVIDER_HOURLY_LIMIT", "PROVIDER_MONTHLY_LIMIT"]);
+
+    process.reload("messages_per_hour = 5", "messages_per_hour = 9");
+    process.wait_for_all(&ids, Status::SuccessSent).await;
+    process.finish().await;
+}
+
 fn is_critical(problem: &Problem) -> bool {
     problem.severity() == ProblemSeverity::Critical
 }

@@ -63,9 +63,15 @@ pub(super) async fn paced_by_hour(
 }
 
 /// Whether hourly limits set the pace at which the emails of a chain leave. Like a rate limit, that is no outage.
+/// A working provider that has only its reserve left takes no mailing, so it does not change the pace.
 pub(super) fn is_paced_by_hour(chain: &str, snapshot: &Snapshot) -> bool {
     let providers = snapshot.providers_of(chain);
-    !providers.is_empty() && providers.iter().all(|view| snapshot.paced_by_hour.contains(&view.provider.name))
+    let is_paced = |view: &ProviderView| snapshot.paced_by_hour.contains(&view.provider.name);
+    providers.iter().any(|view| is_paced(view)) && providers.iter().all(|view| is_paced(view) || is_near_limit(view))
+}
+
+fn is_near_limit(view: &ProviderView) -> bool {
+    !is_out_of_order(view) && view.provider.limits.iter().any(LimitUsage::stops_bulk)
 }
 
 /// Whether emails wait that do not fit into this provider's month, and that no other provider will take in this month
