@@ -4,6 +4,7 @@
 
 pub mod alerts;
 pub mod checks;
+mod formulas;
 pub mod notice;
 pub mod operator;
 pub mod status;

@@ -5,7 +5,7 @@ use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{Error, ListRow, MAX_ROWS, Operator, audit::target};
-use crate::{status::Fate, suppression_csv::escape_formulas};
+use crate::{formulas::escape_formulas, status::Fate};
 
 /// Without the byte order mark, Excel reads the file in a legacy encoding.
 const HEADER: &str =

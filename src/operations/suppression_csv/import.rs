@@ -12,12 +12,12 @@ use time::OffsetDateTime;
 
 use super::{
     columns::{Column, RowAction},
-    export::unescape_inside,
     formats::{ExportFormat, FileKind, advice},
     replies::{ReplyCache, ReplyClass},
     table::{CsvTable, Row},
     times::{self, DateOrder},
 };
+use crate::formulas::unescape_inside;
 
 /// How many invalid rows are described.
 const MAX_LISTED_ERRORS: usize = 20;

@@ -13,6 +13,6 @@ mod tests;
 mod times;
 
 pub use export::CsvParts;
-pub(crate) use export::{CSV_HEADER, csv_rows, escape_formulas};
+pub(crate) use export::{CSV_HEADER, csv_rows};
 pub use import::{Import, ImportOptions, NamedEntry, import_id, named_entries};
 pub use times::DateOrder;

@@ -5,10 +5,8 @@ use encoding_rs::WINDOWS_1252;
 use postrider_config::{self as config, EncodingError};
 use postrider_email::message::EmailAddress;
 
-use super::{
-    columns::{Column, Columns},
-    export::unescape_start,
-};
+use super::columns::{Column, Columns};
+use crate::formulas::unescape_start;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
