@@ -8,6 +8,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output,
+    serve::survive_hangups,
 };
 
 /// Prints each part as it arrives. After an error or an interruption, the last line says that the file is incomplete.
@@ -16,6 +17,8 @@ pub(super) async fn print(
     client: &mut OperatorClient,
     request: ExportMessagesRequest,
 ) -> Result<ExitStatus, CommandError> {
+    // If the terminal is closed, the file is completed. Otherwise it would end early, without saying so.
+    survive_hangups();
     let mut has_begun = false;
     let result = tokio::select! {
         biased;
@@ -46,9 +49,7 @@ async fn print_parts(
 
 async fn interruption() -> std::io::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let mut hangup = signal(SignalKind::hangup())?;
     tokio::select! {
-        _ = hangup.recv() => Ok(()),
         result = tokio::signal::ctrl_c() => result,
         _ = terminate.recv() => Ok(()),
     }

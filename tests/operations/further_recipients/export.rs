@@ -3,8 +3,10 @@
 use postrider_operations::operator::{INCOMPLETE_EXPORT, MAX_ROWS};
 use postrider_test_support::caller::until;
 use reqwest::Method;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Further, Kind, Shop, UNKNOWN_USER, customer, invoice};
+use crate::events::reports::command;
 
 const HEADER: &str =
     "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id\r\n";
@@ -100,5 +102,25 @@ async fn an_export_has_all_pages_or_says_that_it_is_incomplete() {
     let cut = shop.run("list --output csv").await;
     assert!(cut.code != 0 && cut.out.ends_with(INCOMPLETE_EXPORT), "{cut:?}");
     assert_eq!(download(&shop, "export").await, (cut.out, false));
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn an_export_is_completed_after_its_terminal_is_closed() {
+    let shop = shop().await;
+    shop.app.send(invoice(0, Further::Bcc)).await;
+    shop.wait_until_idle().await;
+    let mut lock = shop.app.database.sql.begin().await.unwrap();
+    sqlx::query("lock table audit_log").execute(&mut *lock).await.unwrap();
+    let export = command(shop.app.url(), "list --output csv").spawn().unwrap();
+    let waiting = "pg_stat_activity where datname = current_database() and wait_event = 'relation' \
+                   and query like '%insert into audit_log%'";
+    until("the export has begun", || async { shop.app.database.count(waiting).await > 0 }).await;
+
+    kill_process(Pid::from_raw(export.id().unwrap().cast_signed()).unwrap(), Signal::HUP).unwrap();
+    lock.rollback().await.unwrap();
+    let output = export.wait_with_output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(String::from_utf8(output.stdout).unwrap(), shop.run("list --output csv").await.out);
     shop.app.finish().await;
 }
