@@ -36,10 +36,10 @@ fn headline(response: &GetStatusResponse) -> String {
     let id = &response.message_id;
     let unsent = response.unsent_recipients.join(", ");
     let fate = Fate::parse(&response.fate);
-    if fate == Some(Fate::PartlySent) {
+    if !unsent.is_empty() && matches!(fate, Some(Fate::PartlySent | Fate::Bounced)) {
         let failure = if response.status() == v1::Status::SuccessSent { "" } else { status_name(response.status) };
         format!("{id}  {PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")"))
-    } else if fate != Some(Fate::Bounced) {
+    } else if fate != Some(Fate::Bounced) || response.status() != v1::Status::SuccessSent {
         format!("{id}  {}", status_name(response.status))
     } else if bounces == recipients {
         format!("{id}  BOUNCED")

@@ -118,6 +118,32 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
     shop.app.finish().await;
 }
 
+#[tokio::test]
+async fn a_copy_in_place_of_one_recipient_does_not_count_for_another() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+    let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;
+    shop.run(&format!("resend {id} --to ada@example.org --in-place-of {ARCHIVE}")).await.expect_success();
+    shop.wait_until_idle().await;
+    assert!(tab(&shop, "Did not arrive").await.contains(&customer(0)));
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
+    let cases = [(GREYLISTED, "REQUIRED_RESEND"), (UNKNOWN_USER, "PARTLY_SENT")];
+    for (number, (refusal, headline)) in cases.into_iter().enumerate() {
+        shop.first.set_refusal(Some(refusal));
+        let id = shop.app.send(invoice(number, Further::Bcc)).await;
+        shop.app.wait(&id, |status| !matches!(status.status(), Status::NotYetSent | Status::InProcess)).await;
+        record(&shop.app.database, vec![event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, ARCHIVE)])
+            .await;
+        let shown = shop.run(&format!("show {id}")).await.out;
+        assert!(shown.starts_with(&format!("{id}  {headline}")), "{shown}");
+    }
+    shop.app.finish().await;
+}
+
 /// The text of the page behind a tab.
 async fn tab(shop: &Shop, name: &str) -> String {
     let page = shop.console.get("messages").await.body;

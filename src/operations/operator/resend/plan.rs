@@ -31,24 +31,42 @@ pub struct ResendPlan {
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
     pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
+        Self::plan(first, to, None)
+    }
+
+    /// The same, where a copy to another address stands in for the recipient `in_place_of`.
+    pub(super) fn replacing(
+        first: &MessageStatus,
+        to: Option<&EmailAddress>,
+        in_place_of: Option<&EmailAddress>,
+    ) -> Result<Self, Violations> {
+        let Some(in_place_of) = in_place_of else { return Ok(Self::new(first, to)) };
+        let Some(named) = first.recipients.iter().find(|address| is_same_address(address, in_place_of)) else {
+            return Err(Violations::one("in_place_of", "is not a recipient of the message"));
+        };
+        Ok(Self::plan(first, to, Some(named)))
+    }
+
+    fn plan(first: &MessageStatus, to: Option<&EmailAddress>, named: Option<&EmailAddress>) -> Self {
         let gets_copy = |address: &EmailAddress| to.is_none_or(|to| is_same_address(to, address));
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
 
         // A recipient is missed if no provider has accepted the email for it, or if the email has bounced. A copy to
-        // another address replaces the first message only if exactly one recipient was missed, and that recipient was
-        // rejected. Otherwise it is an extra copy, and the first message still has to be sent.
+        // another address stands in for one recipient: the one that was named, or the only one that was missed, or the
+        // message's only recipient.
+        let obvious = match (&missed[..], &reached[..]) {
+            ([only], _) | ([], [only]) => Some(only.address),
+            _ => None,
+        };
+        let replaced = named.or(obvious).filter(|_| is_to_another_address);
+
+        // Such a copy replaces the first message only if it stands in for the only recipient that was missed, and that
+        // recipient was rejected. Otherwise it is an extra copy, and the first message still has to be sent.
         let replaces_first = if is_to_another_address {
-            matches!(&missed[..], [only] if only.state == RecipientState::Rejected)
+            matches!(&missed[..], [only] if only.state == RecipientState::Rejected && replaced == Some(only.address))
         } else {
             missed.iter().all(|recipient| gets_copy(recipient.address))
-        };
-
-        // A copy to another address stands in for one recipient: the only recipient that was not reached, or else the
-        // message's only recipient.
-        let replaced = match (&missed[..], &reached[..]) {
-            ([only], _) | ([], [only]) if is_to_another_address => Some(only.address),
-            _ => None,
         };
         let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
         let covered = indexed.filter(|&(address, _)| gets_copy(address) || replaced == Some(address));
@@ -79,23 +97,6 @@ impl ResendPlan {
             cancels_first,
             warnings,
         }
-    }
-
-    /// Lets a copy to another address stand in for this recipient.
-    pub(super) fn replacing(
-        mut self,
-        first: &MessageStatus,
-        recipient: Option<&EmailAddress>,
-    ) -> Result<Self, Violations> {
-        let Some(recipient) = recipient.filter(|_| self.is_to_another_address) else { return Ok(self) };
-        let mut indexed = first.recipients.iter().zip(0..);
-        let Some((address, index)) = indexed.find(|(address, _)| is_same_address(address, recipient)) else {
-            return Err(Violations::one("in_place_of", "is not a recipient of the message"));
-        };
-        if self.not_reached.contains(address) {
-            self.covered_recipients = vec![RecipientIndex(index)];
-        }
-        Ok(self)
     }
 
     /// `Single` is a copy that an operator requests for one message. It is refused if a bulk or automatic resend has
