@@ -196,6 +196,7 @@ Exit codes:
 
 /// Shown if the connection was lost, which also happens if the service rejects the client certificate.
 const BROKEN_PIPE: &str = "the connection was closed before there was an answer\n  \
+                       check that this is the port of server.listen\n  \
                        if the service uses TLS, begin the address with https://; \
                        it may also require another client certificate";
 
