@@ -241,7 +241,10 @@ impl ResendForm<'_> {
                 @if self.context.may(Access::Operate) {
                     div {
                         (fields.text("to", "Send to another address instead"))
-                        small { "That address alone gets the whole email, with its attachments." }
+                        small {
+                            "That address alone gets the whole email, with its attachments."
+                            @if recipients.len() > 1 { " To correct an address, also select its recipient above." }
+                        }
                     }
                 }
                 (self.provider_choice)

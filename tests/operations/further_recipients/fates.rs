@@ -119,6 +119,31 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
 }
 
 #[tokio::test]
+async fn the_last_correction_cancels_a_failed_email() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+    shop.first.set_refusal(Some(UNKNOWN_USER));
+    let mut request = invoice(0, Further::Nobody);
+    request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
+    let id = shop.app.send(request).await;
+    shop.app.wait_for(&id, Status::FailedNotRetryable).await;
+    let resend = format!("resend {id} --to ada@example.org");
+    assert!(shop.run(&format!("{resend} --dry-run")).await.err.contains("--in-place-of"));
+
+    shop.run(&format!("{resend} --in-place-of {}", customer(0))).await.expect_success();
+    assert_eq!(shop.app.status(&id).await.status(), Status::FailedNotRetryable);
+    let row = shop.run("list --delivery not-arrived").await.out;
+    assert!(row.contains(&customer(1)) && !row.contains("sent again"), "{row}");
+    assert!(!tab(&shop, "Did not arrive").await.contains("Sent again"));
+
+    shop.run(&format!("resend {id} --to bob@example.org --in-place-of {}", customer(1))).await.expect_success();
+    assert_eq!(shop.app.status(&id).await.status(), Status::Canceled);
+    shop.wait_until_idle().await;
+    assert!(tab(&shop, "Did not arrive").await.contains("No message matches"));
+    assert!(shop.run("list").await.out.contains("sent again"));
+    shop.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_copy_in_place_of_one_recipient_does_not_count_for_another() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
     let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;

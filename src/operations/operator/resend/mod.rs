@@ -93,8 +93,9 @@ impl Operator {
 
     async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<ResendResult, Error> {
         let first = self.message(request.id).await?;
-        let plan =
-            ResendPlan::replacing(&first, request.to.as_ref(), request.in_place_of.as_ref()).map_err(Error::Invalid)?;
+        let links = self.store.outbox.copy_links(&[first.id]).await?;
+        let plan = ResendPlan::replacing(&first, request.to.as_ref(), request.in_place_of.as_ref(), &links)
+            .map_err(Error::Invalid)?;
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
             return Err(ResendRefusal::NeedsOperate.into());
         }

@@ -1,12 +1,13 @@
-//! Plans a copy from the first message's status alone: who gets the copy, and what happens to the first message.
+//! Plans a copy from the first message's status and its earlier copies: who gets the copy, and what happens to the first message.
 
 use postrider_email::{
     delivery::{DeliveryEventKind, RecipientState, Status},
     message::{EmailAddress, RecipientIndex},
     policy::Violations,
 };
-use postrider_store::{CopyKind, MessageStatus};
+use postrider_store::{CopyKind, CopyLinks, MessageStatus};
 
+use super::exclusive::has_copy;
 use crate::status::{self, Recipient};
 
 /// The recipients of a copy, and its consequences.
@@ -31,7 +32,7 @@ pub struct ResendPlan {
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
     pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
-        Self::plan(first, to, None)
+        Self::plan(first, to, None, &CopyLinks::default())
     }
 
     /// The same, where a copy to another address stands in for the recipient `in_place_of`.
@@ -39,15 +40,16 @@ impl ResendPlan {
         first: &MessageStatus,
         to: Option<&EmailAddress>,
         in_place_of: Option<&EmailAddress>,
+        links: &CopyLinks,
     ) -> Result<Self, Violations> {
         let Some(in_place_of) = in_place_of else { return Ok(Self::new(first, to)) };
         let Some(named) = first.recipients.iter().find(|address| is_same_address(address, in_place_of)) else {
             return Err(Violations::one("in_place_of", "is not a recipient of the message"));
         };
-        Ok(Self::plan(first, to, Some(named)))
+        Ok(Self::plan(first, to, Some(named), links))
     }
 
-    fn plan(first: &MessageStatus, to: Option<&EmailAddress>, named: Option<&EmailAddress>) -> Self {
+    fn plan(first: &MessageStatus, to: Option<&EmailAddress>, named: Option<&EmailAddress>, links: &CopyLinks) -> Self {
         let gets_copy = |address: &EmailAddress| to.is_none_or(|to| is_same_address(to, address));
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(gets_copy);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
@@ -61,10 +63,13 @@ impl ResendPlan {
         };
         let replaced = named.or(obvious).filter(|_| is_to_another_address);
 
-        // Such a copy replaces the first message only if it stands in for the only recipient that was missed, and that
-        // recipient was rejected. Otherwise it is an extra copy, and the first message still has to be sent.
+        // Such a copy replaces the first message only if it stands in for the last missed recipient without a copy, and
+        // that recipient was rejected. Otherwise it is an extra copy, and the first message still has to be sent.
         let replaces_first = if is_to_another_address {
-            matches!(&missed[..], [only] if only.state == RecipientState::Rejected && replaced == Some(only.address))
+            let (own, others): (Vec<&Recipient<'_>>, Vec<_>) =
+                missed.iter().partition(|recipient| replaced == Some(recipient.address));
+            own.first().is_some_and(|recipient| recipient.state == RecipientState::Rejected)
+                && others.iter().all(|recipient| is_sent_again(first, recipient.address, links))
         } else {
             missed.iter().all(|recipient| gets_copy(recipient.address))
         };
@@ -85,6 +90,11 @@ impl ResendPlan {
         if let Some(Recipient { address, .. }) = reached.iter().find(|recipient| gets_copy(recipient.address)) {
             let address = address.as_str();
             warnings.push(format!("the email may arrive twice: it was sent to {address} before, and did not bounce"));
+        }
+        if is_to_another_address && replaced.is_none() && !missed.is_empty() {
+            let text = "this is an extra copy, and replaces none of the recipients who got nothing. To correct an \
+                        address, select that recipient in the console, or use --in-place-of";
+            warnings.push(text.to_owned());
         }
         warnings.extend(history_warning(first));
 
@@ -115,6 +125,11 @@ fn history_warning(first: &MessageStatus) -> Option<String> {
         return Some("the first message had been canceled".to_owned());
     }
     status::has_expired(first).then(|| "the first message had expired, and may be out of date".to_owned())
+}
+
+fn is_sent_again(first: &MessageStatus, recipient: &EmailAddress, links: &CopyLinks) -> bool {
+    let mut indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
+    indexed.any(|(address, index)| address == recipient && has_copy(first, index, links))
 }
 
 fn was_reached(recipient: &Recipient<'_>) -> bool {
