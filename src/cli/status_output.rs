@@ -36,16 +36,21 @@ fn headline(response: &GetStatusResponse) -> String {
     let id = &response.message_id;
     let unsent = response.unsent_recipients.join(", ");
     let fate = Fate::parse(&response.fate);
+    let is_sent = response.status() == v1::Status::SuccessSent;
+
+    let mut parts = Vec::new();
     if !unsent.is_empty() && matches!(fate, Some(Fate::PartlySent | Fate::Bounced)) {
-        let failure = if response.status() == v1::Status::SuccessSent { "" } else { status_name(response.status) };
-        format!("{id}  {PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")"))
-    } else if fate != Some(Fate::Bounced) || response.status() != v1::Status::SuccessSent {
-        format!("{id}  {}", status_name(response.status))
-    } else if bounces == recipients {
-        format!("{id}  BOUNCED")
-    } else {
-        format!("{id}  BOUNCED for {bounces} of {recipients} recipients")
+        let failure = if is_sent { "" } else { status_name(response.status) };
+        parts.push(format!("{PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")")));
+    } else if fate != Some(Fate::Bounced) || !is_sent {
+        parts.push(status_name(response.status).to_owned());
     }
+    if fate == Some(Fate::Bounced) {
+        let share =
+            if bounces == recipients { String::new() } else { format!(" for {bounces} of {recipients} recipients") };
+        parts.push(format!("BOUNCED{share}"));
+    }
+    format!("{id}  {}", parts.join("; "))
 }
 
 pub(super) fn to_text(response: &GetStatusResponse) -> String {

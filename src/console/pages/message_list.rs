@@ -210,9 +210,7 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
             }
             td data-label="State" {
                 (row.fate.map_or_else(|| Severity::Neutral.badge("Unknown"), format::fate_badge))
-                @if row.recipients.get(row.shown).map_or(message.has_copy, |shown| shown.is_sent_again) {
-                    " " small { "Sent again" }
-                }
+                @if row.is_sent_again() { " " small { "Sent again" } }
             }
             @if context.may(Access::Inspect) {
                 td data-label="Subject" {

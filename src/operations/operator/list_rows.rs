@@ -68,7 +68,8 @@ impl ListRow {
             let ListedRecipient { result, is_sent_again, .. } = &recipients[index];
             // An archive that has not reported yet must not take the place of the customer.
             let fate = result.fate.min(Fate::Sent);
-            (!matching.contains(&&status.recipients[index]), result.reason.is_empty(), *is_sent_again, fate)
+            let is_fine = result.reason.is_empty();
+            (!matching.contains(&&status.recipients[index]), is_fine, *is_sent_again && !is_fine, fate)
         });
         Self { summary, status: Some(status), fate: Some(fate), recipients, named, shown: named.or(worst).unwrap_or(0) }
     }
@@ -76,6 +77,14 @@ impl ListRow {
     fn without_history(summary: Summary) -> Self {
         let fate = summary.status.map(Fate::of_status);
         Self { summary, status: None, fate, recipients: Vec::new(), named: None, shown: 0 }
+    }
+
+    /// Whether the row says that there is a copy. Beside a recipient who got nothing, that must be true for this one.
+    pub fn is_sent_again(&self) -> bool {
+        match self.trouble() {
+            Some(_) => self.recipients[self.shown].is_sent_again,
+            None => self.summary.has_copy,
+        }
     }
 
     /// The fate of the [shown](Self::shown) recipient, if something has gone wrong for it.

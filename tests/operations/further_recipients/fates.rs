@@ -120,26 +120,44 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
 
 #[tokio::test]
 async fn the_last_correction_cancels_a_failed_email() {
+    let second = customer(1);
+    let corrected = format!("--to bob@example.org --in-place-of {second}");
+    for last_copy in [corrected, format!("--to {second} --remove-suppression")] {
+        let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+        shop.first.set_refusal(Some(UNKNOWN_USER));
+        let mut request = invoice(0, Further::Nobody);
+        request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
+        let id = shop.app.send(request).await;
+        shop.app.wait_for(&id, Status::FailedNotRetryable).await;
+        shop.first.set_refusal(None);
+        let resend = format!("resend {id} --to ada@example.org");
+        assert!(shop.run(&format!("{resend} --dry-run")).await.err.contains("--in-place-of"));
+
+        shop.run(&format!("{resend} --in-place-of {}", customer(0))).await.expect_success();
+        assert_eq!(shop.app.status(&id).await.status(), Status::FailedNotRetryable);
+        let row = shop.run("list --delivery not-arrived").await.out;
+        assert!(row.contains(&second) && !row.contains("sent again"), "{row}");
+        assert!(!tab(&shop, "Did not arrive").await.contains("Sent again"));
+
+        shop.run(&format!("resend {id} {last_copy}")).await.expect_success();
+        assert_eq!(shop.app.status(&id).await.status(), Status::Canceled);
+        shop.wait_until_idle().await;
+        assert!(tab(&shop, "Did not arrive").await.contains("No message matches"));
+        assert!(shop.run("list").await.out.contains("sent again"));
+        shop.app.finish().await;
+    }
+}
+
+#[tokio::test]
+async fn a_sent_email_with_a_bcc_shows_its_copy_and_its_customer() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
-    shop.first.set_refusal(Some(UNKNOWN_USER));
-    let mut request = invoice(0, Further::Nobody);
-    request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
-    let id = shop.app.send(request).await;
-    shop.app.wait_for(&id, Status::FailedNotRetryable).await;
-    let resend = format!("resend {id} --to ada@example.org");
-    assert!(shop.run(&format!("{resend} --dry-run")).await.err.contains("--in-place-of"));
-
-    shop.run(&format!("{resend} --in-place-of {}", customer(0))).await.expect_success();
-    assert_eq!(shop.app.status(&id).await.status(), Status::FailedNotRetryable);
-    let row = shop.run("list --delivery not-arrived").await.out;
-    assert!(row.contains(&customer(1)) && !row.contains("sent again"), "{row}");
-    assert!(!tab(&shop, "Did not arrive").await.contains("Sent again"));
-
-    shop.run(&format!("resend {id} --to bob@example.org --in-place-of {}", customer(1))).await.expect_success();
-    assert_eq!(shop.app.status(&id).await.status(), Status::Canceled);
+    let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Sent)).await;
+    shop.run(&format!("resend {id} --to {}", customer(0))).await.expect_success();
     shop.wait_until_idle().await;
-    assert!(tab(&shop, "Did not arrive").await.contains("No message matches"));
-    assert!(shop.run("list").await.out.contains("sent again"));
+    let table = shop.run("list").await.out;
+    let row = table.lines().find(|row| row.starts_with(&id)).unwrap();
+    assert!(row.contains(&customer(0)) && row.contains("sent again"), "{table}");
+    shop.console.get("messages").await.assert(200, "Sent again");
     shop.app.finish().await;
 }
 
@@ -164,7 +182,9 @@ async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
         record(&shop.app.database, vec![event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, ARCHIVE)])
             .await;
         let shown = shop.run(&format!("show {id}")).await.out;
-        assert!(shown.starts_with(&format!("{id}  {headline}")), "{shown}");
+        let first_line = shown.lines().next().unwrap();
+        assert!(first_line.starts_with(&format!("{id}  {headline}")), "{shown}");
+        assert!(first_line.ends_with("; BOUNCED for 1 of 2 recipients"), "{shown}");
     }
     shop.app.finish().await;
 }

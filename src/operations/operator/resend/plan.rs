@@ -1,4 +1,4 @@
-//! Plans a copy from the first message's status and its earlier copies: who gets the copy, and what happens to the first message.
+//! Plans a copy from the first message and its earlier copies: who gets it, and what happens to the first message.
 
 use postrider_email::{
     delivery::{DeliveryEventKind, RecipientState, Status},
@@ -35,14 +35,14 @@ impl ResendPlan {
         Self::plan(first, to, None, &CopyLinks::default())
     }
 
-    /// The same, where a copy to another address stands in for the recipient `in_place_of`.
+    /// The same, in view of the earlier copies. A copy to another address stands in for the recipient `in_place_of`.
     pub(super) fn replacing(
         first: &MessageStatus,
         to: Option<&EmailAddress>,
         in_place_of: Option<&EmailAddress>,
         links: &CopyLinks,
     ) -> Result<Self, Violations> {
-        let Some(in_place_of) = in_place_of else { return Ok(Self::new(first, to)) };
+        let Some(in_place_of) = in_place_of else { return Ok(Self::plan(first, to, None, links)) };
         let Some(named) = first.recipients.iter().find(|address| is_same_address(address, in_place_of)) else {
             return Err(Violations::one("in_place_of", "is not a recipient of the message"));
         };
@@ -71,7 +71,9 @@ impl ResendPlan {
             own.first().is_some_and(|recipient| recipient.state == RecipientState::Rejected)
                 && others.iter().all(|recipient| is_sent_again(first, recipient.address, links))
         } else {
-            missed.iter().all(|recipient| gets_copy(recipient.address))
+            missed
+                .iter()
+                .all(|recipient| gets_copy(recipient.address) || is_sent_again(first, recipient.address, links))
         };
         let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
         let covered = indexed.filter(|&(address, _)| gets_copy(address) || replaced == Some(address));
