@@ -30,7 +30,7 @@ struct StoredBlockReason {
     /// `manage/backlog.sql` reads it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     daily_demand: Option<(u64, bool)>,
-    /// The rest of that demand. It has a key of its own, which older versions ignore.
+    /// The rest of that demand. Older versions do not know this key, and leave its messages alone until they are due.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_awaited: bool,
 }
