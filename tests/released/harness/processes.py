@@ -149,6 +149,9 @@ class Postgres:
         if "finding_at" in dump:
             # The providers have other ports than they had, which would count as another account and end a finding.
             self.sql("outbox", "update postrider.provider_check set account = null where finding_at is not null")
+        if "senders text[]" in dump:
+            # The same holds for the senders that an account has validated.
+            self.sql("outbox", "update postrider.provider_check set account = null where senders is not null")
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
@@ -157,9 +160,16 @@ class Postgres:
             counts = "postrider.provider_daily_count"
             self.sql("outbox", f"update {counts} set day = current_date")
             self.sql("outbox", f"insert into {counts} select provider, day + 1, recipients from {counts}")
+            if "hours bigint[]" in dump:
+                # The recorded hour stands for whichever hour the check runs in.
+                recorded = f"select max(hour) from {counts}, unnest(hours) as hour where provider = own.provider"
+                self.sql("outbox", f"update {counts} as own set hours = array_fill(({recorded}), array[24])")
             # A suspension moves to the present with its demotion, since it may end after a day.
             self.sql("outbox", "update postrider.provider_traffic set suspended_at = now() where suspended_at is not null")
-        tables = "select tablename from pg_tables where schemaname = 'postrider' and tablename like 'statistics%'"
+        tables = """
+            select table_name from information_schema.columns
+            where table_schema = 'postrider' and table_name like 'statistics%' and column_name = 'minute'
+        """
         for table in self.sql("outbox", tables).split():
             # Deliveries are counted by the hour and shown for a week, so they move with the messages.
             minutes = dates.days * 24 * 60 if table == "statistics_delivery" else dates.statistics_minutes()

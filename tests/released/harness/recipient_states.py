@@ -97,10 +97,10 @@ def resend_unsent(stored: StoredMessages) -> Json:
     }
 
 
-def provider_of_new_email(stored: StoredMessages) -> str | None:
-    addresses = {"from": {"address": "shop@example.com"}, "to": [{"address": "bob@example.com"}]}
+def provider_of_new_email(stored: StoredMessages, tag: str, sender: str = "shop@example.com") -> str | None:
+    addresses = {"from": {"address": sender}, "to": [{"address": "bob@example.com"}]}
     # Each has its own subject, so that they do not count as a loop.
-    content = {"subject": f"email {len(stored.providers.accepted)}", "text": "Hello", "tags": ["prepaid"]}
+    content = {"subject": f"email {len(stored.providers.accepted)}", "text": "Hello", "tags": [tag]}
     id = stored.call("shop", "EmailService/SendEmail", {"email": addresses | content}).get("messageId")
     has_arrived = id and wait_until(lambda: id in stored.accepted(), 60)
     return stored.accepted()[id][0]["provider"] if has_arrived else None
@@ -110,10 +110,11 @@ def use_recipients(stored: StoredMessages) -> Json:
     """Once the stored messages are sent: sends copies to those who got nothing, and ends the finding by a test."""
     copies = resend_unsent(stored)
     # A process reads the stored findings in the background.
-    is_skipped = wait_until(lambda: provider_of_new_email(stored) == "gateway", 30)
+    is_skipped = wait_until(lambda: provider_of_new_email(stored, "prepaid") == "gateway", 30)
     stored.call("operations", "OperatorService/TestProvider", {"provider": "prepaid"})
+    is_used_again = wait_until(lambda: provider_of_new_email(stored, "prepaid") == "prepaid", 60)
     return {
         "copies": copies,
         "an account with a finding is skipped": is_skipped,
-        "a passed check ends the finding": wait_until(lambda: provider_of_new_email(stored) == "prepaid", 60),
+        "a passed check ends the finding": is_used_again,
     }
