@@ -156,6 +156,27 @@ async fn a_failed_copy_has_a_step_and_a_canceled_copy_is_not_listed() {
 }
 
 #[tokio::test]
+async fn a_failed_copy_is_listed_again_if_its_own_copy_is_canceled() {
+    for further in [Further::Nobody, Further::Bcc] {
+        let shop = shop().await;
+        let first = refused_invoice(&shop, further).await;
+        shop.first.set_refusal(Some(ACCESS_DENIED));
+        shop.run(RESEND).await.expect_success();
+        shop.wait_until_idle().await;
+        let copy = shop.app.status(&first).await.copies.remove(0);
+        shop.run(&format!("resend {copy}")).await.expect_success();
+        shop.wait_until_idle().await;
+        let copy_of_copy = shop.app.status(&copy).await.copies.remove(0);
+        assert_listed(&shop, NOT_ARRIVED, &[&copy_of_copy]).await;
+
+        shop.run("cancel --status failed").await.expect_success();
+        assert_listed(&shop, NOT_ARRIVED, &[&copy]).await;
+        shop.first.set_refusal(None);
+        Box::pin(take_step(shop, &copy, "it is a copy, and did not arrive either")).await;
+    }
+}
+
+#[tokio::test]
 async fn an_email_that_may_have_been_sent_has_a_step() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = shop().await;

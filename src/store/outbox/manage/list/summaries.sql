@@ -223,12 +223,14 @@ left join lateral (
         and ($16 is distinct from 'BLOCKED' or latest.kind = 'BOUNCED' and latest.cause is not null)
         and case
             when $16 = 'NOT_ARRIVED' and latest.kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED') then false
-            -- A canceled copy replaces nothing, so its first message says whether the email has arrived.
+            -- A canceled copy replaces nothing, so its first message says whether the email has arrived. As in
+            -- `has_copy`, a copy that was itself resent does count.
             when $16 = 'NOT_ARRIVED' and final.status = 'CANCELED' and (
                 select true
                 from copy_link
                 where copy_link.client = message.client
                     and copy_link.idempotency_key = message.idempotency_key
+                    and not exists (select from copy_link as further where further.first_id = examined.id)
                 limit 1
             ) then false
             -- A failed message stays listed despite its copies, so that a bulk resend finds and cancels it.
