@@ -172,6 +172,23 @@ async fn a_copy_in_place_of_one_recipient_does_not_count_for_another() {
 }
 
 #[tokio::test]
+async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
+    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
+    let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;
+    let resend = format!("resend {id} --to {ARCHIVE} --in-place-of");
+    let to_itself = shop.run(&format!("{resend} {ARCHIVE} --dry-run")).await;
+    to_itself.expect_success();
+    assert!(!to_itself.err.contains("does not count"), "{}", to_itself.err);
+    for option in [" --dry-run", ""] {
+        let warnings = shop.run(&format!("{resend} {}{option}", customer(0))).await.err;
+        assert!(warnings.contains(&format!("does not count for {}", customer(0))), "{warnings}");
+    }
+    shop.wait_until_idle().await;
+    assert!(tab(&shop, "Did not arrive").await.contains(&customer(0)));
+    shop.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
     let cases = [(GREYLISTED, "REQUIRED_RESEND"), (UNKNOWN_USER, "PARTLY_SENT")];

@@ -98,6 +98,11 @@ impl ResendPlan {
                         address, select that recipient in the console, or use --in-place-of";
             warnings.push(text.to_owned());
         }
+        if let Some(named) = named.filter(|named| !is_to_another_address && !gets_copy(named)) {
+            let named = named.as_str();
+            warnings
+                .push(format!("this copy does not count for {named}, since it goes to one of the other recipients"));
+        }
         warnings.extend(history_warning(first));
 
         Self {
