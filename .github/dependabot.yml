@@ -10,8 +10,6 @@ updates:
     groups:
       compatible:
         update-types: [minor, patch]
-        # Its later versions deprecate the provider for ring, which would fail the lints of the whole group.
-        exclude-patterns: [rustls]
   - package-ecosystem: github-actions
     directory: /
     schedule:

@@ -114,7 +114,7 @@ fn main() -> ExitCode {
     rustix::thread::disable_transparent_huge_pages(true).ok();
     // All TLS uses this implementation. Installing it fails only if another is installed already, which nothing here
     // does.
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if postrider_config::crypto_provider().install_default().is_err() {
         return ExitCode::FAILURE;
     }
     postrider_monitoring::telemetry::version::set_commit(commit());

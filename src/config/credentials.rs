@@ -4,7 +4,11 @@
 use std::{env, fmt, sync::OnceLock};
 
 use postrider_primitives::sha256;
-use rustls::{RootCertStore, crypto::ring, sign::CertifiedKey};
+use rustls::{
+    RootCertStore,
+    crypto::{CryptoProvider, ring},
+    sign::CertifiedKey,
+};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use secrecy::{ExposeSecret as _, SecretString};
 use subtle::ConstantTimeEq as _;
@@ -13,6 +17,15 @@ use super::{
     Pem,
     reader::{RawValue, SettingsProblems, Value},
 };
+
+/// The cryptography of all TLS connections.
+#[expect(
+    deprecated,
+    reason = "ring only lacks post-quantum algorithms, and we use it for signatures and hashes anyway"
+)]
+pub fn crypto_provider() -> CryptoProvider {
+    ring::default_provider()
+}
 
 /// Why certificates or a private key cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -70,7 +83,7 @@ pub fn read_private_key(source: &Pem) -> Result<PrivateKeyDer<'static>, Certific
 /// Reads a certificate chain and its private key.
 pub fn read_identity(certificate: &Pem, key: &Pem) -> Result<CertifiedKey, CertificateError> {
     let (chain, key) = (read_certificates(certificate)?, read_private_key(key)?);
-    CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::KeyMismatch)
+    CertifiedKey::from_der(chain, key, &crypto_provider()).map_err(|_| CertificateError::KeyMismatch)
 }
 
 /// The CAs that are trusted for server certificates: the built-in public CAs and the CAs installed on this machine.

@@ -59,7 +59,8 @@ pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
 pub use console::ConsoleSettings;
 pub use content_store::{ContentStoreSettings, WhenUnavailable};
 pub use credentials::{
-    CertificateError, KeyHash, read_ca_certificates, read_certificates, read_identity, read_private_key, trusted_roots,
+    CertificateError, KeyHash, crypto_provider, read_ca_certificates, read_certificates, read_identity,
+    read_private_key, trusted_roots,
 };
 pub use database::{Database, Pooling, Retention, SentContent};
 pub use database_url::{ClientIdentity, DatabaseTls, DatabaseUrl, PemSource, SslMode, Target, Verification};

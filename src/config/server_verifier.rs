@@ -10,7 +10,6 @@ use rustls::{
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
         verify_server_name,
     },
-    crypto::ring,
     server::ParsedCertificate,
 };
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, ServerName, UnixTime};
@@ -39,7 +38,7 @@ impl ServerVerifier {
         revoked: Vec<CertificateRevocationListDer<'static>>,
     ) -> Result<Self, VerifierBuilderError> {
         roots.add_parsable_certificates(pinned.iter().cloned());
-        let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
+        let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(crate::crypto_provider()));
         // Pin nothing if there are revocation lists. The standard verifier refuses a CA certificate before it reads
         // those lists. Overriding that refusal for a pinned certificate would therefore skip the revocation check.
         let pinned = if revoked.is_empty() { pinned } else { Vec::new() };
@@ -67,7 +66,7 @@ impl ServerVerifier {
 
     /// Starts a rustls client configuration that uses this verifier.
     pub fn into_client(self) -> ConfigBuilder<ClientConfig, WantsClientCert> {
-        ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        ClientConfig::builder_with_provider(Arc::new(crate::crypto_provider()))
             .with_safe_default_protocol_versions()
             .expect("ring has the cipher suites of TLS 1.2 and 1.3")
             .dangerous()

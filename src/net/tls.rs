@@ -16,7 +16,6 @@ use postrider_primitives::{
 };
 use rustls::{
     InvalidMessage, ServerConfig,
-    crypto::ring,
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     sign::SingleCertAndKey,
 };
@@ -143,7 +142,7 @@ fn hash_files(settings: &ServerTls) -> FilesHash {
 
 fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded>, CertificateError> {
     let Some((certificate, key)) = settings.identity() else { return Ok(None) };
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(postrider_config::crypto_provider());
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .expect("ring has the cipher suites of TLS 1.2 and 1.3");

@@ -129,14 +129,14 @@ pub async fn start() -> (SocketAddr, Received) {
 /// Starts one behind TLS.
 pub async fn start_tls(certificate: &Pair) -> (SocketAddr, Received) {
     // Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let identity = Identity::from_pem(&certificate.certificate, &certificate.key);
     start_on(Server::builder().tls_config(ServerTlsConfig::new().identity(identity)).unwrap()).await
 }
 
 /// Starts one that requires a client certificate of that CA.
 pub async fn start_mutual_tls(certificate: &Pair, ca: &str) -> (SocketAddr, Received) {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let tls = ServerTlsConfig::new().identity(Identity::from_pem(&certificate.certificate, &certificate.key));
     start_on(Server::builder().tls_config(tls.client_ca_root(Certificate::from_pem(ca))).unwrap()).await
 }

@@ -31,7 +31,7 @@ impl TestApp {
     /// On that database.
     pub async fn start_on(database: Arc<Database>, setup: &Setup) -> Self {
         // The client needs a crypto provider. Another test may have installed it already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         let app = App::start(&setup.settings(&database)).await.unwrap_or_else(|error| panic!("{error}"));
         Self { caller: Caller::at(format!("http://{}", app.address())), app: Some(Box::new(app)), database }
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType};
 use tokio_rustls::rustls::{
     RootCertStore, ServerConfig,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
     server::{WebPkiClientVerifier, danger::ClientCertVerifier},
 };
@@ -99,12 +98,13 @@ impl Pair {
     pub fn serving_clients_of(&self, ca: &TestCa) -> ServerConfig {
         let mut roots = RootCertStore::empty();
         roots.add(ca.0.der().clone()).unwrap();
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), ring::default_provider().into());
+        let verifier =
+            WebPkiClientVerifier::builder_with_provider(roots.into(), postrider_config::crypto_provider().into());
         self.verifying(verifier.build().unwrap())
     }
 
     fn verifying(&self, clients: Arc<dyn ClientCertVerifier>) -> ServerConfig {
-        ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        ServerConfig::builder_with_provider(Arc::new(postrider_config::crypto_provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_client_cert_verifier(clients)

@@ -23,7 +23,7 @@ pub struct JsonAnswer {
 
 pub fn client_builder() -> ClientBuilder {
     // The client needs a crypto provider. Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     Client::builder().no_proxy().timeout(PATIENCE).tls_certs_only([])
 }
 

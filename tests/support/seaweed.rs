@@ -59,7 +59,7 @@ impl Seaweed {
         let server = Node::server(replication);
         let volume_servers: Vec<Node> = (0..volume_servers).map(|_| Node::volume_server(&server)).collect();
         // The client needs a crypto provider. Another test may have installed it already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         let client = reqwest::Client::builder().no_proxy().build().expect("a client");
         let topology = format!("http://{}/dir/status", server.ports[0][0].address);
         let nodes = async || client.get(&topology).send().await.ok()?.text().await.ok();

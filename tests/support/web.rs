@@ -15,7 +15,7 @@ impl WebPort {
         let line = service.wrote("metrics and probes are served").await;
         let line: serde_json::Value = serde_json::from_str(&line).expect("a line of JSON");
         // The client needs a crypto provider. Another test may have installed it already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         Self {
             url: format!("http://{}", line["address"].as_str().expect("an address")),
             client: reqwest::Client::new(),

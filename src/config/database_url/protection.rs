@@ -3,7 +3,7 @@
 
 use std::{env, fmt, path::Path};
 
-use rustls::{crypto::ring, sign::CertifiedKey};
+use rustls::sign::CertifiedKey;
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject};
 
 use super::parameters::{Parameter, Parameters};
@@ -109,7 +109,7 @@ impl ClientIdentity {
     pub fn read(&self) -> Result<CertifiedKey, String> {
         let chain = self.certificate.certificates()?;
         let key = self.key.read::<PrivateKeyDer<'static>>("a private key without a passphrase")?.swap_remove(0);
-        CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| {
+        CertifiedKey::from_der(chain, key, &crate::crypto_provider()).map_err(|_| {
             let Self { certificate, key } = self;
             format!("{}: expected a certificate of X.509 version 3 for the key in {}", certificate.name, key.name)
         })

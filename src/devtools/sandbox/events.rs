@@ -8,7 +8,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use postrider_monitoring::telemetry::log;
 use postrider_primitives::{backoff::doubled, rfc3339, webhook_secret::WebhookSecret};
-use rustls::{ClientConfig, RootCertStore, crypto::ring};
+use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 use tokio::{sync::mpsc, time::sleep};
@@ -39,7 +39,7 @@ pub fn random_secret() -> String {
 /// An HTTP client for calling Postrider on this machine, without TLS. It uses no proxy and follows no redirect.
 pub(super) fn local_client() -> Result<reqwest::Client, SandboxError> {
     // No TLS is used, but the client cannot be built without settings for it.
-    let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let tls = ClientConfig::builder_with_provider(Arc::new(postrider_config::crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(events_error)?
         .with_root_certificates(RootCertStore::empty())

@@ -14,7 +14,6 @@ use opentelemetry_otlp::{
 use postrider_config::{self as config, Pem, ServerVerifier};
 use rustls::{
     ClientConfig,
-    crypto::ring,
     sign::{CertifiedKey, SingleCertAndKey},
 };
 use tokio::runtime::Handle;
@@ -162,7 +161,7 @@ impl ClientCertificate {
             (Some(_), None) => return Err("OTEL_EXPORTER_OTLP_CLIENT_KEY is not set".to_owned()),
             (None, Some(_)) => return Err("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE is not set".to_owned()),
         };
-        let for_http = CertifiedKey::from_der(chain, key, &ring::default_provider())
+        let for_http = CertifiedKey::from_der(chain, key, &postrider_config::crypto_provider())
             .map_err(|_| format!("OTEL_EXPORTER_OTLP_CLIENT_KEY: {}", config::CertificateError::KeyMismatch))?;
         Ok(Some(Self { for_grpc: Identity::from_pem(chain_pem, key_pem), for_http }))
     }

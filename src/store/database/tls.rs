@@ -6,8 +6,8 @@ use postrider_config::{
     ClientIdentity, PemSource, ServerVerifier, Verification, explain_certificate, is_for_another_name, trusted_roots,
 };
 use rustls::{
-    CertificateError, ClientConfig, Error, RootCertStore, client::VerifierBuilderError, crypto::ring,
-    sign::SingleCertAndKey, version::TLS13,
+    CertificateError, ClientConfig, Error, RootCertStore, client::VerifierBuilderError, sign::SingleCertAndKey,
+    version::TLS13,
 };
 
 /// Builds the TLS settings for one connection. Rereads the files, so that renewed certificates are used.
@@ -15,7 +15,7 @@ pub(super) fn client_config(
     verification: &Verification,
     identity: Option<&ClientIdentity>,
 ) -> Result<ClientConfig, String> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let builder = ClientConfig::builder_with_provider(Arc::new(postrider_config::crypto_provider()));
     let builder = if verification.needs_tls13 {
         builder.with_protocol_versions(&[&TLS13])
     } else {

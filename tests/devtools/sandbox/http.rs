@@ -21,7 +21,7 @@ async fn sink() -> HttpServer {
 
 pub(super) fn client() -> Client {
     // Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     Client::builder().timeout(SOON).build().expect("a client")
 }
 

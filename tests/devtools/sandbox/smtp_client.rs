@@ -61,7 +61,7 @@ async fn secure_sink(identity: &Identity, implicit: bool) -> SmtpServer {
 }
 
 async fn send(sink: &SmtpServer, tls: Tls, mechanism: Mechanism, password: &str) -> Result<(), String> {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous("localhost")
         .port(sink.address().port())
         .tls(tls)

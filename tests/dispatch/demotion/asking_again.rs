@@ -45,7 +45,7 @@ impl Site {
     }
 
     async fn with_primary(primary: Provider) -> Self {
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         let backup = Provider::start("backup".to_owned(), "http", 0).await;
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
         Self { providers: [primary, backup], client }

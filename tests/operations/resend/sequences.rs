@@ -79,7 +79,7 @@ fn seeds() -> Range<u64> {
 
 #[tokio::test]
 async fn generated_sequences_double_no_email_and_hide_nobody() {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let mailboxes = Mailboxes::default();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let setup = Setup::new().http("gateway", &format!("http://{}", listener.local_addr().unwrap()));

@@ -43,7 +43,7 @@ const OWN_SESSION: &str = "setsid";
 #[ignore = "needs java and maven"]
 async fn the_spring_application_sends_each_invoice_exactly_once() {
     // The HTTP client needs a crypto provider. Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let example = Example::copy("java").await;
     builds_and_passes_its_own_test(&example).await;
     let mut dev = Dev::start().await;

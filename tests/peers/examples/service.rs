@@ -81,7 +81,7 @@ impl Service {
     pub(super) async fn calls_with<const N: usize>(&self, codes: [&str; N]) -> [f64; N] {
         let web = self.program.logged_address("metrics and probes are served").await;
         // The client needs a crypto provider. Another test may have installed it already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         let response = reqwest::get(format!("http://{web}/metrics")).await.expect("a response");
         let metrics = Metrics(response.text().await.expect("a text"));
         codes.map(|code| metrics.value("rpc_server_call_duration_seconds_count", &[("rpc_response_status_code", code)]))

@@ -72,7 +72,7 @@ async fn after_the_vendor_has_reported_a_block_the_second_reset_takes_the_backup
         "event": "bounce", "bounce": "soft", "email_id": EMAIL_ID, "rcpt": ADA, "sender": "shop@shop.example",
         "message": "550 5.7.1 Service unavailable, Client host [192.0.2.1] blocked using Spamhaus.",
     });
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
     let post = Post::new(bounce).with_password(PASSWORD);
     let (status, answer) = post.send(&client, process.events_address().await, "smtp2go").await;

@@ -257,7 +257,7 @@ async fn the_certificate_of_sns_is_requested_through_the_proxy() {
         "SigningCertURL": format!("{}/SimpleNotificationService-1.pem", sns.base()),
     });
     // Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
     client.post(format!("http://{}/events/main", app.events_address())).json(&message).send().await.unwrap();
     assert_eq!(sns.request().await.line, "GET /SimpleNotificationService-1.pem HTTP/1.1");

@@ -33,7 +33,7 @@ impl Certificate {
     fn that_wants(client: &ClientCertificate) -> Self {
         let mut roots = rustls::RootCertStore::empty();
         roots.add(client.ca.clone()).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(postrider_config::crypto_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap();
         Self::with_clients(|builder| builder.with_client_cert_verifier(verifier))
     }
@@ -48,7 +48,7 @@ impl Certificate {
         std::fs::write(directory.path().join("cert.pem"), made.cert.pem()).unwrap();
         std::fs::write(directory.path().join("key.pem"), made.signing_key.serialize_pem()).unwrap();
         let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-        let builder = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        let builder = rustls::ServerConfig::builder_with_provider(Arc::new(postrider_config::crypto_provider()))
             .with_safe_default_protocol_versions()
             .unwrap();
         let config = clients(builder).with_single_cert(vec![made.cert.der().clone()], key).unwrap();

@@ -48,7 +48,7 @@ impl Upload {
     /// Starts a call of SendEmail.
     fn begin(service: &Service, request: &SendEmailRequest) -> Self {
         // The client needs a crypto provider. Another test may have installed it already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(postrider_config::crypto_provider().install_default());
         let http = reqwest::Client::builder().http2_prior_knowledge().build().expect("a client");
         let length = u32::try_from(request.encoded_len()).expect("a length").to_be_bytes();
         let (pieces, body) = mpsc::channel(1);

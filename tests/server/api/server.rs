@@ -162,7 +162,7 @@ async fn reflection_also_works_by_its_older_name() {
 /// call itself at the same moment.
 async fn status_at_deadline(address: std::net::SocketAddr, timeout: &str) -> String {
     // The client needs a crypto provider. Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let client = reqwest::Client::builder().http2_prior_knowledge().build().expect("a client");
     let message = request().encode_to_vec();
     let length = u32::try_from(message.len()).expect("a short message").to_be_bytes();

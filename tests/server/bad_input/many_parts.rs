@@ -158,7 +158,7 @@ async fn post(http: &reqwest::Client, program: &Program, path: &str, message: &[
 
 fn http() -> reqwest::Client {
     // The client needs a crypto provider. Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     reqwest::Client::builder().http2_prior_knowledge().build().expect("a client")
 }
 

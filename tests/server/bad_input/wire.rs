@@ -23,7 +23,7 @@ async fn post(http: &reqwest::Client, program: &Program, message: &[u8]) -> Stat
 #[tokio::test]
 async fn bytes_that_are_not_a_request_are_refused() {
     // The client needs a crypto provider. Another test may have installed it already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let http = reqwest::Client::builder().http2_prior_knowledge().build().expect("a client");
     let program = Program::serve(NOBODY).await;
     let good = case("good", &[], |_, _| {}).request.encode_to_vec();
@@ -42,7 +42,7 @@ async fn bytes_that_are_not_a_request_are_refused() {
 
 #[tokio::test]
 async fn a_text_with_half_an_emoji_is_refused_with_its_field() {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let http = reqwest::Client::builder().http2_prior_knowledge().build().expect("a client");
     let program = Program::serve(NOBODY).await;
     let mut request = case("good", &[], |_, _| {}).request;

@@ -8,7 +8,7 @@ use std::{error::Error, sync::Arc};
 
 use bytes::Bytes;
 use mail_parser::{HeaderName, MessageParser};
-use rustls::{ServerConfig, crypto::ring};
+use rustls::ServerConfig;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tokio_rustls::TlsAcceptor;
 
@@ -142,7 +142,7 @@ impl Shared {
 fn acceptor(tls: &SmtpTls) -> Result<TlsAcceptor, Box<dyn Error>> {
     let chain = CertificateDer::pem_slice_iter(tls.certificate_pem.as_bytes()).collect::<Result<_, _>>()?;
     let key = PrivateKeyDer::from_pem_slice(tls.key_pem.as_bytes())?;
-    let builder = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let builder = ServerConfig::builder_with_provider(Arc::new(postrider_config::crypto_provider()));
     let config = builder.with_safe_default_protocol_versions()?.with_no_client_auth().with_single_cert(chain, key)?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }

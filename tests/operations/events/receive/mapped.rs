@@ -294,7 +294,7 @@ async fn a_failure_is_logged_with_its_line_and_only_the_sender_sees_the_values()
         .set("providers.mail.events.secret", PASSWORD)
         .set("events.listen", "127.0.0.1:0");
     let process = Process::start(&database, &setup).await;
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop(postrider_config::crypto_provider().install_default());
     let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
     let post = Post::new(json!({"items": "known as ada@example.net"})).with_password(PASSWORD);
     let (status, answer) = post.send(&client, process.events_address().await, "mail").await;

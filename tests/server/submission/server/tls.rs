@@ -11,7 +11,6 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio_rustls::rustls::{
     ClientConfig, RootCertStore,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
 };
 
@@ -46,7 +45,7 @@ impl Certificates {
     fn client(&self, own: Option<&Pair>) -> ClientConfig {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_slice(self.ca.pem().as_bytes()).unwrap()).unwrap();
-        let builder = ClientConfig::builder_with_provider(ring::default_provider().into());
+        let builder = ClientConfig::builder_with_provider(postrider_config::crypto_provider().into());
         let builder = builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
         let mut config = match own {
             None => builder.with_no_client_auth(),
