@@ -126,6 +126,16 @@ pub async fn start() -> (SocketAddr, Received) {
     start_on(Server::builder()).await
 }
 
+/// Starts one that takes no metrics.
+pub async fn start_for_traces() -> (SocketAddr, Received) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let received = Received::default();
+    let server = Server::builder().add_service(TraceServiceServer::new(received.clone()));
+    tokio::spawn(server.serve_with_incoming(TcpListenerStream::new(listener)));
+    (address, received)
+}
+
 /// Starts one behind TLS.
 pub async fn start_tls(certificate: &Pair) -> (SocketAddr, Received) {
     // Another test may have installed it already.

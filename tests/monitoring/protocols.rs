@@ -56,6 +56,24 @@ async fn each_process_has_an_instance_id_of_its_own() {
 }
 
 #[tokio::test]
+async fn a_collector_that_takes_only_traces_gets_the_hint_that_keeps_them() {
+    let (address, received) = collector::start_for_traces().await;
+    let endpoint = format!("http://{address}");
+    let log = export(&endpoint, &[]).await.err;
+    assert!(log.contains("OTEL_METRICS_EXPORTER=none") && !log.contains("OTEL_EXPORTER_OTLP_PROTOCOL"), "{log}");
+    let spans = received.spans().len();
+
+    let log = export(&endpoint, &[("OTEL_METRICS_EXPORTER", "none")]).await.err;
+    assert!(!log.contains("ERROR") && received.spans().len() > spans, "{log}");
+
+    let peer = HttpPeer::start(&[Behaviour::Answer(response(404, "", ""))]).await;
+    for (turned_off, has_hint) in [("OTEL_TRACES_EXPORTER", true), ("OTEL_METRICS_EXPORTER", false)] {
+        let log = export(&peer.base(), &[HTTP, (turned_off, "none")]).await.err;
+        assert_eq!(log.contains("OTEL_METRICS_EXPORTER=none"), has_hint, "{log}");
+    }
+}
+
+#[tokio::test]
 async fn an_endpoint_for_http_without_the_protocol_names_the_variable() {
     let peer = HttpPeer::start(&accepting()).await;
     // The first is recognized by its path, the second when the export fails.

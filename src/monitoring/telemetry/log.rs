@@ -96,8 +96,8 @@ where
         event.record(&mut event_fields);
         let EventFields { message, log_target, mut fields } = event_fields;
         add_span_fields(&mut fields, ctx, self.0);
-        if is_from_exporter(event.metadata()) && std::env::var_os("OTEL_EXPORTER_OTLP_PROTOCOL").is_none() {
-            fields.push(("hint", PROTOCOL_HINT.into()));
+        if let Some(hint) = exporter_hint(event.metadata(), &fields) {
+            fields.push(("hint", hint.into()));
         }
         let level = event.metadata().level();
         let target = log_target.as_deref().unwrap_or(event.metadata().target());
@@ -276,6 +276,19 @@ impl RateLimitFilter {
 
 fn is_from_exporter(metadata: &Metadata<'_>) -> bool {
     metadata.target().starts_with("opentelemetry")
+}
+
+/// The setting that may end an error of the exporter, which gives the collector's answer only as text.
+fn exporter_hint(metadata: &Metadata<'_>, fields: &Fields) -> Option<&'static str> {
+    if !is_from_exporter(metadata) {
+        return None;
+    }
+    let mut texts = fields.iter().filter_map(|(_, value)| value.as_str());
+    let is_unsupported = texts.any(|text| text.contains("code: Unimplemented") || text.contains("code: 404"));
+    if is_unsupported && metadata.name() == "PeriodicReader.ExportError" {
+        return Some("if the collector takes only traces, set OTEL_METRICS_EXPORTER=none");
+    }
+    std::env::var_os("OTEL_EXPORTER_OTLP_PROTOCOL").is_none().then_some(PROTOCOL_HINT)
 }
 
 fn is_warning(metadata: &Metadata<'_>) -> bool {
