@@ -12,24 +12,42 @@ pub(crate) const MAX_REFERENCES: usize = 10_000;
 /// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
 const MAX_REFERENCE_BYTES: usize = 512;
 
-/// What follows each `cid:` in HTML, in two forms: decoded, and as written. [`is_shown`] finds a Content-ID in it.
+/// The ways in which HTML writes the colon of a URL.
+const COLONS: [&str; 4] = [":", "&#58;", "&#x3a;", "&colon;"];
+
+/// What follows each `cid:` in HTML: as written, and after each step of decoding. [`is_shown`] finds a Content-ID in it.
+/// The HTML is read once, and is not copied.
 pub(crate) fn shown_ids(html: &str) -> Vec<String> {
-    let html = unescaped(html);
-    let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
-    let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
-        let rest = html.get(at + 4..)?;
-        let rest = &rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)];
-        let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"<>".contains(c)).unwrap_or(rest.len())];
-        Some([percent_decode_str(&decoded_url(id)).decode_utf8_lossy().into_owned(), id.to_owned()])
-    });
-    ids.flatten().collect()
+    let references = memchr::memchr2_iter(b':', b'&', html.as_bytes()).filter_map(|at| reference_after(html, at));
+    let mut ids = Vec::new();
+    for written in references.take(MAX_REFERENCES) {
+        let url = decoded_url(written);
+        ids.extend([percent_decode_str(&url).decode_utf8_lossy().into_owned(), url, written.to_owned()]);
+    }
+    ids.dedup();
+    ids
+}
+
+/// The rest of a `cid:` URL, if its colon is at the offset `at`.
+fn reference_after(html: &str, at: usize) -> Option<&str> {
+    if !has_text_at(html, at.checked_sub(3)?, "cid") {
+        return None;
+    }
+    let colon = COLONS.into_iter().find(|colon| has_text_at(html, at, colon))?;
+    let rest = &html[at + colon.len()..];
+    let rest = rest[..rest.floor_char_boundary(MAX_REFERENCE_BYTES)].trim_start();
+    rest.split(|c: char| c.is_whitespace() || "\"<>".contains(c)).next()
+}
+
+fn has_text_at(html: &str, at: usize, text: &str) -> bool {
+    html.get(at..at + text.len()).is_some_and(|found| found.eq_ignore_ascii_case(text))
 }
 
 /// Whether the HTML refers to this Content-ID. An entry of `shown_ids` can go on after the ID, as in `url(cid:logo)`,
 /// since an ID may itself contain the characters that end it there.
 pub(crate) fn is_shown(content_id: &str, shown_ids: &[String]) -> bool {
     let mut suffixes = shown_ids.iter().filter_map(|shown| shown.strip_prefix(content_id));
-    suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with([')', '\'', '/', '#', '?']))
+    suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with([')', '\'', '"', ',', '/', '#', '?']))
 }
 
 /// Replaces the URL of each image by a `cid:` URL, if `content_id` returns an ID for it.
@@ -90,23 +108,4 @@ fn decoded_url(url: &str) -> String {
     let element = format!("<a href=\"{}\">", url.replace('"', "&quot;"));
     let Some(Ok(Token::StartTag(tag))) = Tokenizer::new(&element).next() else { return url.to_owned() };
     tag.attributes.values().map(|value| String::from_utf8_lossy(value)).collect()
-}
-
-/// Decodes the most common character references in HTML of any length.
-pub(crate) fn unescaped(html: &str) -> String {
-    let references = [
-        ("&quot;", "\""),
-        ("&#34;", "\""),
-        ("&apos;", "'"),
-        ("&#39;", "'"),
-        ("&#64;", "@"),
-        ("&#x40;", "@"),
-        ("&#58;", ":"),
-        ("&#x3a;", ":"),
-        ("&#x3A;", ":"),
-        ("&colon;", ":"),
-        // This comes last, so that its output is not decoded a second time.
-        ("&amp;", "&"),
-    ];
-    references.iter().fold(html.to_owned(), |html, (reference, character)| html.replace(reference, character))
 }

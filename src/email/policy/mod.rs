@@ -195,7 +195,7 @@ impl Policy {
     ///
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.
     pub fn admit(&self, mut draft: Draft) -> Result<Email, Violations> {
-        let repairs = repair::repair(&mut draft, self.max_attachments);
+        let repairs = repair::repair(&mut draft, self.max_attachments, self.max_message_bytes);
         let mut violations = Violations::default();
         let (text, html) = (non_empty(draft.text), non_empty(draft.html));
         let attachment_bytes: usize = draft.attachments.iter().map(|a| a.content.len()).sum();

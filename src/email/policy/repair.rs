@@ -22,7 +22,7 @@ pub const BROKEN_CHARACTER: char = '\u{ffff}';
 const MAX_LINE_BYTES: usize = 4 * headers::MAX_HEADER_BYTES;
 
 /// Repairs the email, and returns the texts for its history.
-pub(super) fn repair(draft: &mut Draft, max_attachments: usize) -> Vec<String> {
+pub(super) fn repair(draft: &mut Draft, max_attachments: usize, max_bytes: usize) -> Vec<String> {
     let mut repairs = Repairs::new();
     let Draft { from, to, cc, bcc, reply_to, subject, text, html, attachments, headers, tags, metadata, .. } = draft;
 
@@ -42,13 +42,16 @@ pub(super) fn repair(draft: &mut Draft, max_attachments: usize) -> Vec<String> {
         repairs.insert(Repair::TextAdded);
     }
 
-    replace_invalid_ids(attachments, html, &mut repairs);
+    // Each file is compared with each reference in the HTML, so this is skipped for an email that will be refused.
+    let is_within_limits = html.len() <= max_bytes && attachments.len() <= max_attachments;
+    if is_within_limits {
+        replace_invalid_ids(attachments, html, &mut repairs);
+    }
     let mut content_ids = HashSet::new();
     for file in attachments.iter_mut() {
         repair_file(file, &mut content_ids, &mut repairs);
     }
-    // Each file is compared with each reference, so a list that will be refused is skipped.
-    if !content_ids.is_empty() && attachments.len() <= max_attachments {
+    if is_within_limits && !content_ids.is_empty() {
         remove_unused_ids(attachments, html, &mut repairs);
     }
     let removed = repair_headers(headers, &mut repairs);
@@ -140,12 +143,12 @@ fn replace_invalid_ids(files: &mut [DraftAttachment], html: &mut String, repairs
 /// Makes a file an ordinary attachment if neither the HTML nor a calendar refers to it. Some mail clients hide an inline
 /// file that the HTML does not show. Letter case is ignored, since a missed reference would break an image.
 fn remove_unused_ids(files: &mut [DraftAttachment], html: &str, repairs: &mut Repairs) {
-    let mut text = html.to_owned();
-    for calendar in files.iter().filter_map(|file| unfolded_calendar(&file.content)) {
-        text.extend(["\n", &calendar]);
+    let mut shown_ids = html_urls::shown_ids(html);
+    let calendars = Vec::from_iter(files.iter().filter_map(|file| unfolded_calendar(&file.content)));
+    shown_ids.extend(html_urls::shown_ids(&calendars.join("\n")));
+    for id in &mut shown_ids {
+        id.make_ascii_lowercase();
     }
-    text.make_ascii_lowercase();
-    let shown_ids = html_urls::shown_ids(&text);
 
     // An empty image keeps its ID, since it would be refused as an attachment.
     for file in files.iter_mut().filter(|file| !file.content_id.is_empty() && !file.content.trim_ascii().is_empty()) {

@@ -337,11 +337,24 @@ fn a_content_id_that_nothing_uses_is_removed() {
 }
 
 #[test]
+fn html_beyond_the_size_limit_is_not_searched_for_content_ids() {
+    let html = "<img src='cid:a b'>";
+    for (max_bytes, expected) in [(html.len(), ["image0@postrider", ""]), (html.len() - 1, ["", "logo"])] {
+        let mut input = Draft { html: html.into(), attachments: vec![image("a b"), image("logo")], ..draft() };
+        super::repair::repair(&mut input, 2, max_bytes);
+        assert_eq!(Vec::from_iter(input.attachments.iter().map(|file| &file.content_id)), expected);
+    }
+}
+
+#[test]
 fn a_content_id_stays_if_the_html_or_a_calendar_uses_it() {
     for (id, html) in [
         ("logo", "<img src='CID:Logo'>"),
         ("logo", "<img src=cid:logo alt=x>"),
         ("logo", "<img src=cid:logo/>"),
+        ("logo", "<img srcset=\"cid:logo, cid:large 2x\">"),
+        ("logo", "ü: <img src=\"cid: logo\">"),
+        ("logo", "<p style=\"background: url(&quot;cid:logo&quot;)\">"),
         ("logo", "<p style=\"background: url(cid:logo);\">"),
         ("logo", "<a href=\"cid:logo#page=2\">"),
         ("logo", "<img src=\"cid&#58;logo\">"),
