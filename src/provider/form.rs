@@ -13,7 +13,7 @@ use postrider_email::{
     delivery::{Outcome, OutcomeClass, Verdict, one_line},
     eml,
     message::{
-        ClientId, ConversionError, Email, EmailAddress, Message, Origin, RecipientIndex, Repair, Repairs,
+        ClientId, ConversionError, Email, EmailAddress, Message, Origin, PDF_WARNING, RecipientIndex, Repair, Repairs,
         mime::MimeCache,
     },
 };
@@ -219,17 +219,23 @@ impl SendRequest {
 /// Appends the repairs of the email and of its form to the provider's text in each accepted verdict, so that the
 /// history records them.
 pub(super) fn with_repairs(mut outcome: Outcome, email: &Email, repairs: &Repairs) -> Outcome {
-    let of_form = repairs.iter().map(|repair| repair.as_str());
-    let names: Vec<&str> = of_form.chain(email.repairs.iter().map(String::as_str)).collect();
-    if names.is_empty() {
+    let note = history_note(email, repairs);
+    if note.is_empty() {
         return outcome;
     }
-    let note = format!("[repaired: {}]", names.join("; "));
     for (_, verdict) in outcome.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
         let provider_text = one_line(&verdict.detail, Verdict::DETAIL_LIMIT.saturating_sub(note.len() + 1));
         verdict.detail = one_line(format!("{provider_text} {note}").trim_start(), Verdict::DETAIL_LIMIT);
     }
     outcome
+}
+
+/// The warning comes first, since a long note is cut off.
+fn history_note(email: &Email, repairs: &Repairs) -> String {
+    let texts = repairs.iter().map(|repair| repair.as_str()).chain(email.repairs.iter().map(String::as_str));
+    let (warnings, repaired): (Vec<&str>, Vec<&str>) = texts.partition(|text| *text == PDF_WARNING);
+    let groups = [("warning", warnings), ("repaired", repaired)].into_iter().filter(|(_, texts)| !texts.is_empty());
+    Vec::from_iter(groups.map(|(label, texts)| format!("[{label}: {}]", texts.join("; ")))).join(" ")
 }
 
 /// Returns `None` if some provider can send the email to all of its recipients. Otherwise returns the capability that

@@ -70,6 +70,21 @@ async fn a_pdf_in_base64_by_grpc_is_decoded_and_its_retry_is_recognized() {
 }
 
 #[tokio::test]
+async fn an_error_page_in_place_of_a_pdf_is_sent_with_a_warning() {
+    let (app, relay) = start().await;
+    for (to, name, repairs) in
+        [("a@example.org", "7.pdf", ""), ("b@example.org", "2026/7.pdf", " [repaired: file renamed]")]
+    {
+        let mut request = email_to(to);
+        let file = Attachment { filename: name.into(), content: "502 Bad Gateway".into(), ..Default::default() };
+        request.email.as_mut().unwrap().attachments = vec![file];
+        let (history, _) = sent(&app, &relay, &app.send(request).await).await;
+        assert!(history.ends_with(&format!("[warning: an attached PDF is not a PDF file]{repairs}")), "{history}");
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn json_that_was_cut_inside_an_emoji_is_sent() {
     let (app, relay) = start().await;
     let resend = r#"{"from": "shop@example.com", "to": "ada@example.org", "subject": "a", "text": "Thanks \ud83d"}"#;

@@ -29,12 +29,12 @@ use super::{
 use crate::{
     message::{
         AddressError, Email, EmailAddress, MAX_FILENAME_BYTES, Mailbox, MessageId, Origin, Original, Priority, Repair,
-        Repairs, Requirement, header_section, mime, parser::Unreadable, quoted, removed_headers,
+        Repairs, Requirement, header_section, mime, parser::Unreadable, pdf_warning, quoted, removed_headers,
     },
     policy::{
-        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest, Policy, Violation,
-        Violations, essential_instruction, is_provider_instruction, non_empty, own_headers,
-        request::is_idempotency_key, tracking,
+        DraftPart, EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest,
+        PartRole, Policy, Violation, Violations, essential_instruction, is_provider_instruction, non_empty,
+        own_headers, request::is_idempotency_key, tracking,
     },
 };
 
@@ -148,6 +148,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     }
     let needs_bodies = !options.idempotency_key.is_empty() || mime.len() > policy.max_message_bytes();
     let parts = reader.drafts(parts, if needs_bodies { Bodies::Decoded } else { Bodies::Encoded })?;
+    email.repairs.extend(parts.iter().find_map(pdf_warning_of_part));
 
     let header_bytes = header_section::find(&mime).len();
     let requirement = if has_only_addresses { requirement(&mime, header_bytes) } else { Requirement::Conversion };
@@ -158,6 +159,13 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let has_id_and_date = has_value(&section, "Message-ID") && has_value(&section, "Date");
     let senders = other_senders(&section);
     Ok(MimeDraft { email, request: options, senders, parts, has_id_and_date, has_resend_key, essential_instructions })
+}
+
+fn pdf_warning_of_part(part: &DraftPart) -> Option<String> {
+    if part.role != PartRole::File || part.is_forwarded {
+        return None;
+    }
+    pdf_warning(part.filenames.first().map_or("", String::as_str), &part.content_type, &part.content)
 }
 
 /// Reads the parts of the original, and returns them with their reader, which keeps counting against the same limits

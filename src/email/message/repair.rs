@@ -128,6 +128,17 @@ impl Repair {
     }
 }
 
+/// Stored among the repairs of an email, but shown apart from them, since the file is sent as it is.
+pub const PDF_WARNING: &str = "an attached PDF is not a PDF file";
+
+/// The warning for a file that its name or its type calls a PDF, but that lacks the header of one. It is mostly an error
+/// page of the service that renders the document. Readers accept other text before that header.
+pub(crate) fn pdf_warning(filename: &str, content_type: &str, content: &[u8]) -> Option<String> {
+    let has_extension = filename.rsplit_once('.').is_some_and(|(_, extension)| extension.eq_ignore_ascii_case("pdf"));
+    let is_called_pdf = has_extension || content_type.split(';').next() == Some("application/pdf");
+    (is_called_pdf && memchr::memmem::find(content, b"%PDF-").is_none()).then(|| PDF_WARNING.to_owned())
+}
+
 /// The most headers that the history names, and the most characters of each name. The history has one short line.
 const MAX_NAMED_HEADERS: usize = 8;
 const MAX_NAME_CHARS: usize = 40;

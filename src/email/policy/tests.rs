@@ -284,17 +284,18 @@ fn a_file_that_was_given_as_base64_is_decoded_and_checked() {
 #[test]
 fn base64_stays_unless_it_hides_the_stated_type() {
     let pdf = BASE64_STANDARD.encode("%PDF-1.7\n");
-    for (filename, declared, content) in [
-        ("invoice.txt", "", pdf.clone()),
-        ("invoice.pdf.b64", "", pdf.clone()),
-        ("invoice.pdf", "text/plain", pdf.clone()),
-        ("logo.png", "image/png", pdf.clone()),
-        ("invoice.pdf", "", format!("{pdf}!")),
-        ("invoice.pdf", "", format!("%PDF-1.7 data:application/pdf;base64,{pdf}")),
-        ("invoice.pdf", "", BASE64_STANDARD.encode(b"MZ\x90\0\x03\0\0\0")),
-        ("rows.csv", "text/csv", BASE64_STANDARD.encode("a;b\n")),
+    let warning = crate::message::PDF_WARNING;
+    for (filename, declared, content, history) in [
+        ("invoice.txt", "", pdf.clone(), ""),
+        ("invoice.pdf.b64", "", pdf.clone(), ""),
+        ("invoice.pdf", "text/plain", pdf.clone(), warning),
+        ("logo.png", "image/png", pdf.clone(), ""),
+        ("invoice.pdf", "", format!("{pdf}!"), warning),
+        ("invoice.pdf", "", format!("%PDF-1.7 data:application/pdf;base64,{pdf}"), ""),
+        ("invoice.pdf", "", BASE64_STANDARD.encode(b"MZ\x90\0\x03\0\0\0"), warning),
+        ("rows.csv", "text/csv", BASE64_STANDARD.encode("a;b\n"), ""),
     ] {
-        let email = repaired(with_file(filename, declared, content.clone()), "");
+        let email = repaired(with_file(filename, declared, content.clone()), history);
         assert_eq!(email.attachments[0].content, content, "{filename}");
     }
 }
@@ -324,6 +325,19 @@ fn files_from_the_data_of_users_are_repaired() {
             assert_eq!(violations_of(Draft { attachments: vec![file(name, content)], ..draft() }).len(), 1, "{name}");
         }
     }
+}
+
+#[test]
+fn a_pdf_that_is_none_is_accepted_with_a_warning() {
+    for content in [&b"<html><h1>502 Bad Gateway</h1></html>"[..], b"{\"error\": \"timeout\"}", b"[object Promise]"] {
+        let declared = DraftAttachment { content_type: "application/pdf".into(), ..file("invoice", content) };
+        for pdf in [file("Invoice.PDF", content), declared] {
+            let email = repaired(Draft { attachments: vec![pdf], ..draft() }, "an attached PDF is not a PDF file");
+            assert_eq!(email.attachments[0].content, content);
+        }
+        repaired(Draft { attachments: vec![file("invoice.pdf.txt", content)], ..draft() }, "");
+    }
+    repaired(Draft { attachments: vec![file("invoice.pdf", b"Notice: undefined index\n%PDF-1.7")], ..draft() }, "");
 }
 
 #[test]

@@ -360,3 +360,11 @@ fn resends_key_is_used_and_other_instructions_are_named() {
     assert_eq!(draft.request.idempotency_key, "b");
     assert_eq!(draft.email.repairs, ["removed Resend-Idempotency-Key"]);
 }
+
+#[test]
+fn a_pdf_that_is_none_is_accepted_with_a_warning() {
+    for (content, warning) in [("[object Promise]", "an attached PDF is not a PDF file"), ("Notice\n%PDF-1.7", "")] {
+        let draft = accepted(&to_ada(format!("Content-Type: application/pdf; name=invoice.pdf\n\n{content}")));
+        assert_eq!(draft.email.repairs.concat(), warning);
+    }
+}
