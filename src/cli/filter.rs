@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, time::SystemTime};
 
 use clap::Args;
 use postrider_monitoring::wording::SubjectCounts;
+use postrider_operations::status::Fate;
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
     DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds, MessageSelection,
@@ -17,7 +18,6 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     input_files,
     output::{self, table},
-    status_output::PARTLY_SENT,
     table::fit_lines,
     values::{enum_name, time_text},
 };
@@ -104,7 +104,13 @@ pub(super) const UNFINISHED: [Status; 6] = [
 
 impl FilterArgs {
     /// Rejects `--client`, which users mistake for a filter, unless `--of-client` is given too.
-    pub(super) fn refuse_client_as_filter(&self, service: &ConnectionOptions) -> Result<(), CommandError> {
+    /// A wildcard only gets a note, since `*@example.com` is a valid address.
+    pub(super) fn check_mistakes(&self, service: &ConnectionOptions) -> Result<(), CommandError> {
+        for (address, option) in [(&self.sender, "--sender"), (&self.recipient, "--recipient-domain")] {
+            if let Some(domain) = address.as_deref().and_then(|address| address.strip_prefix("*@")) {
+                output::print_note(&format!("* is not a wildcard; {option} {domain} selects the whole domain"))?;
+            }
+        }
         if self.of_client.is_some() { Ok(()) } else { service.refuse_client_option("use --of-client") }
     }
 
@@ -112,16 +118,7 @@ impl FilterArgs {
     pub(super) fn read(&self) -> Result<MessageFilter, CommandError> {
         let mut statuses = Vec::new();
         for text in &self.statuses {
-            match text.to_ascii_uppercase().as_str() {
-                "FAILED" => statuses.extend(FAILED.map(i32::from)),
-                "QUEUED" => statuses.extend(QUEUED.map(i32::from)),
-                PARTLY_SENT => return Err(CommandError::usage("--delivery unsent selects partly sent messages")),
-                "BOUNCED" | "DELIVERED" => {
-                    return Err(CommandError::usage(format!("--delivery {text} selects those messages")));
-                }
-                "SENT" => statuses.push(Status::SuccessSent.into()),
-                _ => statuses.push(parse_enum("--status", text, "STATUS_", Status::as_str_name)?.into()),
-            }
+            statuses.extend(parse_statuses(text)?.into_iter().map(i32::from));
         }
         let outcome = parse_optional_enum("--outcome", &self.outcome, "OUTCOME_CLASS_", OutcomeClass::as_str_name)?;
         let delivery =
@@ -148,6 +145,23 @@ impl FilterArgs {
             delivery: delivery.into(),
             cause: cause.into(),
         })
+    }
+}
+
+/// Reads a value of `--status`: a status, a group of them, or a fate as lists show it.
+fn parse_statuses(text: &str) -> Result<Vec<Status>, CommandError> {
+    let word = text.to_ascii_uppercase().replace('-', "_");
+    match Fate::parse(&word) {
+        Some(Fate::Sent) => Ok(vec![Status::SuccessSent]),
+        Some(Fate::WaitingToRetry) => Ok(vec![Status::RequiredResend]),
+        Some(Fate::Rejected) => Ok(vec![Status::FailedNotRetryable]),
+        Some(Fate::PartlySent) => Err(CommandError::usage("--delivery unsent selects partly sent messages")),
+        Some(Fate::Bounced | Fate::Complained | Fate::Delayed | Fate::Delivered | Fate::Unsubscribed) => {
+            Err(CommandError::usage(format!("--delivery {text} selects those messages")))
+        }
+        None if word == "FAILED" => Ok(FAILED.to_vec()),
+        None if word == "QUEUED" => Ok(QUEUED.to_vec()),
+        _ => Ok(vec![parse_enum("--status", text, "STATUS_", Status::as_str_name)?]),
     }
 }
 
@@ -287,7 +301,7 @@ impl SelectedMessages {
         service: &ConnectionOptions,
     ) -> Result<Self, CommandError> {
         if ids.is_empty() {
-            filter.refuse_client_as_filter(service)?;
+            filter.check_mistakes(service)?;
         }
         let mut filter = filter.read()?;
         let has_filter = all || filter != MessageFilter::default();
@@ -399,6 +413,19 @@ impl SelectedMessages {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_fate_selects_its_status_or_names_the_filter_that_does() {
+        for status in postrider_email::delivery::Status::ALL {
+            let selected = parse_statuses(Fate::of_status(status).as_str()).unwrap();
+            assert_eq!(selected, parse_statuses(status.as_str()).unwrap());
+        }
+        for error in Fate::ALL.iter().filter_map(|fate| parse_statuses(fate.as_str()).err()) {
+            let text = error.to_string();
+            let value = text.strip_prefix("--delivery ").and_then(|rest| rest.split(' ').next()).expect(&text);
+            parse_enum("--delivery", value, "DELIVERY_FILTER_", DeliveryFilter::as_str_name).unwrap();
+        }
+    }
 
     #[test]
     fn a_service_that_ignores_a_condition_is_too_old() {

@@ -220,7 +220,7 @@ impl List {
     }
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
-        self.filter.refuse_client_as_filter(&self.service)?;
+        self.filter.check_mistakes(&self.service)?;
         let mut filter = self.filter.read()?;
         // An older service reads the event kind only from the request's `delivery` field, not from the filter. So if
         // `--delivery` names an event kind, move it to that field. The other values stay in the filter.

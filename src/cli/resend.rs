@@ -98,7 +98,7 @@ impl Resend {
         if self.to.is_some() || self.remove_suppression || self.idempotency_key.is_some() {
             return Err(CommandError::usage("--to, --remove-suppression and --idempotency-key need a message ID"));
         }
-        self.filter.refuse_client_as_filter(&self.service)?;
+        self.filter.check_mistakes(&self.service)?;
         let request = ResendMessagesRequest {
             filter: Some(filter),
             not_through: self.not_through.clone().unwrap_or_default(),

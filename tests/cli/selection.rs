@@ -45,10 +45,24 @@ async fn an_option_that_only_looks_like_a_filter_is_refused() {
         ("suppressions remove --for-client news --dry-run", "for all entries of a client, add --since"),
         ("suppressions remove --dry-run", "<ADDRESS>"),
         (&with_id, "not both"),
+        ("list --status DELAYED", "--delivery DELAYED selects"),
     ] {
         let output = run(postrider(line.split(' '))).await;
         assert!(output.code == 2 && output.err.contains(cause), "{line}: {output:?}");
     }
+}
+
+#[tokio::test]
+async fn a_wildcard_gets_a_note_with_the_filter_for_a_domain() {
+    let app = TestApp::start(&Setup::new().http("gateway", "http://127.0.0.1:9/")).await;
+    for (line, hint) in [
+        ("list --status WAITING_TO_RETRY --sender *@example.com", "--sender example.com selects"),
+        ("cancel --dry-run --recipient *@example.org", "--recipient-domain example.org selects"),
+    ] {
+        let output = run(postrider(line.split(' ').chain(["--address", app.url()]))).await;
+        assert!(output.code == 0 && output.err.contains(hint), "{line}: {output:?}");
+    }
+    app.finish().await;
 }
 
 #[tokio::test]
