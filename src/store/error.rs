@@ -46,6 +46,13 @@ impl DatabaseFault {
     pub(super) fn new(kind: FaultKind, reason: impl Into<String>) -> Self {
         Self { kind, reason: reason.into() }
     }
+
+    fn setup_summary(&self) -> &'static str {
+        match self.kind {
+            FaultKind::LoginRefused => "the database refuses our login",
+            _ => "the database is not set up for Postrider",
+        }
+    }
 }
 
 impl<T: Into<String>> From<T> for DatabaseFault {
@@ -234,7 +241,7 @@ pub enum StoreError {
     Unavailable(DatabaseFault),
     /// The database refuses access, or lacks what is expected: credentials, permissions, tables. The call may be
     /// retried after an operator has fixed that.
-    #[error("the database is not set up for Postrider: {0}")]
+    #[error("{summary}: {0}", summary = .0.setup_summary())]
     NotSetUp(DatabaseFault),
     /// The database rejected a value. A retry will not help.
     #[error("the database refused the statement: {0}")]
@@ -384,6 +391,17 @@ mod tests {
     fn a_character_that_the_database_lacks_is_a_refusal_that_names_the_encoding() {
         let error = StoreError::from(sqlx::Error::Database(Box::new(ConnectError::with_code("22P05", "its words"))));
         assert!(error.is_refusal() && error.to_string().contains("the database's encoding"), "{error}");
+    }
+
+    #[test]
+    fn a_refused_login_is_not_called_a_missing_setup() {
+        for (code, expected) in [
+            ("28P01", "the database refuses our login: its words"),
+            ("42P01", "the database is not set up for Postrider: its words"),
+        ] {
+            let error = sqlx::Error::Database(Box::new(ConnectError::with_code(code, "its words")));
+            assert_eq!(StoreError::from(error).to_string(), expected);
+        }
     }
 
     #[test]
