@@ -7,27 +7,35 @@
 use postrider_config::{self as config, PlanLimits};
 use postrider_email::{
     delivery::{Attempt, ProviderName},
-    message::Priority,
+    message::{Clock, Priority},
 };
-use postrider_shared_health::{LimitCharge, LimitUsage, UnavailableReason, bulk_limit, unaccepted_recipients};
+use postrider_shared_health::{
+    LimitCharge, LimitUsage, UnavailableReason, bulk_limit, registry::ProviderRegistry, unaccepted_recipients,
+};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{AttemptLog, call_context::CallContext, health::Unavailable, managed_provider::TrackerContext};
+use super::{AttemptLog, call_context::CallContext, health::Unavailable};
 
 /// Applies the plan limits of one provider.
 pub(crate) struct PlanLimiter {
     provider: ProviderName,
     limits: PlanLimits,
-    context: TrackerContext,
+    registry: ProviderRegistry,
+    clock: Clock,
 }
 
 /// What one attempt has added to its provider's counts, and when.
 pub(crate) struct Receipt(Option<(LimitCharge, OffsetDateTime)>);
 
 impl PlanLimiter {
-    pub(crate) fn new(provider: &ProviderName, settings: &config::Provider, context: &TrackerContext) -> Self {
-        Self { provider: provider.clone(), limits: settings.limits, context: context.clone() }
+    pub(crate) fn new(
+        provider: &ProviderName,
+        settings: &config::Provider,
+        registry: &ProviderRegistry,
+        clock: &Clock,
+    ) -> Self {
+        Self { provider: provider.clone(), limits: settings.limits, registry: registry.clone(), clock: clock.clone() }
     }
 
     pub(crate) fn fits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
@@ -62,7 +70,7 @@ impl PlanLimiter {
         }
         let charge = LimitCharge { recipients: call.recipients, limits: self.limits, max: self.max_for(call) };
         let count = log.charge_limits(&self.provider, charge).await.ok_or(None)?;
-        self.context.registry.set_limit_usage(&self.provider, count.usage.clone());
+        self.registry.set_limit_usage(&self.provider, count.usage.clone());
         match count.granted_at {
             Some(at) => Ok(Receipt(Some((charge, at)))),
             None => Err(self.refusal(&count.usage, call)),
@@ -77,7 +85,7 @@ impl PlanLimiter {
         if recipients > 0
             && let Some(usage) = log.refund_limits(&self.provider, unsent, granted_at).await
         {
-            self.context.registry.set_limit_usage(&self.provider, usage);
+            self.registry.set_limit_usage(&self.provider, usage);
         }
     }
 
@@ -85,7 +93,7 @@ impl PlanLimiter {
         if self.limits.is_empty() {
             return Vec::new();
         }
-        self.context.registry.limit_usage(&self.provider, self.context.clock.now())
+        self.registry.limit_usage(&self.provider, self.clock.now())
     }
 
     /// The counts up to which the provider gets this call.
@@ -109,7 +117,7 @@ impl PlanLimiter {
         };
         // The monotonic clock is read first, so that the end is never after the reset, and is shown as a full hour.
         let now = Instant::now();
-        let time_left = usage.resets_at - self.context.clock.now();
+        let time_left = usage.resets_at - self.clock.now();
         Some(Unavailable::ends_at(now + time_left.try_into().unwrap_or_default(), reason))
     }
 }

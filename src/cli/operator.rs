@@ -15,10 +15,10 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, print_note, table},
     overview_clients::{clients_json, clients_text},
-    providers::{demotion_json, demotions_table, time_to_second},
+    providers::{demotion_json, demotions_table},
     send::PriorityArg,
     table::{Table, fit_lines},
-    values::{enum_name, or_null, status_name, time_text},
+    values::{enum_name, or_null, status_name, time_text, time_to_second},
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.

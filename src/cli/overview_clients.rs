@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::{
     output::{cell, table},
-    providers::time_to_second,
+    values::time_to_second,
 };
 
 pub(super) fn clients_json(overview: &ClientOverview) -> Value {

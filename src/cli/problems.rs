@@ -15,9 +15,9 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     operator::read_queues_text,
     output::{Format, cell, table},
-    providers::{exit_status_of_tests, time_to_second},
+    providers::exit_status_of_tests,
     table::{line_width, wrapped},
-    values::{enum_name, or_null},
+    values::{enum_name, or_null, time_to_second},
 };
 
 /// The label of the further problems of an incident.

@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 
 use super::{
     output::{cell, table},
-    providers::time_to_second,
-    values::{enum_name, or_null},
+    values::{enum_name, or_null, time_to_second},
 };
 
 /// The length of a limit's bar, in characters.

@@ -21,7 +21,7 @@ use super::{
         coverage_json, coverage_text, forecast_json, limits_json, limits_table, totals_json, totals_table,
     },
     table::{fit_lines, line_width, wrapped},
-    values::{enum_name, or_null, time_text},
+    values::{enum_name, or_null, time_text, time_to_second},
 };
 
 /// How often a full test asks for the delivery of its email.
@@ -394,10 +394,6 @@ fn chain_row(chain: &ProviderChain) -> [String; 3] {
         _ => "yes",
     };
     [chain.name.clone(), has_second.to_owned(), cell(&chain.working_providers.join(", "))]
-}
-
-pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
-    time_text(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
 }
 
 #[cfg(test)]

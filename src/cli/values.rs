@@ -41,3 +41,8 @@ pub(super) fn time_cell(timestamp: Option<prost_types::Timestamp>) -> String {
 pub(super) fn or_null(text: String) -> Value {
     if text.is_empty() { Value::Null } else { Value::String(text) }
 }
+
+/// A time without the fraction of its second.
+pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
+    time_text(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
+}

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     format,
     parameters::{InvalidField, Parameters},
-    session::Session,
+    session::{Access, Session},
 };
 
 /// A POST form with the session's CSRF token and these hidden fields.
@@ -22,6 +22,13 @@ pub(crate) fn post(session: &Session, page: &str, hidden: &Parameters, content: 
 /// The buttons of a confirmation page. `class` is `primary` or `danger`.
 pub(crate) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
     html! { div.buttons { button.(class) { (text) } a.button href=(back) { "Go back" } } }
+}
+
+/// The button that downloads the list with these parameters. `page` is `export` or `export-refused`.
+pub(crate) fn export_button(session: &Session, parameters: &Parameters, page: &str) -> Markup {
+    html! {
+        @if session.access >= Access::Inspect { a.button href=(parameters.without(&["page"]).link(page)) { "Export as CSV" } }
+    }
 }
 
 /// The links to the first and the next page of a list. `next` is the cursor of the next page, which goes into the

@@ -54,15 +54,14 @@ async fn an_option_that_only_looks_like_a_filter_is_refused() {
 
 #[tokio::test]
 async fn a_wildcard_gets_a_note_with_the_filter_for_a_domain() {
-    let app = TestApp::start(&Setup::new().http("gateway", "http://127.0.0.1:9/")).await;
+    let (_gateway, program) = service().await;
     for (line, hint) in [
         ("list --status WAITING_TO_RETRY --sender *@example.com", "--sender example.com selects"),
         ("cancel --dry-run --recipient *@example.org", "--recipient-domain example.org selects"),
     ] {
-        let output = run(postrider(line.split(' ').chain(["--address", app.url()]))).await;
+        let output = program.run(line.split(' ')).await;
         assert!(output.code == 0 && output.err.contains(hint), "{line}: {output:?}");
     }
-    app.finish().await;
 }
 
 #[tokio::test]

@@ -87,7 +87,7 @@ impl Admission {
             context: context.clone(),
             health,
             rate: RateLimit::new(settings.rate_per_second),
-            plan: PlanLimiter::new(provider, settings, context),
+            plan: PlanLimiter::new(provider, settings, &context.registry, &context.clock),
             head_of_line: tokio::sync::Mutex::new(()),
             slow_calls: Counter::default(),
             uploads: UploadLimit::default(),

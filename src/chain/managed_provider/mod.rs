@@ -35,7 +35,7 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 use tower::ServiceExt;
 
-pub(crate) use self::health_tracker::TrackerContext;
+use self::health_tracker::TrackerContext;
 use self::{
     admission::{Admission, Permits},
     health_tracker::HealthTracker,

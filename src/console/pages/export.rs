@@ -4,15 +4,11 @@ use std::{io, sync::Arc};
 
 use axum::body::Body;
 use futures_util::{StreamExt as _, stream};
-use maud::{Markup, html};
 use postrider_operations::operator::{ExportPosition, INCOMPLETE_EXPORT};
 use postrider_store::{Actor, ListQuery};
 
 use super::filter;
-use crate::{
-    Console, error::PageError, headers, layout::PageReply, parameters::Parameters, request::PageContext,
-    session::Access,
-};
+use crate::{Console, error::PageError, headers, layout::PageReply, request::PageContext};
 
 /// An export whose first part has been read.
 struct Download {
@@ -21,13 +17,6 @@ struct Download {
     query: ListQuery,
     next: Option<ExportPosition>,
     has_failed: bool,
-}
-
-/// The button for the list with these parameters. `page` is `export` or `export-refused`.
-pub(super) fn button(context: &PageContext, parameters: &Parameters, page: &str) -> Markup {
-    html! {
-        @if context.may(Access::Inspect) { a.button href=(parameters.without(&["page"]).link(page)) { "Export as CSV" } }
-    }
 }
 
 /// Reads each further part only when the browser has taken the one before.
