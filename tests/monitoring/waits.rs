@@ -543,7 +543,7 @@ async fn a_wait_keeps_its_start_when_the_longest_wait_is_lowered() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_takeover_that_waits_after_an_outage_of_the_database_names_the_lease() {
+async fn a_reclaim_that_waits_after_an_outage_of_the_database_names_the_lease() {
     let traced = Traced::start(|setup| setup.set("dispatch.lease", "10s")).await;
     traced.gateway.set_fault(Fault::Hold).unwrap();
     let id = traced.api.send(email_to("ada@example.net")).await;

@@ -49,7 +49,7 @@ impl FailoverRound {
         }
     }
 
-    /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`takeovers.rs`).
+    /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`reroutes.rs`).
     pub(super) fn judge_accepted_elsewhere(&self) {
         if !self.offer.is_untried || self.providers.len() == 1 {
             return;
@@ -62,7 +62,7 @@ impl FailoverRound {
             let fate = if first.outcome.is_acceptance() {
                 FirstAttempt::Accepted
             } else if !is_busy && self.has_failed_over(first, Verdict::is_open_refusal) {
-                FirstAttempt::TakenOver(self.offer.message.id)
+                FirstAttempt::Rerouted(self.offer.message.id)
             } else {
                 FirstAttempt::Other
             };

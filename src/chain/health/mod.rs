@@ -10,7 +10,7 @@
 //! | [`cooldown`] | Retry-After, quotas, misconfigurations, and the slow start after them | the same |
 //! | [`Evidence`] | the last accepted and failed emails and checks | whether emails ask other providers first |
 //! | [`announced_delays`] | answers that announce a delay | whether urgent emails do so |
-//! | [`foreign_answers`], [`takeovers`] | what operators are warned of | nothing |
+//! | [`foreign_answers`], [`reroutes`] | what operators are warned of | nothing |
 //!
 //! [`ProviderHealth::on_call_end`] gives each result to the parts. This is all that a 503 changes:
 //!
@@ -23,7 +23,7 @@
 //! 5. An opened circuit and a cooldown are published, logged, and shared with other processes. A cooldown that ends
 //!    within [`MIN_SHARED_COOLDOWN`] is not shared.
 //! 6. After any change in steps 4 and 5, the calls that queue for the provider are woken, so that they can leave.
-//! 7. If it was the email's first attempt and a backup takes the email, the round later counts a takeover.
+//! 7. If it was the email's first attempt and a backup takes the email, the round later counts a reroute.
 //!
 //! The throttle, the announced delays and the foreign answers stay as they are.
 
@@ -32,9 +32,9 @@ mod blame;
 mod circuit_breaker;
 mod cooldown;
 mod foreign_answers;
+mod reroutes;
 mod sharing;
 mod slow_start;
-mod takeovers;
 mod throttle;
 mod view;
 
@@ -57,13 +57,13 @@ use self::{
     circuit_breaker::{BreakerCall, CallResult, CircuitBreaker},
     cooldown::{CallReport, CooldownCall, Cooldowns, being_probed, jitter},
     foreign_answers::ForeignAnswers,
+    reroutes::Reroutes,
     sharing::Sharing,
-    takeovers::Takeovers,
     throttle::Throttle,
 };
 pub(crate) use self::{
     cooldown::{MIN_SHARED_COOLDOWN, Unavailable},
-    takeovers::FirstAttempt,
+    reroutes::FirstAttempt,
     view::{HealthSummary, HealthView},
 };
 use crate::{
@@ -97,7 +97,7 @@ pub(crate) struct ProviderHealth {
     success_duration: Duration,
     announced_delays: AnnouncedDelays,
     foreign_answers: ForeignAnswers,
-    takeovers: Takeovers,
+    reroutes: Reroutes,
     sharing: Sharing,
     effects: Effects,
 }
@@ -149,7 +149,7 @@ impl ProviderHealth {
             success_duration: Duration::ZERO,
             announced_delays: AnnouncedDelays::default(),
             foreign_answers: ForeignAnswers::default(),
-            takeovers: Takeovers::default(),
+            reroutes: Reroutes::default(),
             sharing: Sharing::default(),
             effects: Effects { must_publish: true, ..Effects::default() },
             settings,
@@ -345,8 +345,8 @@ impl ProviderHealth {
 
     /// Counts the first attempt of an email. Returns whether a backup has taken over all recent ones.
     pub(crate) fn on_first_attempt(&mut self, attempt: FirstAttempt, now: ClockPair) -> bool {
-        self.takeovers.count(attempt, now.time);
-        self.takeovers.are_all(now.time)
+        self.reroutes.count(attempt, now.time);
+        self.reroutes.are_all(now.time)
     }
 
     fn blame_of_domain(&mut self, message: &Message) -> &mut Blame {
@@ -415,7 +415,7 @@ impl ProviderHealth {
             self.cooldowns.reenable();
             self.blame.reset();
             self.blame_by_sender = BlameBySender::default();
-            self.takeovers = Takeovers::default();
+            self.reroutes = Reroutes::default();
             self.evidence = Evidence::default();
         }
 
@@ -490,7 +490,7 @@ impl ProviderHealth {
             self.set_cause(UnavailableReason::CircuitOpen, cause.clone());
             // The circuit has closed. An outage has its own problem, and must not leave a warning behind.
             if self.breaker.down_since().is_none() {
-                self.takeovers = Takeovers::default();
+                self.reroutes = Reroutes::default();
             }
         }
     }

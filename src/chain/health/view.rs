@@ -178,8 +178,8 @@ impl ProviderHealth {
 
     /// The problems that only this process knows of.
     pub(crate) fn problems(&self, name: &ProviderName, now: OffsetDateTime) -> [Option<Problem>; 3] {
-        let takeovers = self.takeovers.problem(name, now);
-        [self.announced_delays.problem(name, now), self.foreign_answers.problem(name, now), takeovers]
+        let reroutes = self.reroutes.problem(name, now);
+        [self.announced_delays.problem(name, now), self.foreign_answers.problem(name, now), reroutes]
     }
 
     /// The state for readers in this process. Its cooldown ends when this process will call again. Because of jitter,

@@ -129,7 +129,8 @@ same_names!(pub(crate) fn circuit(CircuitState -> CircuitState): Closed Open Hal
 same_names!(pub(crate) fn unknown_outcome(UnknownOutcome -> UnknownOutcomePolicy): Resend Hold);
 same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvider Message MessageAtProvider Provider
     Account SenderDomain Connection = Wire);
-same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired Retried LateOutcome GaveUp Reported);
+same_names!(fn kind(HistoryKind -> EventKind): Attempt Reclaim = Takeover Canceled Expired Retried LateOutcome GaveUp
+    Reported);
 same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);
 same_names!(pub(crate) fn delivery_filter(DeliveryFilter -> DeliveryFilter): Delivered Delayed Bounced Complained

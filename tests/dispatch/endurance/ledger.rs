@@ -44,8 +44,8 @@ pub struct Sums {
     failed_calls: usize,
     arrived: usize,
     duplicates: usize,
-    takeovers: usize,
-    max_takeovers: usize,
+    reclaims: usize,
+    max_reclaims: usize,
     other_unknown: usize,
     pub late_outcomes: usize,
     /// How many status events were SENT, FAILED and CANCELED.
@@ -93,19 +93,19 @@ impl Ledger {
             failed_calls: self.failed_calls,
             arrived: 0,
             duplicates: 0,
-            takeovers: 0,
-            max_takeovers: 0,
+            reclaims: 0,
+            max_reclaims: 0,
             other_unknown: 0,
             late_outcomes: 0,
             ends: self.check_ends(),
         };
         for (id, entry) in &self.messages {
             entry.check().unwrap_or_else(|wrong| panic!("{id} {wrong}: {entry}"));
-            let takeovers = entry.count(|kind, _| kind == EventKind::Takeover);
+            let reclaims = entry.count(|kind, _| kind == EventKind::Takeover);
             sums.arrived += entry.arrived;
             sums.duplicates += entry.arrived - 1;
-            sums.takeovers += takeovers;
-            sums.max_takeovers = sums.max_takeovers.max(takeovers);
+            sums.reclaims += reclaims;
+            sums.max_reclaims = sums.max_reclaims.max(reclaims);
             sums.other_unknown +=
                 entry.count(|kind, class| kind != EventKind::Takeover && class == OutcomeClass::OutcomeUnknown);
             sums.late_outcomes += entry.count(|kind, _| kind == EventKind::LateOutcome);
@@ -179,7 +179,7 @@ impl fmt::Display for Sums {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} accepted ({} calls failed and were retried), ", self.accepted, self.failed_calls)?;
         write!(f, "{} arrived, {} duplicates, ", self.arrived, self.duplicates)?;
-        write!(f, "{} takeovers (of one message at most {}), ", self.takeovers, self.max_takeovers)?;
+        write!(f, "{} reclaims (of one message at most {}), ", self.reclaims, self.max_reclaims)?;
         write!(f, "{} other unknown outcomes, {} late outcomes, ", self.other_unknown, self.late_outcomes)?;
         let [sent, failed, canceled] = self.ends;
         write!(f, "status events: {sent} SENT, {failed} FAILED, {canceled} CANCELED")

@@ -25,7 +25,7 @@ pub struct Sender {
     pub recorded_provider: Option<Provider>,
     pub cancel_requested: bool,
     pub stage: Stage,
-    /// Whether a takeover in the history accounts for the attempt that it started.
+    /// Whether a reclaim in the history accounts for the attempt that it started.
     pub is_accounted_for: bool,
 }
 

@@ -113,7 +113,7 @@ fn a_broken_rule_is_found() {
         (Broken::SettleWithoutFence, small, stale),
         (Broken::LateFailureCounts, small, stale),
         (Broken::HandOverWithoutFence, small, "somebody without a lease changed the message"),
-        (Broken::TakeoverWithoutEvent, Setup { crashes: 1, ..small }, lost),
+        (Broken::ReclaimWithoutEvent, Setup { crashes: 1, ..small }, lost),
         (Broken::LateOutcomeForgotten, small, again),
         (Broken::LateAcceptanceIgnored, small, again),
         (Broken::HoldBegunWithoutRecord, hold, twice),

@@ -38,7 +38,7 @@ const STEPS: usize = 60;
 /// The kinds of events that a history can have.
 const KINDS: [HistoryKind; 6] = [
     HistoryKind::Attempt,
-    HistoryKind::Takeover,
+    HistoryKind::Reclaim,
     HistoryKind::Canceled,
     HistoryKind::Expired,
     HistoryKind::LateOutcome,
@@ -88,7 +88,7 @@ fn a_rule_that_differs_from_postgres_is_detected() {
     for rule in [
         Broken::SettleWithoutFence,
         Broken::HandOverWithoutFence,
-        Broken::TakeoverWithoutEvent,
+        Broken::ReclaimWithoutEvent,
         Broken::UnknownIsForgottenOnExpiry,
     ] {
         let config = Config { cases: 1000, max_shrink_iters: 0, ..Config::default() };

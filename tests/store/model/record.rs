@@ -117,17 +117,17 @@ impl Record {
     }
 
     /// Claims the message if it is due, or finishes it if it must end. Also returns whose unfinished attempts a
-    /// takeover accounted for.
+    /// reclaim accounted for.
     pub fn claim(&mut self, setup: &Setup, now: Tick, token: Token, first: Provider) -> (ClaimReply, Option<Token>) {
         let Some(taken) = self.row.filter(|row| row.due_at.is_some_and(|due_at| due_at <= now)) else {
             return (ClaimReply::Nothing, None);
         };
         let mut row = taken;
         let accounts = row.cut_off();
-        if taken.status == Status::InProcess && !setup.is_broken(Broken::TakeoverWithoutEvent) {
-            self.record_takeover(&row, accounts);
+        if taken.status == Status::InProcess && !setup.is_broken(Broken::ReclaimWithoutEvent) {
+            self.record_reclaim(&row, accounts);
         }
-        let accounted = taken.token.filter(|_| accounts && !setup.is_broken(Broken::TakeoverWithoutEvent));
+        let accounted = taken.token.filter(|_| accounts && !setup.is_broken(Broken::ReclaimWithoutEvent));
         let reason = row.reason_to_end(setup, now, accounts);
         let Some(fate) = reason.map(|reason| row.fate(setup, reason)) else {
             row.lease(setup, now, token, first);
@@ -208,10 +208,10 @@ impl Record {
         self.history.push(Line { kind, provider, class, round: Some(round) });
     }
 
-    pub fn record_takeover(&mut self, row: &Row, accounts: bool) {
+    pub fn record_reclaim(&mut self, row: &Row, accounts: bool) {
         self.reported_unknown |= accounts;
         self.history.push(Line {
-            kind: HistoryKind::Takeover,
+            kind: HistoryKind::Reclaim,
             provider: row.provider,
             class: accounts.then_some(OutcomeClass::OutcomeUnknown),
             round: accounts.then_some(row.rounds),
@@ -301,7 +301,7 @@ impl Row {
         self.status = Status::InProcess;
         self.due_at = Some(now + LEASE);
         self.token = Some(token);
-        // After a takeover the start is recorded before the first byte, as under HOLD.
+        // After a reclaim the start is recorded before the first byte, as under HOLD.
         self.begun_at = (!setup.hold && !was_held).then_some(now);
         self.provider = if self.try_first { self.provider } else { Some(first) };
     }

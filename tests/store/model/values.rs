@@ -206,7 +206,7 @@ pub struct Setup {
 pub enum Broken {
     SettleWithoutFence,
     HandOverWithoutFence,
-    TakeoverWithoutEvent,
+    ReclaimWithoutEvent,
     LateOutcomeForgotten,
     LateAcceptanceIgnored,
     LateFailureCounts,

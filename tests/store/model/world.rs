@@ -163,7 +163,7 @@ impl World {
         look
     }
 
-    /// Records that a takeover in the history accounts for the attempt started under this lease.
+    /// Records that a reclaim in the history accounts for the attempt started under this lease.
     fn account_for(&mut self, token: Option<Token>) {
         match token {
             Some(Token::Of(whose)) => {

@@ -197,7 +197,7 @@ impl Record {
             return;
         };
         let has_started = row.cut_off();
-        self.record_takeover(&row, has_started);
+        self.record_reclaim(&row, has_started);
     }
 
     fn narrow(&mut self, accepted: Recipients) {

@@ -144,8 +144,8 @@ async fn a_lane_with_a_reclaimed_message_is_scanned_again_from_there() {
     let_leases_run_out(&db).await;
     let claims = db.outbox.claim(&request(&db.outbox, 10).await).await.unwrap();
     assert_eq!(claims.messages.len(), 4);
-    let taken_over = claims.messages.iter().find(|one| one.lease.id == held.lease.id).unwrap();
-    assert_eq!((taken_over.state.rounds, taken_over.try_first, taken_over.lane), (1, true, held.lane));
+    let reclaimed = claims.messages.iter().find(|one| one.lease.id == held.lease.id).unwrap();
+    assert_eq!((reclaimed.state.rounds, reclaimed.try_first, reclaimed.lane), (1, true, held.lane));
     assert!(
         matches!(claims.lanes[0], LaneResult { found: 4, remaining: Remaining::From(_), .. }),
         "{:?}",
@@ -324,19 +324,19 @@ fn check_fate(situation: Situation, claimed: Option<&ClaimedMessage>, after: &Me
         }
     }
     let kinds: Vec<HistoryKind> = after.events.iter().map(|event| event.kind).collect();
-    let taken_over = situation.taken.then_some(HistoryKind::Takeover);
+    let reclaimed = situation.taken.then_some(HistoryKind::Reclaim);
     let ended = match situation {
         Situation { canceled: true, .. } => Some(HistoryKind::Canceled),
         Situation { expired: true, .. } => Some(HistoryKind::Expired),
         Situation { gave_up: true, .. } => Some(HistoryKind::GaveUp),
         _ => None,
     };
-    assert_eq!(kinds, taken_over.into_iter().chain(ended).collect::<Vec<_>>(), "{situation:?}");
-    let taken_over = after.events.iter().find(|event| event.kind == HistoryKind::Takeover);
+    assert_eq!(kinds, reclaimed.into_iter().chain(ended).collect::<Vec<_>>(), "{situation:?}");
+    let reclaimed = after.events.iter().find(|event| event.kind == HistoryKind::Reclaim);
     assert_eq!(
-        taken_over.and_then(|event| event.class),
+        reclaimed.and_then(|event| event.class),
         situation.begun.then_some(OutcomeClass::OutcomeUnknown),
-        "a takeover is an attempt of unknown outcome if sending had begun: {situation:?}"
+        "a reclaim is an attempt of unknown outcome if sending had begun: {situation:?}"
     );
 }
 
@@ -427,8 +427,8 @@ async fn a_message_that_crashes_its_dispatcher_fails_after_the_last_round() {
     let after = db.outbox.status(&[id], None).await.unwrap().remove(0);
     assert_eq!((after.status, after.rounds), (Status::FailedRetriesExhausted, 3));
     let rounds: Vec<_> = after.events.iter().map(|e| (e.kind, e.round, e.class)).collect();
-    let takeover = |round| (HistoryKind::Takeover, Some(round), Some(OutcomeClass::OutcomeUnknown));
-    assert_eq!(rounds, [takeover(1), takeover(2), takeover(3)]);
+    let reclaim = |round| (HistoryKind::Reclaim, Some(round), Some(OutcomeClass::OutcomeUnknown));
+    assert_eq!(rounds, [reclaim(1), reclaim(2), reclaim(3)]);
     assert_eq!(after.events[0].verdicts.len(), 1, "it covers the unfinished recipients");
 }
 
@@ -611,7 +611,7 @@ async fn messages_whose_claim_was_never_answered_are_released_immediately() {
 }
 
 #[tokio::test]
-async fn messages_whose_takeover_was_never_answered_are_released_and_it_is_on_record_once() {
+async fn messages_whose_reclaim_was_never_answered_are_released_and_it_is_on_record_once() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
     let outbox = relay.store(&db).await.outbox;
@@ -620,12 +620,12 @@ async fn messages_whose_takeover_was_never_answered_are_released_and_it_is_on_re
         assert_eq!(claim(&outbox, 10).await.len(), 3);
         let_leases_run_out(&db).await;
     }
-    // Only a takeover writes to the history. The connection knows its statement by now.
+    // Only a reclaim writes to the history. The connection knows its statement by now.
     claim_without_answer(&db, &relay, &outbox, "event").await;
     assert_eq!(outbox.release_unconfirmed().await.unwrap(), 3);
     let again = claim(&outbox, 10).await;
     assert!(again.len() == 3 && again.iter().all(|one| one.state.rounds == 1), "{again:?}");
     for status in db.outbox.status(&ids, None).await.unwrap() {
-        assert_eq!(status.events.iter().map(|event| event.kind).collect::<Vec<_>>(), [HistoryKind::Takeover; 2]);
+        assert_eq!(status.events.iter().map(|event| event.kind).collect::<Vec<_>>(), [HistoryKind::Reclaim; 2]);
     }
 }

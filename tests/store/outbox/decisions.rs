@@ -80,7 +80,7 @@ async fn a_late_outcome_keeps_its_skipped_providers() {
     let late = settlement(&one, 1, vec![attempt_after(&before, "second", OutcomeClass::Unavailable)]);
     assert_eq!(db.outbox.settle(&[late]).await.unwrap(), [SettleResult::Late]);
     let told = skipped(&status(&db, &one).await);
-    assert_eq!(told, [(HistoryKind::Takeover, Vec::new()), (HistoryKind::LateOutcome, before.to_vec())]);
+    assert_eq!(told, [(HistoryKind::Reclaim, Vec::new()), (HistoryKind::LateOutcome, before.to_vec())]);
 }
 
 #[tokio::test]

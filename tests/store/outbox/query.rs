@@ -122,7 +122,7 @@ async fn the_history_of_a_message_is_in_order() {
     db.outbox.settle(&[settlement(&one, 1, vec![attempt("primary", &[OutcomeClass::Accepted])])]).await.unwrap();
     let status = db.outbox.status(&[id], None).await.unwrap().remove(0);
     let kinds: Vec<HistoryKind> = status.events.iter().map(|event| event.kind).collect();
-    assert_eq!(kinds, [HistoryKind::Takeover, HistoryKind::Attempt]);
+    assert_eq!(kinds, [HistoryKind::Reclaim, HistoryKind::Attempt]);
     assert_eq!((status.priority, status.provider, status.due_at), (None, None, None), "it waits for nothing");
 }
 

@@ -249,10 +249,7 @@ async fn a_late_outcome_is_added_to_the_history_and_does_not_change_newer_state(
     assert_eq!(db.outbox.settle(&[later]).await.unwrap(), [SettleResult::Late]);
     assert_eq!(row(&db, id).await, finished);
     let kinds: Vec<HistoryKind> = status(&db, id).await.events.iter().map(|event| event.kind).collect();
-    assert_eq!(
-        kinds,
-        [HistoryKind::Takeover, HistoryKind::LateOutcome, HistoryKind::Attempt, HistoryKind::LateOutcome]
-    );
+    assert_eq!(kinds, [HistoryKind::Reclaim, HistoryKind::LateOutcome, HistoryKind::Attempt, HistoryKind::LateOutcome]);
     // Recorded once, however often it is reported.
     assert_eq!(db.outbox.settle(&[late]).await.unwrap(), [SettleResult::Done]);
     assert_eq!(status(&db, id).await.events.len(), 4);
@@ -331,7 +328,7 @@ async fn a_late_acceptance_finishes_a_message_that_another_dispatcher_holds() {
     // The holder may never report its started attempt, so that is in the history immediately. If it does report, the
     // outcome is late.
     let kinds = |status: &MessageStatus| status.events.iter().map(|event| event.kind).collect::<Vec<_>>();
-    let told = [HistoryKind::Takeover, HistoryKind::Takeover, HistoryKind::LateOutcome];
+    let told = [HistoryKind::Reclaim, HistoryKind::Reclaim, HistoryKind::LateOutcome];
     assert_eq!(kinds(&status(&db, first.lease.id).await), told);
     let failed = settlement(&second, 1, vec![attempt("secondary", &[OutcomeClass::Unavailable])]);
     assert_eq!(db.outbox.settle(&[failed]).await.unwrap(), [SettleResult::Late]);
@@ -361,7 +358,7 @@ async fn the_holder_of_a_message_does_not_reopen_recipients_accepted_late() {
         let after = status(&db, first.lease.id).await;
         assert_eq!(after.status, becomes, "{classes:?}");
         let kinds: Vec<HistoryKind> = after.events.iter().map(|event| event.kind).collect();
-        assert_eq!(kinds, [HistoryKind::Takeover, HistoryKind::LateOutcome, HistoryKind::Attempt], "{classes:?}");
+        assert_eq!(kinds, [HistoryKind::Reclaim, HistoryKind::LateOutcome, HistoryKind::Attempt], "{classes:?}");
         let_delays_pass(&db).await;
         let again = claim(&db.outbox, 10).await;
         let open: Vec<_> = again.into_iter().map(|one| (one.open, one.state.accepted_before)).collect();

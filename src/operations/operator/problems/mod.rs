@@ -213,7 +213,7 @@ impl Operator {
             settings: self.settings(),
         };
         providers::confirm_refused_processes(&snapshot, problems);
-        providers::explain_takeovers(self, &snapshot, problems).await?;
+        providers::explain_reroutes(self, &snapshot, problems).await?;
         problems.extend(chains::find(self, &snapshot));
         problems.extend(demotions::current(self, &snapshot));
         problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));

@@ -145,8 +145,8 @@ fn enum_names_are_the_same_in_the_contract_and_the_domain() {
 
 #[test]
 fn every_kind_of_event_has_its_own_value() {
-    use HistoryKind::{Attempt, Canceled, Expired, GaveUp, LateOutcome, Reported, Retried, Takeover};
-    let all = [Attempt, Takeover, Canceled, Expired, Retried, LateOutcome, GaveUp, Reported];
+    use HistoryKind::{Attempt, Canceled, Expired, GaveUp, LateOutcome, Reclaim, Reported, Retried};
+    let all = [Attempt, Reclaim, Canceled, Expired, Retried, LateOutcome, GaveUp, Reported];
     let values: BTreeSet<i32> = all.into_iter().map(|value| kind(value).into()).collect();
     assert_eq!(values, (1..=8).collect());
 }
@@ -162,7 +162,7 @@ fn first_recipient(history: &[(HistoryKind, OutcomeClass)]) -> (pb::RecipientSta
 
 #[test]
 fn a_recipients_state_follows_from_the_history() {
-    use HistoryKind::{Attempt, LateOutcome, Takeover};
+    use HistoryKind::{Attempt, LateOutcome, Reclaim};
     use OutcomeClass::{Accepted, Deferred, MessageRejected, OutcomeUnknown, RecipientRejected, Unavailable};
     use pb::{OutcomeClass as Class, RecipientState as State};
     type Case<'a> = (&'a [(HistoryKind, OutcomeClass)], State, Class);
@@ -173,7 +173,7 @@ fn a_recipients_state_follows_from_the_history() {
         (&[(Attempt, MessageRejected)], State::Rejected, Class::MessageRejected),
         (&[(Attempt, Unavailable), (Attempt, Deferred)], State::Open, Class::Deferred),
         (&[(Attempt, RecipientRejected), (Attempt, Accepted)], State::Accepted, Class::Accepted),
-        (&[(Takeover, OutcomeUnknown), (LateOutcome, Accepted)], State::Accepted, Class::Accepted),
+        (&[(Reclaim, OutcomeUnknown), (LateOutcome, Accepted)], State::Accepted, Class::Accepted),
         (&[(Attempt, Deferred), (LateOutcome, RecipientRejected)], State::Open, Class::Deferred),
         (&[(Attempt, Accepted), (LateOutcome, Unavailable)], State::Accepted, Class::Accepted),
     ];

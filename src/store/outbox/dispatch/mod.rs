@@ -303,7 +303,7 @@ named_enum! {
         /// A provider was tried.
         Attempt = "ATTEMPT",
         /// The message was reclaimed from a dispatcher whose lease had expired.
-        Takeover = "TAKEOVER",
+        Reclaim = "TAKEOVER",
         /// The message was canceled.
         Canceled = "CANCELED",
         /// Its `expire_at` passed.

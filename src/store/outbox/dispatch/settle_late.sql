@@ -93,7 +93,7 @@ tallied as (
     group by change.day, change.status
 ),
 -- An event for the lease of a process that is still sending one of them, since its outcome may never arrive.
-takeover_event as (
+reclaim_event as (
     select 'TAKEOVER'::event_kind as kind, id, provider, open_recipients as offered, interrupted.*
     from sent
     left join interrupted_attempt(begun_at, rounds) as interrupted on true
@@ -109,7 +109,7 @@ late_event as (
         on sent.id = new_attempts.id
         and new_attempts.is_last
 ),
--- The history gets both, the takeover first. As in `settle.sql`, the join is a union.
+-- The history gets both, the reclaim first. As in `settle.sql`, the join is a union.
 history as (
     insert into event (
         message_id, at, finished_at,
@@ -120,7 +120,7 @@ history as (
         id, coalesce(started_at, now()), case when status is not null then now() end,
         kind, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered, verdicts, skipped,
         status, rounds, attempts
-    from takeover_event
+    from reclaim_event
     full join late_event using (kind, id, provider, offered, started_at, round, class, scope, code)
     order by id, ordinal nulls first
 )

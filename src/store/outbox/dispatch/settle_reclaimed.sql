@@ -23,7 +23,7 @@ decision as (
     )
     order by decision.id
 ),
--- The next state of each row that is still as it was read (`before`). So no takeover is recorded twice.
+-- The next state of each row that is still as it was read (`before`). So no reclaim is recorded twice.
 next_state as materialized (
     select
         decision.*, locked.before, locked.row_address,
@@ -104,7 +104,7 @@ tallied as (
     having sum(change.n) <> 0
 ),
 -- An event for each lease that has expired.
-takeover_event as (
+reclaim_event as (
     select 'TAKEOVER'::event_kind as kind, id, (before).provider, (before).open_recipients as offered, interrupted.*
     from next_state
     left join interrupted_attempt((before).begun_at, rounds) as interrupted on true
@@ -119,7 +119,7 @@ end_event as (
     ) as final on true
     where ended_by is not null
 ),
--- The history gets both, the takeover first. As in `settle.sql`, the join is a union.
+-- The history gets both, the reclaim first. As in `settle.sql`, the join is a union.
 history as (
     insert into event (
         message_id, at, kind, round, provider, class, scope, code, offered, skipped, status,
@@ -128,7 +128,7 @@ history as (
     select
         id, coalesce(started_at, now()), kind, round, provider, class, scope, code, offered, skipped, status,
         finished_at, rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
-    from takeover_event
+    from reclaim_event
     full join end_event using (kind, id)
     order by id, kind
 )
@@ -148,7 +148,7 @@ select
         case when (before).postponed_until > (before).due_at then 'CONTENT_STORE_UNAVAILABLE' end
     ) as obstacle,
     greatest((before).not_before, (before).last_attempt_at, (before).begun_at) as waiting_since,
-    (before).status = 'IN_PROCESS' as "is_takeover!",
+    (before).status = 'IN_PROCESS' as "is_reclaim!",
     case when not next_state.is_claimed then next_state.status::text end as ended_as,
     trace.traceparent as "traceparent?", trace.tracestate as "tracestate?",
     false as "needs_reclaim!",

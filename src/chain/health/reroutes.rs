@@ -1,4 +1,4 @@
-//! Counts how many of its recent emails a provider refuses or defers and a backup then takes: its *takeovers*.
+//! Counts how many of its recent emails a provider refuses or defers and a backup then takes: its *reroutes*.
 //!
 //! The figure only informs the operator, and decides nothing about any email. It counts first attempts, because the
 //! retries of a few dead domains come together, and would look like an outage. Each process counts for itself.
@@ -16,21 +16,21 @@ const MIN_PERIOD: Duration = Duration::minutes(5);
 const MIN_PERIOD_ATTEMPTS: u64 = 20;
 
 /// A share is large from this number and this percentage on. A few wrong addresses stay below them.
-const MIN_TAKEOVERS: u64 = 8;
+const MIN_REROUTES: u64 = 8;
 const MIN_PERCENT: u64 = 25;
 
-/// The share of a provider that gets no further email is reported for this long after the last takeover.
+/// The share of a provider that gets no further email is reported for this long after the last reroute.
 const MAX_AGE: Duration = Duration::DAY;
 
 #[derive(Default)]
-pub(super) struct Takeovers {
+pub(super) struct Reroutes {
     previous: Counts,
     current: Counts,
     /// When the current period began.
     started_at: Option<OffsetDateTime>,
-    /// The last email that a backup took over, and when.
+    /// The last email that was rerouted, and when.
     last: Option<(MessageId, OffsetDateTime)>,
-    /// The takeovers since the provider last accepted an email at its first attempt.
+    /// The reroutes since the provider last accepted an email at its first attempt.
     since_acceptance: u64,
 }
 
@@ -38,17 +38,17 @@ pub(super) struct Takeovers {
 #[derive(Clone, Copy)]
 pub(crate) enum FirstAttempt {
     Accepted,
-    TakenOver(MessageId),
+    Rerouted(MessageId),
     Other,
 }
 
 #[derive(Default)]
 struct Counts {
     first_attempts: u64,
-    takeovers: u64,
+    reroutes: u64,
 }
 
-impl Takeovers {
+impl Reroutes {
     pub(super) fn count(&mut self, attempt: FirstAttempt, now: OffsetDateTime) {
         let started_at = *self.started_at.get_or_insert(now);
         if self.current.first_attempts >= MIN_PERIOD_ATTEMPTS && now - started_at >= MIN_PERIOD {
@@ -58,8 +58,8 @@ impl Takeovers {
         self.current.first_attempts += 1;
         match attempt {
             FirstAttempt::Accepted => self.since_acceptance = 0,
-            FirstAttempt::TakenOver(message) => {
-                self.current.takeovers += 1;
+            FirstAttempt::Rerouted(message) => {
+                self.current.reroutes += 1;
                 self.since_acceptance += 1;
                 self.last = Some((message, now));
             }
@@ -67,25 +67,25 @@ impl Takeovers {
         }
     }
 
-    /// Whether the share is large, and the provider has accepted nothing between the last several takeovers.
+    /// Whether the share is large, and the provider has accepted nothing between the last several reroutes.
     pub(super) fn are_all(&self, now: OffsetDateTime) -> bool {
-        self.since_acceptance >= MIN_TAKEOVERS && self.large_share(now).is_some()
+        self.since_acceptance >= MIN_REROUTES && self.large_share(now).is_some()
     }
 
-    /// The recent counts, if the share of takeovers is large.
+    /// The recent counts, if the share of reroutes is large.
     fn large_share(&self, now: OffsetDateTime) -> Option<Counts> {
         let (_, last_at) = self.last?;
         let first_attempts = self.previous.first_attempts + self.current.first_attempts;
-        let takeovers = self.previous.takeovers + self.current.takeovers;
-        let is_large = takeovers >= MIN_TAKEOVERS && takeovers * 100 >= first_attempts * MIN_PERCENT;
-        (is_large && now - last_at < MAX_AGE).then_some(Counts { first_attempts, takeovers })
+        let reroutes = self.previous.reroutes + self.current.reroutes;
+        let is_large = reroutes >= MIN_REROUTES && reroutes * 100 >= first_attempts * MIN_PERCENT;
+        (is_large && now - last_at < MAX_AGE).then_some(Counts { first_attempts, reroutes })
     }
 
     /// The reply is left out, since it may be erased. The list of problems adds it from the history of the example.
     pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
         let counts = self.large_share(now)?;
         let summary = format!("Provider {name} refuses or defers many emails");
-        let takeovers = wording::number(counts.takeovers);
+        let reroutes = wording::number(counts.reroutes);
         let first_attempts = wording::number(counts.first_attempts);
         let next_step = format!(
             "Correct what its reply names, at the provider or in the addresses. `postrider providers set {name} on` \
@@ -93,7 +93,7 @@ impl Takeovers {
         );
         Some(Problem {
             subject: ProblemSubject::provider(name.as_str()),
-            detail: format!("A backup has sent {takeovers} of its last {first_attempts} emails instead."),
+            detail: format!("A backup has sent {reroutes} of its last {first_attempts} emails instead."),
             example: self.last.map(|(message, _)| message),
             ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
         })
@@ -108,22 +108,22 @@ mod tests {
 
     const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
-    /// Counts a first attempt for each letter, `t` for a takeover. Each part has the seconds between its attempts.
-    fn count(parts: &[(&str, i64)]) -> (Takeovers, OffsetDateTime) {
-        let mut takeovers = Takeovers::default();
+    /// Counts a first attempt for each letter, `t` for a reroute. Each part has the seconds between its attempts.
+    fn count(parts: &[(&str, i64)]) -> (Reroutes, OffsetDateTime) {
+        let mut reroutes = Reroutes::default();
         let mut now = START;
         for (letters, seconds) in parts {
             for letter in letters.chars() {
                 now += Duration::seconds(*seconds);
-                let taken_over = FirstAttempt::TakenOver(MessageId::new_at(now));
-                takeovers.count(if letter == 't' { taken_over } else { FirstAttempt::Accepted }, now);
+                let rerouted = FirstAttempt::Rerouted(MessageId::new_at(now));
+                reroutes.count(if letter == 't' { rerouted } else { FirstAttempt::Accepted }, now);
             }
         }
-        (takeovers, now)
+        (reroutes, now)
     }
 
     #[test]
-    fn a_share_is_large_if_many_recent_emails_are_taken_over() {
+    fn a_share_is_large_if_many_recent_emails_are_rerouted() {
         let mailing = "a".repeat(188) + &"t".repeat(12);
         let orders = "at".repeat(8);
         let twenty = |letter: &str| letter.repeat(20);
@@ -137,8 +137,8 @@ mod tests {
             (&[(&twenty("a"), 60), (&twenty("t"), 60), ("t", 60)], Some((21, 21))),
             (&[(&twenty("t"), 60), (&twenty("a"), 60), ("a", 60)], None),
         ] {
-            let (takeovers, now) = count(parts);
-            let share = takeovers.large_share(now).map(|share| (share.takeovers, share.first_attempts));
+            let (reroutes, now) = count(parts);
+            let share = reroutes.large_share(now).map(|share| (share.reroutes, share.first_attempts));
             assert_eq!(share, expected, "{parts:?}");
         }
     }
@@ -146,17 +146,17 @@ mod tests {
     #[test]
     fn a_relay_that_stops_accepting_refuses_all_and_one_at_the_end_of_a_mailing_does_not() {
         for (letters, expected) in [("a".repeat(20), true), ("a".repeat(200), false)] {
-            let (takeovers, now) = count(&[(&letters, 0), ("tttttttt", 0)]);
-            assert_eq!(takeovers.are_all(now), expected);
+            let (reroutes, now) = count(&[(&letters, 0), ("tttttttt", 0)]);
+            assert_eq!(reroutes.are_all(now), expected);
         }
-        let (takeovers, now) = count(&[(&"at".repeat(20), 1)]);
-        assert!(!takeovers.are_all(now));
+        let (reroutes, now) = count(&[(&"at".repeat(20), 1)]);
+        assert!(!reroutes.are_all(now));
     }
 
     #[test]
     fn a_share_ends_without_further_emails() {
-        let (takeovers, now) = count(&[("tttttttt", 1)]);
-        assert!(takeovers.large_share(now + Duration::hours(23)).is_some());
-        assert!(takeovers.large_share(now + Duration::hours(24)).is_none());
+        let (reroutes, now) = count(&[("tttttttt", 1)]);
+        assert!(reroutes.large_share(now + Duration::hours(23)).is_some());
+        assert!(reroutes.large_share(now + Duration::hours(24)).is_none());
     }
 }
