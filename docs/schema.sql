@@ -111,6 +111,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.advance_event_sequences() IS 'Moves the sequences of events past every number that a copy of this database has used. False if another call has the lock.';
+
 CREATE FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) RETURNS TABLE(id uuid, token bigint, nth integer, round integer, provider text, started_at timestamp with time zone, duration_us bigint, class postrider.class, scope postrider.scope, code text, detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb)
     LANGUAGE sql STABLE PARALLEL SAFE
     BEGIN ATOMIC
@@ -142,6 +144,8 @@ CREATE FUNCTION postrider.billing_date(day date, billing_day integer) RETURNS da
         (date_trunc('month', day::timestamp) + interval '1 month')::date - 1
     )
 $$;
+
+COMMENT ON FUNCTION postrider.billing_date(day date, billing_day integer) IS 'The billing day in the month of a day, or the last day of a shorter month.';
 
 CREATE FUNCTION postrider.claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone) RETURNS TABLE(message_id uuid, fingerprint bigint, "position" bigint, occurred_at timestamp with time zone, received_at timestamp with time zone, kind text, bounce_reason text, permanent boolean, recipient text, provider text, code text, detail text, cause text, status text, attempts integer)
     LANGUAGE plpgsql
@@ -202,6 +206,8 @@ begin
     order by claimed.position;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone) IS 'Leases due webhooks of a client, and returns their events.';
 
 CREATE FUNCTION postrider.copy_family(member uuid) RETURNS TABLE(id uuid, first_id uuid, is_exclusive boolean, counts boolean, replaces smallint[])
     LANGUAGE plpgsql STABLE ROWS 3
@@ -321,6 +327,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.count_recipients(provider_name text, added bigint, at timestamp with time zone, limits jsonb, maxima jsonb, OUT is_granted boolean, OUT usage jsonb) IS 'Adds recipients to the counts of a plan, unless one would exceed its maximum. A negative number refunds them.';
+
 CREATE FUNCTION postrider.day_of(id uuid) RETURNS date
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     AS $$
@@ -328,6 +336,8 @@ CREATE FUNCTION postrider.day_of(id uuid) RETURNS date
         ('x' || left(replace(id::text, '-', ''), 12))::bit(48)::bigint / 86400000
     )::integer
 $$;
+
+COMMENT ON FUNCTION postrider.day_of(id uuid) IS 'The day in UTC on which a message ID was made.';
 
 CREATE FUNCTION postrider.enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint) RETURNS void
     LANGUAGE plpgsql
@@ -398,6 +408,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint) IS 'Queues webhooks for the events after the cursor of a client, and advances that cursor.';
+
 CREATE FUNCTION postrider.erase_metadata() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -406,6 +418,8 @@ begin
     return new;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.erase_metadata() IS 'A trigger that erases the metadata of a message together with its tags.';
 
 CREATE FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) RETURNS TABLE(status postrider.status, finished_at timestamp with time zone, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -426,6 +440,8 @@ CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_a
     order by client desc
     limit 1
 $$;
+
+COMMENT ON FUNCTION postrider.find_webhook_cursor(log_name text) IS 'The cursor of a log of events. It stays fast while vacuum is held back.';
 
 CREATE FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) RETURNS TABLE(started_at timestamp with time zone, round integer, class postrider.class, scope postrider.scope, code text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -491,6 +507,8 @@ CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS
         )
 $$;
 
+COMMENT ON FUNCTION postrider.is_unavailable(state postrider.provider_state) IS 'Whether a provider has an open circuit, a misconfiguration, a cooldown or a used-up quota.';
+
 CREATE FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp without time zone) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     AS $$
@@ -500,6 +518,8 @@ CREATE FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, 
         'resets_at', extract(epoch from ends_in_utc)::bigint
     )
 $$;
+
+COMMENT ON FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp without time zone) IS 'One period of plan_usage: its limit, its recipients and its end.';
 
 CREATE FUNCTION postrider.plan_usage(provider_name text, limits jsonb, at timestamp with time zone) RETURNS jsonb
     LANGUAGE plpgsql STABLE
@@ -560,11 +580,15 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.plan_usage(provider_name text, limits jsonb, at timestamp with time zone) IS 'The recipients of a provider in an hour and its day, and in the billing month if that has a limit.';
+
 CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     AS $$
     select greatest(0, least(quota - taken, greatest(1, least(500, (quota - taken) / 64))))
 $$;
+
+COMMENT ON FUNCTION postrider.quota_part(quota bigint, taken bigint) IS 'How much of a quota one process takes at a time. The part shrinks as the quota runs out.';
 
 CREATE FUNCTION postrider.read_attempts(id uuid, records jsonb[], min_id uuid, max_id uuid) RETURNS TABLE(round integer, provider text, started_at timestamp with time zone, duration_us bigint, class postrider.class, scope postrider.scope, code text, detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb, ordinal bigint, is_stored boolean)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -598,6 +622,8 @@ CREATE FUNCTION postrider.read_cost(content_bytes bigint, metadata_bytes bigint)
     select content_bytes + 16 * coalesce(metadata_bytes, 0)
 $$;
 
+COMMENT ON FUNCTION postrider.read_cost(content_bytes bigint, metadata_bytes bigint) IS 'The cost of reading a message for a list, in bytes of content.';
+
 CREATE FUNCTION postrider.recipient_hashes(recipients text[]) RETURNS integer[]
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
     AS $$
@@ -611,6 +637,8 @@ begin
     return hashes;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.recipient_hashes(recipients text[]) IS 'The hashes by which messages are found by a recipient, in any letter case.';
 
 CREATE FUNCTION postrider.recipient_reports(id uuid, provider_name text, min_id uuid, max_id uuid) RETURNS TABLE(sender text, accepted_at timestamp with time zone, recipient_index integer, recipient text, has_event boolean, has_result boolean, has_bounced boolean, has_cause boolean, delivered_at timestamp with time zone, deferral_code text, deferral_detail text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -677,6 +705,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.record_ended_demotions() IS 'A trigger that copies the demotions that have ended to ended_demotion.';
+
 CREATE FUNCTION postrider.set_paused_since() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -687,6 +717,8 @@ begin
     return new;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.set_paused_since() IS 'A trigger that records when a lane was paused.';
 
 CREATE FUNCTION postrider.set_provider_times() RETURNS trigger
     LANGUAGE plpgsql
@@ -703,6 +735,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.set_provider_times() IS 'A trigger that records when a provider changed its mode or became unavailable.';
+
 CREATE FUNCTION postrider.set_put_back_at() RETURNS trigger
     LANGUAGE plpgsql
     AS $$
@@ -711,6 +745,8 @@ begin
     return new;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.set_put_back_at() IS 'A trigger that records when an operator put a provider back.';
 
 CREATE FUNCTION postrider.settle_webhooks(client_name text, positions bigint[], tokens uuid[], errors text[], retry_delays interval[], retry_for interval) RETURNS void
     LANGUAGE plpgsql
@@ -744,6 +780,8 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.settle_webhooks(client_name text, positions bigint[], tokens uuid[], errors text[], retry_delays interval[], retry_for interval) IS 'Deletes the webhooks that were posted. The others get their next attempt, or are given up.';
+
 CREATE FUNCTION postrider.stage_failed() RETURNS trigger
     LANGUAGE plpgsql
     SET search_path TO 'postrider'
@@ -759,6 +797,8 @@ begin
     return null;
 end
 $$;
+
+COMMENT ON FUNCTION postrider.stage_failed() IS 'A trigger that stages a status event for a failed message, if its client has subscribed.';
 
 CREATE FUNCTION postrider.stage_finished() RETURNS trigger
     LANGUAGE plpgsql
@@ -809,13 +849,19 @@ begin
 end
 $$;
 
+COMMENT ON FUNCTION postrider.stage_finished() IS 'A trigger that stages status events for the messages that leave pending, if their clients have subscribed.';
+
 CREATE FUNCTION postrider.status_event_kind(ended postrider.status) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN CASE ended WHEN 'SUCCESS_SENT'::postrider.status THEN 'SENT'::text WHEN 'EXPIRED'::postrider.status THEN 'EXPIRED'::text WHEN 'CANCELED'::postrider.status THEN 'CANCELED'::text ELSE 'FAILED'::text END;
 
+COMMENT ON FUNCTION postrider.status_event_kind(ended postrider.status) IS 'The kind of the status event for a message that has ended with this status.';
+
 CREATE FUNCTION postrider.status_log(client text) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN (client || ' status'::text);
+
+COMMENT ON FUNCTION postrider.status_log(client text) IS 'The name under which cursors and queued webhooks refer to the status events of a client.';
 
 CREATE FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, content bytea) RETURNS bytea
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -826,6 +872,8 @@ CREATE FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, con
         else ''
     end
 $$;
+
+COMMENT ON FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, content bytea) IS 'The bytes that hold the metadata of a message. For a row of an older version, that is its content if it is small.';
 
 CREATE FUNCTION postrider.suppression_reasons(sending_client text, recipients text[]) RETURNS TABLE(reason text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -842,6 +890,8 @@ CREATE FUNCTION postrider.suppression_reasons(sending_client text, recipients te
     ) as entry on true
     order by recipient.nth
 $$;
+
+COMMENT ON FUNCTION postrider.suppression_reasons(sending_client text, recipients text[]) IS 'Why each recipient is suppressed for a client, in their order. Empty for one that is not.';
 
 CREATE FUNCTION postrider.tally_change(id uuid, old_status postrider.status, new_status postrider.status) RETURNS TABLE(day date, status postrider.status, n integer)
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -871,6 +921,8 @@ CREATE FUNCTION postrider.tally_from() RETURNS xid8
     )
 $$;
 
+COMMENT ON FUNCTION postrider.tally_from() IS 'The transaction of the last opening balance. The tally has no row before it.';
+
 CREATE FUNCTION postrider.tally_sum() RETURNS TABLE(day date, status postrider.status, n bigint)
     LANGUAGE sql STABLE
     SET search_path TO 'postrider'
@@ -882,6 +934,8 @@ CREATE FUNCTION postrider.tally_sum() RETURNS TABLE(day date, status postrider.s
     group by day, status
     having sum(n) <> 0
 $$;
+
+COMMENT ON FUNCTION postrider.tally_sum() IS 'The number of messages for each day and status.';
 
 CREATE FUNCTION postrider.unfinished_counts() RETURNS TABLE(waiting bigint, retrying bigint, failed bigint)
     LANGUAGE sql STABLE ROWS 1
@@ -895,6 +949,8 @@ CREATE FUNCTION postrider.unfinished_counts() RETURNS TABLE(waiting bigint, retr
         ), 0)::bigint
     from tally_sum()
 $$;
+
+COMMENT ON FUNCTION postrider.unfinished_counts() IS 'The numbers of messages that are waiting, are being retried, or have failed.';
 
 CREATE FUNCTION postrider.unsent_recipients(id uuid, recipient_count integer, min_id uuid, max_id uuid) RETURNS TABLE(recipient integer, class text, provider text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -1005,6 +1061,8 @@ begin
     );
 end
 $$;
+
+COMMENT ON FUNCTION postrider.webhook_work(client_name text, status_kinds text[], subscription_length interval, staged_since timestamp with time zone, delivery_from bigint, status_from bigint, due_from timestamp with time zone, OUT to_enqueue boolean, OUT to_subscribe boolean, OUT to_publish boolean, OUT next_due_in_seconds double precision, OUT next_delivery_from bigint, OUT next_status_from bigint, OUT next_due_from timestamp with time zone) IS 'What the webhook of a client has to do next, and where its next read can begin.';
 
 CREATE FUNCTION postrider.without_copy(message_id uuid, recipients smallint[]) RETURNS smallint[]
     LANGUAGE sql STABLE STRICT

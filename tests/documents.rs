@@ -166,7 +166,7 @@ fn every_column_of_the_view_is_described() {
 }
 
 #[tokio::test]
-async fn every_table_and_every_column_of_the_core_tables_is_described() {
+async fn every_table_every_function_and_every_column_of_the_core_tables_is_described() {
     let database = Database::new().await;
     let query = "
         select relname::text, obj_description(oid, 'pg_class') is not null
@@ -175,6 +175,10 @@ async fn every_table_and_every_column_of_the_core_tables_is_described() {
             and relkind in ('r', 'p', 'v')
             and not relispartition
             and relname <> '_sqlx_migrations'
+        union all
+        select proname::text, obj_description(oid, 'pg_proc') is not null
+        from pg_proc
+        where pronamespace = current_schema()::regnamespace
         union all
         select format('%s.%s', attrelid::regclass, attname), col_description(attrelid, attnum) is not null
         from pg_attribute
