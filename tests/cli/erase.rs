@@ -1,5 +1,6 @@
 //! `postrider erase`.
 
+use postrider_test_support::caller::until;
 use serde_json::{Value, json};
 
 use super::{EMAIL, service};
@@ -51,9 +52,8 @@ async fn content_of_sent_messages_is_removed_if_configured() {
     let program = postrider_test_support::program::Program::serve(&settings).await;
     let output = program.run([&EMAIL[..], &["--subject", "Invoice 7", "--wait"]].concat()).await;
     let id = output.expect_success().split(' ').next().expect("an id").to_owned();
-    while program.database().count("message where content <> ''").await > 0 {
-        tokio::task::yield_now().await;
-    }
+    let with_content = "message where content <> ''";
+    until("the content is removed", || async { program.database().count(with_content).await == 0 }).await;
     let output = program.run(["show", &id]).await;
     assert!(output.expect_success().contains("anna@example.com  ACCEPTED"), "{output:?}");
     assert!(output.out.contains("the content of the message was erased"), "{output:?}");

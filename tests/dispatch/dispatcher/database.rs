@@ -122,7 +122,7 @@ async fn a_process_stops_in_time_though_the_database_does_not_respond() {
     let setup = Setup::new().http("gateway", &gateway.url).set("dispatch.drain_limit", "2s");
     let setup = setup
         .set("database.statement_timeout", "5s")
-        .set("server.call_timeout", "2s")
+        .set("server.call_timeout", "5s")
         .set("telemetry.flush_limit", "1s");
     let service = Process::start_at(relay.url().expose_secret(), &setup).await;
     service.send_all(emails("ada", 5)).await;

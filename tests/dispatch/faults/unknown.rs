@@ -6,6 +6,7 @@ use postrider_proto::v1::Status;
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, held, history},
+    clock::TestClock,
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
     smtp_peer::{Action, Script, SmtpPeer},
@@ -22,6 +23,7 @@ async fn a_timeout_of_a_gateway_is_retried_with_the_same_key_and_not_failed_over
     let (mut first, second) = (HttpPeer::start(&[Behaviour::Silent, accepted()]).await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
     let app = TestApp::start(&setup.set("providers.first.timeout", "2s")).await;
+    let _clock = TestClock::without_stalls();
     let id = app.send(email_to("ada@example.net")).await;
 
     let status = app.wait_for(&id, Status::SuccessSent).await;
@@ -42,6 +44,7 @@ async fn a_connection_lost_after_the_final_dot_is_retried_and_not_failed_over() 
         let second = gateway("second").await;
         let setup = Setup::new().smtp("first", first.address).http("second", &second.url());
         let app = TestApp::start(&setup.set("providers.first.data_timeout", "2s")).await;
+        let _clock = TestClock::without_stalls();
         let id = app.send(email_to("ada@example.net")).await;
 
         let status = app.wait_for(&id, Status::SuccessSent).await;

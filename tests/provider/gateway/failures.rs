@@ -36,6 +36,7 @@ async fn a_timeout_has_an_unknown_outcome() {
 
 #[tokio::test]
 async fn the_deadline_can_end_a_send_before_the_configured_timeout() {
+    let _clock = TestClock::without_stalls();
     let peer = HttpPeer::start(&[Behaviour::Silent]).await;
     let provider = provider(&peer.url());
     let started = Instant::now();

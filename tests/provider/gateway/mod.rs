@@ -18,6 +18,7 @@ use postrider_email::{
 };
 use postrider_provider::{HttpApiProvider, Provider, SendRequest, gateway};
 use postrider_test_support::{
+    clock::TestClock,
     http_peer::{Behaviour, HttpPeer, response},
     specimen::{TRACEPARENT, mailbox, message, send_request},
 };
@@ -54,6 +55,7 @@ async fn outcome_of(behaviour: Behaviour, message: Message) -> Outcome {
 
 /// The outcome with a gateway that does not finish in time.
 async fn outcome_at_the_timeout(behaviour: Behaviour) -> Outcome {
+    let _clock = TestClock::without_stalls();
     let peer = HttpPeer::start(&[behaviour]).await;
     let request = send_request(bare(UnknownOutcome::Resend), &[0]);
     provider_with(&peer.url(), |s| s.timeout = Duration::from_millis(500)).send(request).await

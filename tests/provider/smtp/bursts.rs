@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use postrider_config::SmtpProvider as Settings;
 use postrider_email::delivery::{OutcomeClass, ProviderSignal};
 use postrider_provider::{Provider, smtp::SmtpProvider};
-use postrider_test_support::caller::until;
+use postrider_test_support::{caller::until, clock::TestClock};
 use tokio::{
     sync::Barrier,
     time::{sleep, timeout},
@@ -48,6 +48,7 @@ async fn a_small_burst_takes_few_connections() {
 
 #[tokio::test]
 async fn a_backlog_gets_a_connection_for_each_email() {
+    let _clock = TestClock::without_stalls();
     let peer = needing_connections(32).await;
     let relay = provider(&settings(peer.address));
     timeout(Duration::from_secs(4), send_burst(&relay, 32)).await.expect("all are sent concurrently");

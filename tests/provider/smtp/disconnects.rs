@@ -5,6 +5,7 @@ use std::time::Duration;
 use postrider_config::SmtpProvider as Settings;
 use postrider_email::delivery::{OutcomeClass, ProviderSignal};
 use postrider_provider::Provider;
+use postrider_test_support::clock::TestClock;
 use tokio::time::Instant;
 
 use super::{
@@ -28,6 +29,7 @@ async fn ends(
 
 #[tokio::test]
 async fn a_timeout_before_the_final_dot_is_unavailable_and_after_it_unknown() {
+    let _clock = TestClock::without_stalls();
     for moment in BEFORE_THE_DOT {
         let end = ends(Script::default().on(moment, Action::Silence), impatient).await;
         assert_eq!(end, (OutcomeClass::Unavailable, "timeout".to_owned(), FAILING, 0), "{moment}");
@@ -141,6 +143,7 @@ async fn a_blocked_address_is_misconfigured() {
 
 #[tokio::test]
 async fn the_deadline_can_end_a_stage_before_its_timeout() {
+    let _clock = TestClock::without_stalls();
     for (moment, class) in [("MAIL", OutcomeClass::Unavailable), (".", OutcomeClass::OutcomeUnknown)] {
         let peer = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
         let mut request = message();
@@ -190,6 +193,7 @@ async fn an_endless_reply_is_cut_off() {
 
 #[tokio::test]
 async fn a_slow_reply_ends_at_the_timeout_of_its_stage() {
+    let _clock = TestClock::without_stalls();
     for (moment, class) in [
         ("banner", OutcomeClass::Unavailable),
         ("MAIL", OutcomeClass::Unavailable),

@@ -62,7 +62,8 @@ pub fn settings(server: SocketAddr) -> config::SmtpProvider {
     }
 }
 
-/// The same with short timeouts, for a server that does not respond.
+/// The same with short timeouts, for a server that does not respond. If a stage must succeed first, the test needs
+/// `TestClock::without_stalls`.
 fn impatient(server: SocketAddr) -> config::SmtpProvider {
     let little = Duration::from_millis(500);
     config::SmtpProvider {

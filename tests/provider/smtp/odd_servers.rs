@@ -2,6 +2,7 @@
 
 use postrider_email::delivery::OutcomeClass;
 use postrider_provider::Provider;
+use postrider_test_support::clock::TestClock;
 
 use super::{
     impatient, message, message_to, provider, send, settings,
@@ -11,6 +12,7 @@ use super::{
 
 #[tokio::test]
 async fn a_server_that_drops_pipelined_commands_gets_single_ones_from_then_on() {
+    let _clock = TestClock::without_stalls();
     let dropping = || Script::default().dropping_groups();
     let peer = SmtpPeer::start([dropping(), dropping()]).await;
     let relay = provider(&impatient(peer.address));

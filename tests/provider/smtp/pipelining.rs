@@ -2,6 +2,7 @@
 
 use postrider_email::delivery::{OutcomeClass, ProviderSignal};
 use postrider_provider::{Provider, smtp::SmtpProvider};
+use postrider_test_support::clock::TestClock;
 
 use super::{
     classes, impatient, message, message_to, provider, settings,
@@ -165,6 +166,7 @@ async fn an_extra_reply_is_not_taken_for_that_to_the_next_command() {
 
 #[tokio::test]
 async fn if_a_reply_is_missing_no_recipient_is_taken_for_refused() {
+    let _clock = TestClock::without_stalls();
     let no = || say("550 5.1.1 no");
     let no_recipients = || say("503 5.5.1 no valid recipients");
     let table = [
@@ -227,6 +229,7 @@ async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
 
 #[tokio::test]
 async fn a_server_that_does_not_respond_gets_no_quit() {
+    let _clock = TestClock::without_stalls();
     for moment in ["MAIL", "RCPT", "DATA", "."] {
         let peer = SmtpPeer::start([script().on(moment, Action::Silence)]).await;
         let relay = provider(&impatient(peer.address));

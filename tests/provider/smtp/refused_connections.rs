@@ -5,7 +5,7 @@ use std::time::Duration;
 use postrider_config::SmtpProvider as Settings;
 use postrider_email::delivery::{OutcomeClass, ProviderSignal};
 use postrider_provider::Provider;
-use postrider_test_support::small_relay::SmallRelay;
+use postrider_test_support::{clock::TestClock, small_relay::SmallRelay};
 use tokio::time::timeout;
 
 use super::{classes, message, provider, settings};
@@ -14,6 +14,7 @@ const LONG: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_connection_refused_while_another_works_is_above_a_limit_whatever_the_reply() {
+    let _clock = TestClock::without_stalls();
     for refusal in ["421 4.3.2 Service not available", "421 Try again later", "554 no", ""] {
         let relay = SmallRelay::refusing_by(refusal, 1, Duration::from_millis(300)).await;
         let adapter = provider(&settings(relay.address));
@@ -47,6 +48,7 @@ async fn a_relay_that_fails_while_it_takes_emails_is_down_immediately() {
 
 #[tokio::test]
 async fn a_relay_that_refuses_connections_and_does_not_respond_on_others_is_down() {
+    let _clock = TestClock::without_stalls();
     let relay = SmallRelay::refusing_by("421 Try again later", 1, LONG).await;
     let little = Duration::from_millis(500);
     let adapter = provider(&Settings { connect_timeout: little, data_timeout: Some(LONG), ..settings(relay.address) });

@@ -5,6 +5,7 @@ use std::time::Duration;
 use postrider_config::SmtpProvider as Settings;
 use postrider_email::delivery::OutcomeClass;
 use postrider_provider::{Provider, smtp::SmtpProvider};
+use postrider_test_support::clock::TestClock;
 
 use super::{
     impatient, message, provider, settings,
@@ -127,6 +128,7 @@ async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
 
 #[tokio::test]
 async fn a_connection_with_a_reply_outstanding_is_not_used_again() {
+    let _clock = TestClock::without_stalls();
     for moment in ["MAIL", "RCPT", "DATA", "."] {
         let peer = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
         let relay = provider(&impatient(peer.address));

@@ -11,6 +11,7 @@ use postrider_email::delivery::{
     ProviderSignal,
 };
 use postrider_provider::Provider;
+use postrider_test_support::clock::TestClock;
 
 use super::{
     impatient, message, message_to, provider, settings,
@@ -259,6 +260,7 @@ async fn a_421_at_a_recipient_is_for_all_recipients_not_refused_before() {
 
 #[tokio::test]
 async fn a_disconnect_is_definite_before_the_final_dot_and_unknown_after_it() {
+    let _clock = TestClock::without_stalls();
     for moment in ["banner", "EHLO", "AUTH", "MAIL", "RCPT", "DATA", "."] {
         for (act, code) in [(Action::Close, "eof"), (Action::Silence, "timeout"), (say("nonsense"), "garbled")] {
             let patience = |address| Settings {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use postrider_proto::v1::{WatchStatusRequest, email_service_client::EmailServiceClient};
 use postrider_test_support::{
     caller::{PATIENCE, until},
+    clock::skip_time,
     service::service_with,
 };
 use prost::Message as _;
@@ -17,6 +18,9 @@ use super::{
     http2::{begin, connect},
     keyed, lazy, reason, unknown_message, with_key,
 };
+
+/// The tests skip this time. It is less than the timeouts of a statement and of a ping, which must not fire.
+const MAX_AGE: Duration = Duration::from_secs(15);
 
 #[tokio::test]
 async fn connections_beyond_the_limit_are_closed_and_an_ended_one_frees_its_slot() {
@@ -60,7 +64,7 @@ async fn unauthenticated_connections_give_way_to_clients() {
 
 #[tokio::test]
 async fn an_old_connection_finishes_its_calls_and_takes_no_others() {
-    let service = service_with(|settings| settings.server.max_connection_age = Some(Duration::from_millis(200))).await;
+    let service = service_with(|settings| settings.server.max_connection_age = Some(MAX_AGE)).await;
     let held = service.hold_commits().await;
     let client = connect(service.address).await;
     let (answer, mut body) = begin(&client, &[]).await;
@@ -69,6 +73,7 @@ async fn an_old_connection_finishes_its_calls_and_takes_no_others() {
     body.send_data([&[0], &length[..], &message].concat().into(), true).unwrap();
     service.commit_held().await;
 
+    skip_time(MAX_AGE).await;
     until("it takes no more calls", async || client.clone().ready().await.is_err()).await;
     assert_authenticated(EmailServiceClient::new(lazy(&service)).get_status(unknown_message()).await);
     drop(held);
@@ -80,9 +85,10 @@ async fn an_old_connection_finishes_its_calls_and_takes_no_others() {
 
 #[tokio::test]
 async fn a_watch_outlives_the_age_limit_of_its_connection_and_is_then_told_to_reconnect() {
+    let call_timeout = Duration::from_secs(10);
     let service = service_with(|settings| {
-        settings.server.max_connection_age = Some(Duration::from_secs(2));
-        settings.server.call_timeout = Duration::from_secs(3);
+        settings.server.max_connection_age = Some(MAX_AGE);
+        settings.server.call_timeout = call_timeout;
     })
     .await;
     // The watch opens its own connection, so that it does not meet the end of an older one.
@@ -92,6 +98,11 @@ async fn a_watch_outlives_the_age_limit_of_its_connection_and_is_then_told_to_re
     let request = WatchStatusRequest { message_id: id, ..Default::default() };
     let mut changes = client.watch_status(request.clone()).await.expect("it may be watched").into_inner();
     changes.message().await.expect("no error").expect("the present state");
+
+    skip_time(MAX_AGE).await;
+    // During this call, the server retires the old connection and its client learns of that.
+    HealthClient::new(lazy(&service)).check(HealthCheckRequest::default()).await.expect("answered");
+    skip_time(call_timeout).await;
     let end = timeout(PATIENCE, changes.message()).await.expect("it ends").expect_err("with a reason");
     assert_eq!(reason(&end), (Code::Unavailable, "STOPPING".into()));
     let mut changes = client.watch_status(request).await.expect("it may be watched again").into_inner();

@@ -10,6 +10,7 @@ use h2::{
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
     caller::PATIENCE,
+    clock::TestClock,
     service::{Service, service_with},
 };
 use prost::Message as _;
@@ -215,12 +216,15 @@ async fn a_slow_body_ends_at_the_deadline_of_its_call() {
 #[tokio::test]
 async fn silent_connections_are_closed_and_do_not_delay_others() {
     let service = service_with(|settings| settings.server.handshake_timeout = Duration::from_millis(500)).await;
+    let clock = TestClock::slow();
     let started = Instant::now();
     let mut silent = Vec::new();
     for _ in 0..100 {
         silent.push(TcpStream::connect(service.address).await.unwrap());
     }
     assert_authenticated(EmailServiceClient::new(lazy(&service)).get_status(unknown_message()).await);
+    assert!(started.elapsed() < Duration::from_millis(500), "the call waited for the silent connections");
+    drop(clock);
     for mut stream in silent {
         // The server may send its own preface before it closes.
         drop(timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));

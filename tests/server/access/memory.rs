@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use postrider_proto::v1::{SendEmailRequest, email_service_client::EmailServiceClient};
-use postrider_test_support::service::{Service, service_with};
+use postrider_test_support::{
+    clock::TestClock,
+    service::{Service, service_with},
+};
 use tokio_stream::StreamExt as _;
 use tonic::{
     Code, Request,
@@ -74,6 +77,8 @@ async fn a_compressed_request_is_decompressed_only_when_it_is_complete() {
         let codec = ProstCodec::<SendEmailRequest, ()>::default();
         client.client_streaming(Request::new(request.chain(rest)), path, codec).await.expect_err("refused")
     };
+    let clock = TestClock::slow();
     assert_eq!(reason(&send(true).await), (Code::OutOfRange, "REQUEST_TOO_LARGE".into()));
+    drop(clock);
     assert_eq!(reason(&send(false).await), (Code::DeadlineExceeded, "DEADLINE_PASSED".into()));
 }

@@ -1,12 +1,13 @@
 //! TLS: which client certificates are accepted, and how changed files are reloaded.
 
-use std::{fs, path::PathBuf, time::Duration};
+use std::{fs, path::PathBuf};
 
 use postrider_config::{Client, KeyHash, Settings};
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
     caller::PATIENCE,
     certificates::{Pair, TestCa},
+    clock::skip_time,
     json_caller::{client_builder, email},
     postgres::Database,
     process::Process,
@@ -207,12 +208,14 @@ async fn plain_text_on_a_tls_port_is_refused() {
 #[tokio::test]
 async fn connections_without_a_handshake_do_not_delay_others() {
     let files = Files::new();
-    let service = files.service(|settings| settings.server.handshake_timeout = Duration::from_millis(500)).await;
+    let service = files.service(|settings| settings.server.handshake_timeout = 2 * PATIENCE).await;
     let mut silent = Vec::new();
     for _ in 0..100 {
         silent.push(TcpStream::connect(service.address).await.unwrap());
     }
-    call_with(&service, &files, Some(files.clients.issue("billing.internal"))).await.expect("others are served");
+    let served = Box::pin(call_with(&service, &files, Some(files.clients.issue("billing.internal"))));
+    timeout(PATIENCE, served).await.expect("it waits for no other handshake").expect("others are served");
+    skip_time(2 * PATIENCE).await;
     for mut stream in silent {
         drop(timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
     }

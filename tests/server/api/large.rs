@@ -12,6 +12,7 @@ use http_body::Frame;
 use postrider_proto::v1::{Attachment, BatchGetStatusRequest, SendEmailRequest};
 use postrider_test_support::{
     caller::PATIENCE,
+    clock::TestClock,
     json_caller::{JsonAnswer, JsonCaller},
     service::{Service, service_with},
 };
@@ -118,6 +119,7 @@ async fn an_upload_that_never_ends_releases_its_memory() {
         settings.server.call_timeout = Duration::from_secs(5);
     })
     .await;
+    let _clock = TestClock::without_stalls();
     let mut first = Upload::begin(&service, &large(6 * MEGABYTE));
     first.send(6 * MEGABYTE).await;
     client(&service).await.send_email(large(4 * MEGABYTE)).await.expect_err("the memory is in use");

@@ -3,7 +3,10 @@
 use std::time::{Duration, SystemTime};
 
 use postrider_proto::v1::{GetStatusRequest, SendEmailRequest, Status};
-use postrider_test_support::service::{service, service_with};
+use postrider_test_support::{
+    clock::TestClock,
+    service::{service, service_with},
+};
 use tonic::Code;
 
 use super::{client, keyed, mailbox, refused, request, with_metadata, wrong_fields};
@@ -91,21 +94,14 @@ async fn keys_belong_to_their_client() {
 async fn a_duplicate_is_answered_after_its_expiry() {
     let service = service().await;
     let mut client = client(&service).await;
-    let expire_at = SystemTime::now() + Duration::from_secs(3);
+    let expire_at = SystemTime::now() + Duration::from_mins(2);
     let first = SendEmailRequest { expire_at: Some(expire_at.into()), ..keyed("code-1") };
     let accepted = client.send_email(first.clone()).await.expect("accepted").into_inner();
 
+    service.database.store.outbox.clock().correct(time::Duration::minutes(3));
     // The expiry has passed once the same request without a key is refused.
     let unkeyed = SendEmailRequest { idempotency_key: String::new(), validate_only: true, ..first.clone() };
-    let passed = async {
-        loop {
-            if let Err(status) = client.clone().send_email(unkeyed.clone()).await {
-                break status;
-            }
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    let status = tokio::time::timeout(Duration::from_secs(30), passed).await.expect("the time passes");
+    let status = client.send_email(unkeyed).await.expect_err("the time has passed");
     assert_eq!(wrong_fields(&status), ["expire_at"]);
 
     let duplicate = client.send_email(first).await.expect("accepted before").into_inner();
@@ -152,6 +148,7 @@ async fn a_commit_outlives_the_deadline_of_its_call() {
     let service = service_with(|settings| settings.server.call_timeout = Duration::from_millis(300)).await;
     let mut client = client(&service).await;
     let held = service.hold_commits().await;
+    let _clock = TestClock::without_stalls();
     let status = client.send_email(keyed("invoice-1")).await.expect_err("too slow");
     refused(&status, Code::DeadlineExceeded, "DEADLINE_PASSED");
     drop(held);

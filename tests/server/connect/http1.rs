@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use postrider_test_support::{
     caller::PATIENCE,
+    clock::skip_time,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{Service, service, service_with},
 };
@@ -155,8 +156,10 @@ async fn a_stranger_gives_way_to_a_client_and_a_client_keeps_its_connection() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_at_its_maximum_age() {
-    let service = service_with(|settings| settings.server.max_connection_age = Some(Duration::from_secs(1))).await;
-    used(&service).await.closed().await;
+    let service = service_with(|settings| settings.server.max_connection_age = Some(PATIENCE)).await;
+    let mut idle = used(&service).await;
+    skip_time(PATIENCE).await;
+    idle.closed().await;
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use futures_util::future::join_all;
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
     caller::{PATIENCE, email_to, until},
+    clock::TestClock,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{Service, service_with},
 };
@@ -153,13 +154,15 @@ async fn the_limit_of_metadata_applies_to_headers() {
 }
 
 /// Each body stops halfway for a moment, so that all are under way together.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn a_burst_of_unknown_sizes_waits_for_memory() {
     let service = service_with(|settings| {
         settings.process.memory_bytes = Some(64 << 20);
         settings.server.call_timeout = PATIENCE;
     })
     .await;
+    // A request waits for memory for 10 seconds at most, and a busy machine can need longer for those before it.
+    let _clock = TestClock::slow();
     // The budget is 4 MiB, so the last one goes alone.
     let sizes = || [400_000; 20].into_iter().chain([1_000, 5_000_000]);
     let json = |bytes| {
@@ -172,7 +175,8 @@ async fn a_burst_of_unknown_sizes_waits_for_memory() {
         let chunk = |part: &str| format!("{:x}\r\n{part}\r\n", part.len());
         let (first, second) = json.split_at(bytes * 3 / 4);
         let mut socket = Socket::with(service.address, &(head(&["Transfer-Encoding: chunked"]) + &chunk(first))).await;
-        sleep(Duration::from_millis(100)).await;
+        // This is 100 ms of real time.
+        sleep(Duration::from_millis(2)).await;
         socket.write(&(chunk(second) + &chunk(""))).await;
         socket.answer().await.ok();
     };

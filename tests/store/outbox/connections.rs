@@ -202,7 +202,7 @@ async fn an_abandoned_statement_ends_on_the_server_too() {
     let db = Database::new().await;
     let settings = config::Database { statement_timeout: Duration::from_millis(500), ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
-    let ids = Draft::default().accept(&outbox, 1).await;
+    let ids = Draft::default().accept(&db.outbox, 1).await;
     let mut other = db.sql.begin().await.unwrap();
     sqlx::query("lock table message in access exclusive mode").execute(&mut *other).await.unwrap();
     let error = in_time(outbox.status(&ids, None)).await.unwrap_err();

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, until},
+    clock::TestClock,
     process::Process,
     smtp_client::SmtpClient,
 };
@@ -134,6 +135,7 @@ async fn a_further_session_replaces_one_that_has_not_logged_in_or_gets_421() {
 #[tokio::test]
 async fn the_wait_is_short_until_the_login_and_long_after_it() {
     let app = TestApp::start(&with_client(accepting(), "billing").set("server.call_timeout", "2s")).await;
+    let _clock = TestClock::without_stalls();
     let mut pooled = SmtpClient::connect(app.submission_address()).await;
     pooled.log_in("billing-key").await;
     let mut in_login = SmtpClient::connect(app.submission_address()).await;

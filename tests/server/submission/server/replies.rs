@@ -3,6 +3,7 @@
 use postrider_devtools::sandbox::postgres::Mode;
 use postrider_test_support::{
     app::TestApp,
+    clock::TestClock,
     own_server::own_server,
     process::Process,
     smtp_client::{SmtpClient, queued_id},
@@ -163,6 +164,7 @@ async fn a_commit_that_fails_gives_451_without_the_words_of_the_database() {
 #[tokio::test]
 async fn a_commit_that_takes_too_long_gives_451() {
     let app = TestApp::start(&accepting().set("server.call_timeout", "2s")).await;
+    let _clock = TestClock::without_stalls();
     let mut lock = app.database.sql.begin().await.unwrap();
     sqlx::query("lock table pending in share mode").execute(&mut *lock).await.unwrap();
     let mut client = SmtpClient::connect(app.submission_address()).await;
