@@ -26,7 +26,7 @@ pub(super) struct EntryFilter {
     pub(super) for_client: Option<String>,
     /// Only this reason.
     #[arg(long, value_enum, ignore_case = true)]
-    reason: Option<ReasonArg>,
+    pub(super) reason: Option<ReasonArg>,
     /// Only entries since: 1h (ago), 2026-12-24 (UTC), or RFC 3339.
     ///
     /// An imported entry has the time from its file; see --added-since.

@@ -2,6 +2,7 @@
 
 use postrider_proto::v1;
 
+use super::reason_name;
 use crate::{
     CommandError,
     connection::{ConnectionOptions, OperatorClient},
@@ -16,18 +17,43 @@ pub(super) async fn remove_or_warn(
     client: &mut OperatorClient,
 ) -> Result<(), CommandError> {
     let address = &entry.address;
-    output::clear_progress();
-    output::show_progress(&format!("at the providers: {address} …"));
     let failures = remove(entry, sender_domain, service, client).await;
     for failure in failures.unwrap_or_else(|error| vec![error.to_string()]) {
         output::clear_progress();
         output::print_note(&format!("a provider may still have {address} on its own list: {failure}"))?;
-        output::print_note(&format!(
-            "remove it there, or run `postrider suppressions remove {address}`, which also removes its unsubscribes \
-             and complaints at all providers"
-        ))?;
+        output::print_note(&format!("remove it there, or run: {}", retry_command(entry, sender_domain)))?;
     }
     Ok(())
+}
+
+/// Whether Postrider's list has any entry for the address.
+pub(super) async fn is_suppressed(
+    address: &str,
+    service: &ConnectionOptions,
+    client: &mut OperatorClient,
+) -> Result<bool, CommandError> {
+    let filter = Some(v1::SuppressionFilter { address: address.to_owned(), ..Default::default() });
+    let request = v1::ListSuppressionsRequest { filter, ..Default::default() };
+    Ok(!client.list_suppressions(service.request(request)).await?.into_inner().suppressions.is_empty())
+}
+
+/// The command that asks the providers for the same removal again.
+fn retry_command(entry: &v1::Suppression, sender_domain: &str) -> String {
+    let reason = reason_name(entry).to_ascii_lowercase();
+    let mut command =
+        format!("postrider suppressions remove --reason {reason} --reported-by {}", shell_word(&entry.provider));
+    if !sender_domain.is_empty() {
+        command += &format!(" --sender-domain {}", shell_word(sender_domain));
+    }
+    format!("{command} -- {}", shell_word(&entry.address))
+}
+
+/// An address can have characters that a shell would evaluate, such as `$` and `'`.
+fn shell_word(text: &str) -> String {
+    if text.chars().all(|c| c.is_ascii_alphanumeric() || "@._+-".contains(c)) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 /// Returns why providers have not removed the address.
@@ -38,9 +64,7 @@ async fn remove(
     client: &mut OperatorClient,
 ) -> Result<Vec<String>, CommandError> {
     // An address with another entry stays at the providers. `RemoveSuppression` would remove that entry too.
-    let filter = Some(v1::SuppressionFilter { address: entry.address.clone(), ..Default::default() });
-    let request = v1::ListSuppressionsRequest { filter, ..Default::default() };
-    if !client.list_suppressions(service.request(request)).await?.into_inner().suppressions.is_empty() {
+    if is_suppressed(&entry.address, service, client).await? {
         return Ok(Vec::new());
     }
     let request = v1::RemoveSuppressionRequest {

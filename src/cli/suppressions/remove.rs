@@ -11,7 +11,11 @@ use postrider_primitives::plural::counted;
 use postrider_proto::v1::{self, RemoveSuppressionsRequest};
 use serde_json::json;
 
-use super::{filter::EntryFilter, import::counts_table, provider_lists, reason_name};
+use super::{
+    filter::{EntryFilter, reason_number},
+    import::counts_table,
+    provider_lists, reason_name,
+};
 use crate::{
     CommandError,
     bulk::run_batches,
@@ -26,9 +30,9 @@ use crate::{
 /// The maximum number of addresses per call.
 const BATCH_SIZE: usize = 1_000;
 
-/// The options that select many entries.
-const BULK_OPTIONS: [&str; 9] =
-    ["file", "domain", "reason", "since", "before", "added_since", "added_before", "imported_from", "import_id"];
+/// The options that select many entries. So does `--reason`, unless `--reported-by` is given.
+const BULK_OPTIONS: [&str; 8] =
+    ["file", "domain", "since", "before", "added_since", "added_before", "imported_from", "import_id"];
 
 /// The error if the options select no entries. `--for-client` alone is not enough, so that a forgotten address does not
 /// remove all entries of a client.
@@ -56,6 +60,12 @@ pub(super) struct Remove {
     /// interruption, run the command again.
     #[arg(long, conflicts_with_all = ["local_only", "imported_from", "import_id"])]
     at_providers: bool,
+    /// Retry an ADDRESS that --at-providers could not remove.
+    ///
+    /// Name the --reason of its entry, and the provider that reported it. Lists for other reasons stay unchanged.
+    #[arg(long, value_name = "PROVIDER", value_parser = not_blank, requires_all = ["recipient", "reason"])]
+    #[arg(conflicts_with_all = BULK_OPTIONS, conflicts_with_all = ["local_only", "for_client", "dry_run"])]
+    reported_by: Option<String>,
     /// The sending domain at Mailgun, if the settings have none.
     #[arg(long, value_name = "DOMAIN")]
     sender_domain: Option<String>,
@@ -78,6 +88,9 @@ struct RemovedEntries {
 
 impl Remove {
     pub(super) async fn run(&self, service: &ConnectionOptions, format: &Format) -> Result<(), CommandError> {
+        if self.recipient.is_some() && self.filter.reason.is_some() && self.reported_by.is_none() {
+            return Err(CommandError::usage("<ADDRESS> cannot be used with --reason, unless --reported-by is given"));
+        }
         match &self.recipient {
             Some(address) if !self.dry_run => self.remove_address(address, service, format).await,
             _ => self.remove_matching(service, format).await,
@@ -95,9 +108,14 @@ impl Remove {
             client: self.filter.for_client.clone().unwrap_or_default(),
             local_only: self.local_only,
             sender_domain: self.sender_domain.clone().unwrap_or_default(),
-            ..Default::default()
+            provider_list_reason: reason_number(self.filter.reason),
+            reported_by: self.reported_by.clone().unwrap_or_default(),
         };
         let mut client = service.connect_as_operator().await?;
+        // The call would also remove an entry that was added since, such as a complaint.
+        if self.reported_by.is_some() && provider_lists::is_suppressed(address, service, &mut client).await? {
+            return Err(CommandError::other("the address is on Postrider's list, so the providers keep it too"));
+        }
         let answer = client.remove_suppression(service.request(request)).await?.into_inner();
 
         let mut text = format!("entries removed: {}\n", answer.removed);
@@ -240,6 +258,7 @@ async fn call_all_pages(
     client: &mut OperatorClient,
 ) -> Result<RemovedEntries, CommandError> {
     let is_dry_run = requests.iter().all(|request| request.dry_run);
+    let total = requests.len();
     let mut matched = RemovedEntries::default();
     let removed = run_batches(
         is_dry_run,
@@ -257,6 +276,8 @@ async fn call_all_pages(
                     if !entry.provider.is_empty() {
                         reported.push(entry.clone());
                     }
+                    let number = total - requests.len();
+                    output::show_progress(&format!("at the providers, {number} of {total}: {} …", entry.address));
                     for report in reported.iter() {
                         Box::pin(provider_lists::remove_or_warn(report, domain, service, client)).await?;
                     }

@@ -88,7 +88,7 @@ impl Piece {
 }
 
 /// The body of a request, whose length is known before it is sent.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct RequestBody {
     pieces: VecDeque<Piece>,
     end: Option<BodyEnd>,

@@ -8,7 +8,7 @@ use reqwest::{
 use super::body::{Piece, RequestBody};
 
 /// A request to a provider. Credentials that differ for each request, such as a signature, are added later.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Request {
     pub method: Method,
     pub url: Url,

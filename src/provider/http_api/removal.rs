@@ -1,17 +1,23 @@
 //! Removes an address from a provider's own suppression lists. The result does not affect the provider's health.
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use http::Method;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use postrider_email::{delivery::SuppressionReason, message::EmailAddress};
 use postrider_net::outbound::{ApiResponse, Request, RequestFailure};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{ApiEndpoint, HttpApiProvider};
 
 /// The characters to percent-encode: all except the unreserved ones (RFC 3986, section 2.3). Some servers read a "+" in
 /// a path as a space.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// The wait after a 429 without Retry-After. SES allows one such request a second.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+const MAX_RETRIES: u32 = 3;
 
 /// The result of removing an address at a provider. If the provider has several lists, `Failed` takes precedence over
 /// `Removed`, and `Removed` over `NotListed` (the order of the variants).
@@ -68,14 +74,28 @@ impl HttpApiProvider {
         // An operator's command is waiting for this result. Use half the timeout of a send, so that with the default
         // settings the result arrives before that command times out.
         let deadline = Instant::now() + self.client.timeout / 2;
+        let mut retries = 0;
+        loop {
+            let response = match self.request_removal(request.clone(), deadline).await {
+                Ok(response) => response,
+                Err(failed) => return failed,
+            };
+            let delay = response.retry_after().unwrap_or(RETRY_DELAY);
+            let may_retry = retries < MAX_RETRIES && delay < deadline.duration_since(Instant::now());
+            if response.status != 429 || !may_retry {
+                return self.api.classify_removal(&response);
+            }
+            sleep(delay).await;
+            retries += 1;
+        }
+    }
+
+    async fn request_removal(&self, request: Request, deadline: Instant) -> Result<ApiResponse, Removal> {
         let request = match timeout_at(deadline, self.api.authorize(request)).await {
             Ok(Ok(request)) => request,
-            Ok(Err(refusal)) => return Removal::Failed(refusal.cause.to_string()),
-            Err(_) => return Removal::from_failure(RequestFailure::Timeout),
+            Ok(Err(refusal)) => return Err(Removal::Failed(refusal.cause.to_string())),
+            Err(_) => return Err(Removal::from_failure(RequestFailure::Timeout)),
         };
-        match self.client.exchange(request, deadline).await {
-            Ok(response) => self.api.classify_removal(&response),
-            Err(failure) => Removal::from_failure(failure),
-        }
+        self.client.exchange(request, deadline).await.map_err(Removal::from_failure)
     }
 }

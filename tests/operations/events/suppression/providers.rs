@@ -1,7 +1,10 @@
 //! Removal from the lists that providers keep themselves.
 
 use pb::RemovalResult::{Failed, NotListed, Removed};
-use postrider_test_support::{http_peer::HttpPeer, program::run};
+use postrider_test_support::{
+    http_peer::{HttpPeer, response},
+    program::run,
+};
 use serde_json::json;
 
 use super::*;
@@ -145,5 +148,53 @@ async fn undoing_an_entry_leaves_the_address_on_lists_for_other_reasons() {
         lists.sort();
         assert_eq!(lists, expected, "{reason} from {reporter}");
     }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_removal_that_is_throttled_is_retried_within_bounds() {
+    let throttled = answer(429, r#"{"message":"Rate exceeded"}"#);
+    let for_an_hour = Behaviour::Answer(response(429, "retry-after: 3600\r\n", ""));
+    let answers = [(vec![throttled.clone(), answer(200, "{}")], 2), (vec![throttled], 4), (vec![for_an_hour], 1)];
+    let mut setup = Setup::new();
+    let mut peers = Vec::new();
+    for (name, (answers, requests)) in ["a", "b", "c"].into_iter().zip(answers) {
+        let peer = HttpPeer::start(&answers).await;
+        setup = setup.api(name, "ses", &peer.base()).set(&format!("providers.{name}.region"), "eu-west-1");
+        setup = setup.set(&format!("providers.{name}.access_key_id"), "AKID");
+        peers.push((peer, requests));
+    }
+    let app = TestApp::start(&setup).await;
+    let removals = remove(&app, GONE).await.providers;
+    assert_eq!(Vec::from_iter(removals.iter().map(pb::ProviderRemoval::result)), [Removed, Failed, Failed]);
+    for (mut peer, requests) in peers {
+        for _ in 0..requests {
+            peer.request().await;
+        }
+        assert!(peer.is_quiet(), "more than {requests} requests");
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn the_command_that_is_suggested_after_a_failure_touches_only_bounces() {
+    let mut peer = HttpPeer::start(&[answer(503, "{}"), answer(200, "{}")]).await;
+    let app = TestApp::start(&Setup::new().api("mailgun", "mailgun", &peer.base())).await;
+    let insert = "insert into suppression (address, client, reason, provider, created_at)";
+    app.database.execute(&format!("{insert} values ('o''neil@x.example', '', 'BOUNCE', 'mailgun', now())")).await;
+    let line = "suppressions remove --reason bounce --at-providers --sender-domain shop.example";
+    let failed = run(command(app.url(), line)).await;
+    let retry = "suppressions remove --reason bounce --reported-by mailgun --sender-domain shop.example";
+    assert!(failed.err.contains(&format!(r"{retry} -- 'o'\''neil@x.example'")), "{failed:?}");
+
+    let retry = format!("{retry} o'neil@x.example");
+    run(command(app.url(), &retry)).await.expect_success();
+    for _ in 0..2 {
+        assert_eq!(peer.request().await.line, "DELETE /v3/shop.example/bounces/o%27neil%40x.example HTTP/1.1");
+    }
+
+    app.database.execute(&format!("{insert} values ('o''neil@x.example', '', 'COMPLAINT', 'mailgun', now())")).await;
+    assert_eq!(run(command(app.url(), &retry)).await.code, 1);
+    assert!(peer.is_quiet() && entries(&app).await.len() == 1);
     app.finish().await;
 }
