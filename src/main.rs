@@ -65,7 +65,7 @@
 //! - **settle:** to write the result of a round to the outbox, which ends the lease. A result is *late* if the lease
 //!   was lost before.
 //! - **reclaim:** to decide about a due message that cannot simply be claimed: its lease has expired, its time is over,
-//!   or it was canceled.
+//!   or it was canceled. The history records the reclaim of an expired lease, under the released name `TAKEOVER`.
 //! - **send slot:** one of the messages that a process may send concurrently.
 //! - **express path:** storing a message already claimed, and sending it from memory. A message takes it if this
 //!   process has a free send slot, and no message has waited in its lane for 50 ms.
@@ -80,6 +80,9 @@
 //!   address.
 //! - **check:** a test of a provider that sends no email, or a test of the content store.
 //! - **rehearsal:** asking the chain whether another provider would have taken an email that was sent.
+//! - **takeover:** an acceptance by a backup in place of the chain's first provider, as the statistics count it.
+//! - **reroute:** an email that one provider refuses or defers at its first attempt, and another then takes. Many of
+//!   them raise a warning.
 //! - **witness:** a receiver whose failed emails count against a provider: a registrable domain, or a public mailbox
 //!   provider.
 //! - **known domain:** a recipient domain that has taken an email in time.

@@ -196,7 +196,7 @@ impl<'a> ClaimLoop<'a> {
         Err(StoreError::Unavailable("outcomes from before the outage are not written yet".into()))
     }
 
-    /// Whether a claim may take over messages with expired leases. It may not shortly after an outage, nor while one of
+    /// Whether messages with expired leases may be reclaimed. They may not shortly after an outage, nor while one of
     /// our own leases has expired, since that message would be reclaimed too.
     fn may_reclaim(&self) -> bool {
         self.reclaim_from.is_none_or(|until| until <= Instant::now()) && !self.sender.leases.has_expired_lease()

@@ -55,7 +55,7 @@ struct Fault {
     received: usize,
     problems: &'static [&'static str],
     /// Whether a warning says that the backup has taken the invoices over.
-    are_taken_over: bool,
+    are_rerouted: bool,
     /// The state of the invoice on the customer's page.
     badge: &'static str,
     /// The commands after which each customer has the invoice, once the provider works again.
@@ -70,7 +70,7 @@ const DELIVERED: Fault = Fault {
     are_canceled: false,
     received: 1,
     problems: &[],
-    are_taken_over: false,
+    are_rerouted: false,
     badge: "Delivered",
     remedy: &[],
 };
@@ -81,7 +81,7 @@ const REJECTED: Fault =
 const FAILED_OVER: Fault =
     Fault { backup: Some(Kind::Postmark), problems: &["NO_SECOND_PROVIDER", "PROVIDER_FAILING"], ..DELIVERED };
 
-const TAKEN_OVER: Fault = Fault { backup: Some(Kind::Postmark), are_taken_over: true, ..DELIVERED };
+const REROUTED: Fault = Fault { backup: Some(Kind::Postmark), are_rerouted: true, ..DELIVERED };
 
 /// Makes a test of each fault.
 macro_rules! faults {
@@ -105,8 +105,8 @@ faults! {
         refusal: Some(Refusal { reply: "550 Invalid recipient: <ADDRESS>", gateway: None }),
         ..FAILED_OVER
     },
-    the_first_provider_refuses_the_customers: Fault { refusal: Some(ACCESS_DENIED), ..TAKEN_OVER },
-    the_first_provider_defers_the_customers: Fault { refusal: Some(GREYLISTED), ..TAKEN_OVER },
+    the_first_provider_refuses_the_customers: Fault { refusal: Some(ACCESS_DENIED), ..REROUTED },
+    the_first_provider_defers_the_customers: Fault { refusal: Some(GREYLISTED), ..REROUTED },
     the_only_provider_refuses_the_customers: Fault {
         refusal: Some(ACCESS_DENIED),
         problems: &["MESSAGES_FAILED"],
@@ -182,7 +182,7 @@ async fn check_result(shop: &Shop, fault: &Fault, further: Further, id: &str, ru
     assert_eq!(received(shop), [fault.received; INVOICES], "{run}");
     // The problems of a provider appear once its statistics are written.
     until(run, || async { shop.problem_codes().await.len() >= fault.problems.len() }).await;
-    if fault.are_taken_over {
+    if fault.are_rerouted {
         listed(&shop.app, "MANY_ATTEMPTS_FAILED", |problem| problem.detail.starts_with("A backup has sent 25 of"))
             .await;
     }

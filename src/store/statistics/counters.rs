@@ -89,7 +89,7 @@ impl StatisticsStore {
         });
     }
 
-    /// Records that with this attempt, a backup has taken over all recent emails of its provider.
+    /// Records that with this attempt, all recent emails of its provider have been rerouted.
     pub fn record_refusal_of_all(&self, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(self.database.clock.now()), |minute| {

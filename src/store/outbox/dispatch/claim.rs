@@ -58,7 +58,7 @@ struct ClaimRow {
     obstacle: Option<String>,
     /// When its wait began, unless that was at its acceptance.
     waiting_since: Option<OffsetDateTime>,
-    is_reclaim: bool,
+    has_lease_expired: bool,
     /// The status with which a reclaim has ended it.
     ended_as: Option<String>,
     /// Only a reclaim reads the trace context, and only if spans are exported.
@@ -437,7 +437,7 @@ impl ClaimRow {
             give_up_at: self.give_up_at?,
             longest_wait_ms: self.longest_wait_ms,
             rounds: self.rounds?,
-            is_reclaim: self.is_reclaim,
+            has_lease_expired: self.has_lease_expired,
             obstacle: self.obstacle.clone(),
             skipped: self.skipped.clone(),
         })

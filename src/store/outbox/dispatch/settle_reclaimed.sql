@@ -148,7 +148,7 @@ select
         case when (before).postponed_until > (before).due_at then 'CONTENT_STORE_UNAVAILABLE' end
     ) as obstacle,
     greatest((before).not_before, (before).last_attempt_at, (before).begun_at) as waiting_since,
-    (before).status = 'IN_PROCESS' as "is_reclaim!",
+    (before).status = 'IN_PROCESS' as "has_lease_expired!",
     case when not next_state.is_claimed then next_state.status::text end as ended_as,
     trace.traceparent as "traceparent?", trace.tracestate as "tracestate?",
     false as "needs_reclaim!",

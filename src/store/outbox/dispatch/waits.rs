@@ -44,12 +44,12 @@ pub(crate) struct LaneWaits {
     /// The reasons of each lane, oldest first.
     periods: Arc<Mutex<HashMap<LaneId, VecDeque<Period>>>>,
     /// Until when expired leases were left to their owners, as they are after an outage of the database.
-    reclaims_from: Arc<Mutex<Option<OffsetDateTime>>>,
+    expired_leases_from: Arc<Mutex<Option<OffsetDateTime>>>,
 }
 
 impl LaneWaits {
     pub(super) fn record_claim(&self, request: &ClaimRequest, now: OffsetDateTime) {
-        let mut from = self.reclaims_from.lock();
+        let mut from = self.expired_leases_from.lock();
         *from = if request.may_reclaim { from.map(|from| from.min(now)) } else { Some(now + request.lease) };
     }
 }
@@ -71,7 +71,7 @@ pub struct Wait {
     pub(crate) give_up_at: OffsetDateTime,
     pub(crate) longest_wait_ms: Option<i64>,
     pub(crate) rounds: i32,
-    pub(crate) is_reclaim: bool,
+    pub(crate) has_lease_expired: bool,
     /// The stored block reason or content fault.
     pub(crate) obstacle: Option<String>,
     pub(crate) skipped: Option<serde_json::Value>,
@@ -159,8 +159,8 @@ impl Outbox {
         // Unblocking makes a message due as of its acceptance, which puts it first in its lane.
         let was_unblocked = wait.since.is_some() && due_at <= wait.id.time() + Duration::from_millis(1);
         let due_at = if was_unblocked { wait.until } else { due_at };
-        let reclaims_from = self.lane_waits.reclaims_from.lock().filter(|_| wait.is_reclaim);
-        let due_at = reclaims_from.map_or(due_at, |from| from.max(due_at));
+        let expired_leases_from = self.lane_waits.expired_leases_from.lock().filter(|_| wait.has_lease_expired);
+        let due_at = expired_leases_from.map_or(due_at, |from| from.max(due_at));
         let own_reason = wait.reason_before_due(was_unblocked);
         let periods = self.lane_waits.periods.lock().get(&wait.lane).cloned().unwrap_or_default();
         let reason_at = |time| match periods.iter().rfind(|(since, _)| *since <= time) {
@@ -194,7 +194,7 @@ impl Outbox {
 impl Wait {
     /// What the message waited for if nobody wanted it sent yet.
     fn reason_before_wanted(&self) -> Option<&'static str> {
-        if self.is_reclaim {
+        if self.has_lease_expired {
             return None;
         }
         // An operator's retry clears these columns.
@@ -204,7 +204,7 @@ impl Wait {
 
     /// Why the message was not due, at times when its lane was not blocked as a whole.
     fn reason_before_due(&self, was_unblocked: bool) -> String {
-        if self.is_reclaim {
+        if self.has_lease_expired {
             return "the end of the lease of a process that has stopped".to_owned();
         }
         if self.since.is_none() {

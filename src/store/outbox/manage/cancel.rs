@@ -122,7 +122,7 @@ impl Outbox {
                     give_up_at: row.give_up_at,
                     longest_wait_ms: row.longest_wait_ms,
                     rounds: row.rounds,
-                    is_reclaim: false,
+                    has_lease_expired: false,
                     obstacle: row.obstacle,
                     skipped: row.skipped,
                 };
