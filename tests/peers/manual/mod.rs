@@ -33,6 +33,8 @@ async fn all_examples_work_one_after_the_other() {
     run_the_examples_of_the_description(&mut reader).await;
     check_the_error_of_resends_api(&dev).await;
     for page in PAGES {
+        // The README has its reader take the first provider down in the inbox.
+        set_fault_of_primary(&dev, if page == "README.md" { "status:503" } else { "none" }).await;
         let before = reader.emails;
         for (language, block) in all_blocks(page) {
             reader.follow(&language, &block).await;
@@ -46,6 +48,11 @@ async fn all_examples_work_one_after_the_other() {
     }
     receivers::check(word_after("signed with", &dev.printed), &bounce).await;
     assert!(terminate(&mut dev.process).await.success());
+}
+
+async fn set_fault_of_primary(dev: &Dev, fault: &str) {
+    let request = client_builder().build().unwrap().post(format!("{}faults/primary/{fault}", dev.inbox));
+    request.send().await.expect("answered").error_for_status().expect("the fault is set");
 }
 
 async fn run_the_examples_of_the_description(reader: &mut Reader<'_>) {
