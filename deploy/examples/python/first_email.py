@@ -14,7 +14,8 @@ from postrider.v1.email_service_pb2_grpc import EmailServiceStub
 
 def main(address: str) -> None:
     emails = EmailServiceStub(grpc.insecure_channel(address))
-    email = {"from": {"address": "shop@example.com"}, "to": [{"address": "ada@example.org"}], "text": "Thank you."}
+    email = {"from": {"address": "shop@example.com"}, "to": [{"address": "ada@example.org"}],
+             "subject": "Your order", "text": "Thank you."}
     accepted = emails.SendEmail(SendEmailRequest(idempotency_key="order-4711", email=email), timeout=20)
 
     status = accepted.status

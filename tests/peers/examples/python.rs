@@ -26,5 +26,6 @@ async fn the_shortest_program_sends_and_polls(example: &Example) {
     let address = program.address.trim_start_matches("http://");
     let output = run(example.command(&[".venv/bin/python", "first_email.py", address])).await;
     assert_eq!((output.expect_success(), sink.inbox().count()), ("STATUS_SUCCESS_SENT\n", 1));
+    assert_eq!(sink.inbox().all()[0].subject, "Your order", "Resend, SendGrid and Brevo need a subject");
     program.stop().await;
 }
