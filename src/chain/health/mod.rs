@@ -20,6 +20,7 @@
 //!    and a failed probe opens it for longer. A Retry-After sets that time. The 503 is kept as the cause.
 //! 3. A Retry-After also starts a cooldown with the 503 as its cause, and a slow start follows.
 //! 4. The evidence records a failed email, so urgent emails ask other providers first. All do if it took a second.
+//!    The failure is also stored with the statistics. Other processes read it there, and divert their emails too.
 //! 5. An opened circuit and a cooldown are published, logged, and shared with other processes. A cooldown that ends
 //!    within [`MIN_SHARED_COOLDOWN`] is not shared.
 //! 6. After any change in steps 4 and 5, the calls that queue for the provider are woken, so that they can leave.
