@@ -23,7 +23,8 @@ const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let chosen_hours = period::chosen_hours(context, period::UP_TO_A_WEEK)?;
     let (problems, facts) = context.operator().problems_and_facts().await?;
-    let (providers, backlog) = (&facts.providers, &*facts.backlog);
+    let providers = &facts.providers;
+    let backlog = &*facts.backlog;
     let week = context.operator().deliveries().await?;
     let (hours, statistics) = match chosen_hours {
         Some(1) => (1, facts.last_hour.clone()),

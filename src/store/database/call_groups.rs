@@ -122,7 +122,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn calls_during_a_statement_share_the_next_one_of_their_key() {
-        let (groups, start) = (Groups::default(), Instant::now());
+        let groups = Groups::default();
+        let start = Instant::now();
         let calls = [('a', 0), ('a', 1), ('b', 2), ('a', 3), ('a', 11)].map(|(key, at)| call_at(&groups, key, at));
         assert_eq!(futures_util::future::join_all(calls).await, [vec![0], vec![1, 3], vec![2], vec![1, 3], vec![11]]);
         assert_eq!(start.elapsed().as_secs(), 30);

@@ -126,7 +126,7 @@ const SETTINGS: [(&str, &str); 4] = [
     // A confirmed commit must be durable, whatever the server's default.
     ("synchronous_commit", "on"),
     // A client that vanishes within a transaction must not keep its rows locked against the processes that reclaim
-    // its work.
+    // its messages.
     ("idle_in_transaction_session_timeout", "'10s'"),
 ];
 

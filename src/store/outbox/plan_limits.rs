@@ -18,7 +18,8 @@ impl Outbox {
     /// Counts recipients in all periods, or in none if one has no room. Concurrent calls share a statement, since each
     /// statement holds the provider's lock until its commit is on disk.
     pub async fn charge_limits(&self, provider: &ProviderName, charge: LimitCharge) -> Result<LimitCount, StoreError> {
-        let (outbox, provider) = (self.clone(), provider.clone());
+        let outbox = self.clone();
+        let provider = provider.clone();
         let key = (provider.clone(), write_limits(charge.limits));
         self.charges.call(key, charge, move |group| outbox.clone().charge_group(provider.clone(), group)).await
     }

@@ -326,7 +326,9 @@ async fn a_mailing_at_an_hourly_limit_is_not_late_beside_a_backup_at_its_monthly
 #[tokio::test]
 async fn unmarked_emails_wait_at_the_reserve_with_a_critical_problem_until_the_first_provider_is_off() {
     for (setting, code) in [("messages_per_day", WARNING), ("messages_per_month", "PROVIDER_MONTHLY_LIMIT")] {
-        let (database, small, backup) = (database().await, gateway("small").await, gateway("backup").await);
+        let database = database().await;
+        let small = gateway("small").await;
+        let backup = gateway("backup").await;
         let setup = with_small(&small).http("backup", &backup.url()).set(&format!("providers.backup.{setting}"), 10);
         let process = Process::start(&database, &setup.set(&format!("providers.small.{setting}"), 2)).await;
         for request in emails("reminder", 10) {
@@ -366,7 +368,8 @@ async fn a_mailing_leaves_the_plan_of_the_backup_to_a_postfix_that_is_only_slowe
         let postfix = Postfix::start(&format!(
             "{limit}\nsmtpd_client_event_limit_exceptions =\nsmtpd_tls_security_level = none\n"
         ));
-        let (database, small) = (database().await, gateway("small").await);
+        let database = database().await;
+        let small = gateway("small").await;
         let setup = Setup::defaults().smtp("relay", ([127, 0, 0, 1], postfix.port).into()).http("small", &small.url());
         let process = Process::start(&database, &setup.unset("providers.relay.concurrency").set(LIMIT, 10)).await;
         process.send_all((0..40).map(|n| email_to(&format!("{n}@example.com")))).await;
@@ -386,7 +389,8 @@ fn is_critical(problem: &Problem) -> bool {
 #[tokio::test]
 async fn a_monthly_limit_starts_from_what_was_sent_and_is_critical_while_emails_wait_for_it() {
     for waiting in [bulk(email_to("news@example.net")), email_to_many("three", 3)] {
-        let (database, small) = (database().await, gateway("small").await);
+        let database = database().await;
+        let small = gateway("small").await;
         for (time, count) in [("2041-01-31 10:00", 2), ("2041-02-01 10:00", 5), ("2041-02-02 10:00", 3)] {
             database.set_clock(time).await;
             let process = Process::start(&database, &with_small(&small)).await;
@@ -463,7 +467,8 @@ async fn concurrent_counts_never_exceed_a_limit_and_a_refusal_reports_the_count(
 #[tokio::test]
 async fn attempts_that_are_counted_together_are_each_judged_by_their_own_maximum() {
     let database = database().await;
-    let (outbox, provider) = (database.another_process().await.outbox, ProviderName::new("small"));
+    let outbox = database.another_process().await.outbox;
+    let provider = ProviderName::new("small");
     let daily = |limit| PlanLimits { per_day: Some(limit), ..PlanLimits::default() };
     let charge = async |(recipients, max)| {
         let charge = LimitCharge { recipients, limits: daily(10), max: daily(max) };
@@ -480,9 +485,11 @@ async fn attempts_that_are_counted_together_are_each_judged_by_their_own_maximum
 async fn two_processes_that_count_in_groups_fill_a_limit_exactly() {
     let database = database().await;
     let outboxes = [database.another_process().await.outbox, database.another_process().await.outbox];
-    let (provider, limits) = (ProviderName::new("small"), PlanLimits { per_month: Some(301), ..PlanLimits::default() });
+    let provider = ProviderName::new("small");
+    let limits = PlanLimits { per_month: Some(301), ..PlanLimits::default() };
     let send_until_refused = async |sender: usize| {
-        let (charge, mut sent) = (LimitCharge { recipients: 1, limits, max: limits }, 0);
+        let charge = LimitCharge { recipients: 1, limits, max: limits };
+        let mut sent = 0;
         while sent < 400 && outboxes[sender % 2].charge_limits(&provider, charge).await.unwrap().granted_at.is_some() {
             sent += 1;
         }
@@ -494,7 +501,8 @@ async fn two_processes_that_count_in_groups_fill_a_limit_exactly() {
 #[tokio::test]
 async fn a_refund_goes_to_the_periods_of_its_charge() {
     let database = database().await;
-    let (outbox, provider) = (database.another_process().await.outbox, ProviderName::new("small"));
+    let outbox = database.another_process().await.outbox;
+    let provider = ProviderName::new("small");
     let limits = PlanLimits { per_hour: Some(9), per_day: Some(9), per_month: Some(9), billing_day: None };
     let charge = |recipients| LimitCharge { recipients, limits, max: limits };
     let granted_at = outbox.charge_limits(&provider, charge(3)).await.unwrap().granted_at.unwrap();

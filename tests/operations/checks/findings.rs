@@ -333,7 +333,9 @@ async fn a_key_that_may_not_ask_ends_a_finding_and_gets_the_traffic() {
 #[tokio::test]
 async fn emails_without_a_backup_are_a_warning_until_their_sender_is_validated() {
     for kind in ["brevo", "mailjet"] {
-        let (database, vendor, first) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
+        let database = Database::new().await;
+        let vendor = Vendor::start(ONE_ADDRESS).await;
+        let first = gateway().await;
         let setup = vendor.setup(kind).http("first", &first.url()).set("chains.default", ["first", "main"]);
         let setup = setup.set("providers.main.messages_per_day", 300);
         let earlier = Process::start(&database, &setup).await;
@@ -370,7 +372,8 @@ async fn emails_without_a_backup_are_a_warning_until_their_sender_is_validated()
 #[tokio::test]
 async fn a_test_email_warns_of_a_sender_that_is_not_validated() {
     for kind in ["brevo", "mailjet"] {
-        let (database, vendor) = (Database::new().await, Vendor::start(ONE_ADDRESS).await);
+        let database = Database::new().await;
+        let vendor = Vendor::start(ONE_ADDRESS).await;
         let setup = vendor.setup(kind).set("checks.from", "office@shop.example").set("checks.to", TO);
         let service = Process::start(&database, &setup).await;
         let problem = listed(&service, "TEST_SENDER_NOT_VALIDATED", |_| true).await;

@@ -35,7 +35,8 @@ pub(super) async fn polling(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
 }
 
 async fn measure(service: &TestService, time: Duration) -> Result<Vec<Figure>, BenchError> {
-    let (inbox, client) = (service.inbox.clone(), service.callers.first());
+    let inbox = service.inbox.clone();
+    let client = service.callers.first();
     let poll = move |number: u64| {
         let message_id = inbox.get(number % u64::from(CALLERS)).map(|mail| mail.id().to_string()).unwrap_or_default();
         let mut client = client.clone();
@@ -44,12 +45,15 @@ async fn measure(service: &TestService, time: Duration) -> Result<Vec<Figure>, B
         }
     };
 
-    let (concurrent_poll, calls) = (poll.clone(), u64::from(CALLERS) * 5 * time.as_secs().max(1));
+    let concurrent_poll = poll.clone();
+    let calls = u64::from(CALLERS) * 5 * time.as_secs().max(1);
     let rate = run_in_batches(CALLERS as usize, 0..calls, 1, move |numbers| concurrent_poll(numbers.start)).await?;
 
     // One poll at a time, so that none shares a statement.
     let before = service.cpu_microseconds().await?;
-    let (mut ticks, end, mut polls) = (interval(Duration::from_secs(1) / CALLERS), Instant::now() + time, 0);
+    let mut ticks = interval(Duration::from_secs(1) / CALLERS);
+    let end = Instant::now() + time;
+    let mut polls = 0;
     while Instant::now() < end {
         ticks.tick().await;
         poll(polls).await?;

@@ -188,19 +188,7 @@ impl Operator {
             problems.push(process::no_dispatcher(since));
         }
 
-        // Each process stores the problems that only it can see. `merge` combines those that several processes report.
-        let reports = store.cluster.process_reports().await?;
-        problems.extend(merge(reports.problems));
-        problems.extend(process::reload_failed(reports.reload_failures));
-        // Only a process with the role `maintain` deletes unused objects from the content store.
-        if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
-            problems.push(process::no_sweeper());
-        }
-        if !has_database_problem(problems) {
-            let now = store.outbox.clock().now();
-            problems.extend(reports.without_api_since.map(process::no_api));
-            problems.extend(reports.without_maintainer_since.and_then(|since| process::no_maintainer(since, now)));
-        }
+        self.add_process_problems(problems).await?;
 
         let mut providers = self.provider_views().await?;
         providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
@@ -212,16 +200,7 @@ impl Operator {
             has_dispatcher,
             settings: self.settings(),
         };
-        providers::confirm_refused_processes(&snapshot, problems);
-        providers::explain_reroutes(self, &snapshot, problems).await?;
-        problems.extend(chains::find(self, &snapshot));
-        problems.extend(demotions::current(self, &snapshot));
-        problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));
-        problems.extend(demotions::missing_events(&snapshot));
-        problems.extend(providers::impaired(self, &snapshot));
-        for view in &snapshot.providers {
-            problems.extend(providers::lacking_domains(self, &snapshot, view));
-        }
+        self.add_provider_problems(&snapshot, problems).await?;
         let coverage = self.coverage_of(&snapshot.providers).await?;
         problems.extend(backups::find(&snapshot, &coverage));
         problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
@@ -252,6 +231,38 @@ impl Operator {
         problems.extend(refusals::find(store.outbox.refused_emails(), snapshot.now).await?);
         let providers = self.in_chain_order(snapshot.providers);
         Ok(ChainFacts { providers, coverage, lanes: snapshot.lanes, last_hour, backlog })
+    }
+
+    /// Each process stores the problems that only it can see. `merge` combines those that several processes report.
+    async fn add_process_problems(&self, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
+        let reports = self.store.cluster.process_reports().await?;
+        problems.extend(merge(reports.problems));
+        problems.extend(process::reload_failed(reports.reload_failures));
+        // Only a process with the role `maintain` deletes unused objects from the content store.
+        if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
+            problems.push(process::no_sweeper());
+        }
+        if !has_database_problem(problems) {
+            let now = self.store.outbox.clock().now();
+            problems.extend(reports.without_api_since.map(process::no_api));
+            problems.extend(reports.without_maintainer_since.and_then(|since| process::no_maintainer(since, now)));
+        }
+        Ok(())
+    }
+
+    /// Adds the problems that follow from the state of the providers.
+    async fn add_provider_problems(&self, snapshot: &Snapshot, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
+        providers::confirm_refused_processes(snapshot, problems);
+        providers::explain_reroutes(self, snapshot, problems).await?;
+        problems.extend(chains::find(self, snapshot));
+        problems.extend(demotions::current(self, snapshot));
+        problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));
+        problems.extend(demotions::missing_events(snapshot));
+        problems.extend(providers::impaired(self, snapshot));
+        for view in &snapshot.providers {
+            problems.extend(providers::lacking_domains(self, snapshot, view));
+        }
+        Ok(())
     }
 }
 

@@ -77,7 +77,8 @@ impl Outbox {
     }
 
     async fn poll_in_group(&self, id: MessageId, client: Option<&ClientId>) -> Result<Answer, StoreError> {
-        let (outbox, day) = (self.clone(), Day::from_id(id.as_uuid()));
+        let outbox = self.clone();
+        let day = Day::from_id(id.as_uuid());
         let request = StatusRequest { id, client: client.cloned(), known_version: None };
         self.polls.groups.call(day, request, move |group| outbox.clone().answer_polls(day, group)).await
     }
