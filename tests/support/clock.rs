@@ -24,15 +24,20 @@ impl TestClock {
     /// Time passes as usual, except while the test's thread is stalled. So a peer in the same runtime answers within a
     /// short timeout, and a silent one still runs into it.
     pub fn without_stalls() -> Self {
-        Self::start(Duration::from_millis(5), Duration::from_millis(5))
+        Self::slow_while(|| false)
     }
 
     /// Time passes 50 times slower, for work that must end before a timer fires. Every sleep is that much longer too.
     pub fn slow() -> Self {
-        Self::start(Duration::from_millis(1), Duration::from_millis(50))
+        Self::start(Duration::from_millis(50), || true)
     }
 
-    fn start(step: Duration, interval: Duration) -> Self {
+    /// Like [`TestClock::slow`] while the condition holds, and like [`TestClock::without_stalls`] otherwise.
+    pub fn slow_while(is_slow: impl Fn() -> bool + Send + 'static) -> Self {
+        Self::start(Duration::from_millis(5), is_slow)
+    }
+
+    fn start(interval: Duration, is_slow: impl Fn() -> bool + Send + 'static) -> Self {
         time::pause();
         let (sender, mut steps) = mpsc::channel(1);
         // While a blocking task runs, Tokio does not advance a paused clock by itself.
@@ -41,7 +46,7 @@ impl TestClock {
             loop {
                 thread::sleep(interval);
                 // The usual speed returns in the end, so that a test that hangs reaches its timeouts.
-                let step = if started_at.elapsed() < PATIENCE { step } else { interval };
+                let step = if is_slow() && started_at.elapsed() < PATIENCE { interval / 50 } else { interval };
                 if sender.blocking_send(step).is_err() {
                     break;
                 }

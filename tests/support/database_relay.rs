@@ -32,7 +32,8 @@ impl DatabaseRelay {
         &self.url
     }
 
-    /// A store that connects through this relay. Its statements may take half a second.
+    /// A store that connects through this relay. Its statements may take half a second, so the test needs
+    /// [`SocketRelay::clock`].
     pub async fn store(&self, database: &Database) -> Store {
         let mut settings = database.settings.clone();
         settings.statement_timeout = std::time::Duration::from_millis(500);

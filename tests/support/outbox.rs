@@ -25,7 +25,10 @@ use postrider_store::{
 use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 
-use super::postgres::Database;
+use super::{
+    caller::{PATIENCE, until},
+    postgres::Database,
+};
 
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const HOUR: Duration = Duration::from_secs(3600);
@@ -260,4 +263,27 @@ pub async fn express_path(db: &Database, settings: &Dispatch, wake: &Notifier) -
     let lanes = db.outbox.list_lanes().await.unwrap().into_iter().map(|seen| LaneDue { earliest: None, ..seen });
     receiver.refresh(lanes.collect(), clock.now());
     (path, receiver)
+}
+
+/// Waits until a session of this database waits for a lock on the table.
+pub async fn until_blocked_on(database: &Database, table: &str) {
+    // The databases of all tests are copies of one, so their tables have the same OIDs.
+    let waiting = format!(
+        "pg_locks where relation = '{table}'::regclass and not granted
+        and database = (select oid from pg_database where datname = current_database())"
+    );
+    // A sleep would be long on a slow `TestClock`.
+    let started_at = std::time::Instant::now();
+    while database.count(&waiting).await == 0 {
+        assert!(started_at.elapsed() < PATIENCE, "no statement waits for {table}");
+    }
+}
+
+/// Ends the leases of a process that was killed or frozen. No other process may be running.
+pub async fn end_leases(database: &Database) {
+    // A renewal that is still running would extend them again.
+    let running = "pg_stat_activity where datname = current_database() and application_name = 'postrider'
+        and state = 'active' and wait_event_type is distinct from 'Client'";
+    until("its statements have ended", || async { database.count(running).await == 0 }).await;
+    database.execute("update pending set due_at = now() where status = 'IN_PROCESS'").await;
 }

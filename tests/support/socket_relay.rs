@@ -2,6 +2,7 @@
 //! closed, like those through a firewall that dropped them, or to a host that failed.
 
 use std::{
+    collections::BTreeSet,
     io,
     net::{Shutdown, SocketAddr},
     os::fd::{AsFd as _, OwnedFd},
@@ -15,7 +16,7 @@ use tokio::{
     task::{AbortHandle, JoinSet},
 };
 
-use super::port::ReservedPort;
+use super::{clock::TestClock, port::ReservedPort};
 
 /// A relay on a port of its own. It ends, and its connections with it, when it is dropped.
 pub struct SocketRelay {
@@ -26,11 +27,13 @@ pub struct SocketRelay {
     serving: Option<(AbortHandle, OwnedFd)>,
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct State {
     /// Connections before this one are blocked.
     frozen_before: u64,
     connections: u64,
+    /// The connections on which the server has received data and has not answered yet.
+    unanswered: BTreeSet<u64>,
 }
 
 impl SocketRelay {
@@ -43,6 +46,12 @@ impl SocketRelay {
 
     pub fn address(&self) -> SocketAddr {
         self.port.address
+    }
+
+    /// A clock that is slow while the server works on a request, so that only a blocked connection times out.
+    pub fn clock(&self) -> TestClock {
+        let state = self.state.subscribe();
+        TestClock::slow_while(move || !state.borrow().unanswered.is_empty())
     }
 
     /// Blocks the present connections, in both directions. Later ones work.
@@ -91,47 +100,76 @@ async fn serve(listener: TcpListener, socket: PathBuf, state: watch::Sender<Stat
     while let Ok((client, _)) = listener.accept().await {
         let index = state.borrow().connections;
         state.send_modify(|state| state.connections += 1);
-        let (socket, passage) = (socket.clone(), state.subscribe());
-        // Either side may disconnect at any time.
-        connections.spawn(async move { drop(connect(client, socket, Passage { index, state: passage }).await) });
+        let socket = socket.clone();
+        let passage = Passage { index, state: state.clone() };
+        connections.spawn(async move {
+            // Either side may disconnect at any time.
+            drop(connect(client, socket, &passage).await);
+            passage.end_request();
+        });
     }
 }
 
-async fn connect(client: TcpStream, socket: PathBuf, mut passage: Passage) -> io::Result<()> {
+async fn connect(client: TcpStream, socket: PathBuf, passage: &Passage) -> io::Result<()> {
     passage.is_open().await;
     client.set_nodelay(true)?;
     let ((from_client, to_client), (from_server, to_server)) =
         (client.into_split(), UnixStream::connect(socket).await?.into_split());
-    tokio::try_join!(pass(from_client, to_server, passage.clone()), pass(from_server, to_client, passage))?;
+    let requests = pass(from_client, to_server, Direction::ToServer, passage);
+    let answers = pass(from_server, to_client, Direction::ToClient, passage);
+    tokio::try_join!(requests, answers)?;
     Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Direction {
+    ToServer,
+    ToClient,
 }
 
 async fn pass(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
-    mut passage: Passage,
+    direction: Direction,
+    passage: &Passage,
 ) -> io::Result<()> {
     let mut buffer = vec![0; 64 * 1024];
     loop {
         let read = from.read(&mut buffer).await;
+        if direction == Direction::ToClient {
+            passage.end_request();
+        }
         passage.is_open().await;
         match read? {
             0 => return to.shutdown().await,
             read => to.write_all(&buffer[..read]).await?,
         }
+        if direction == Direction::ToServer {
+            passage.begin_request();
+        }
     }
 }
 
-/// Whether one connection passes data.
-#[derive(Clone)]
+/// Whether one connection passes data, and whether it waits for the server.
 struct Passage {
     index: u64,
-    state: watch::Receiver<State>,
+    state: watch::Sender<State>,
 }
 
 impl Passage {
-    async fn is_open(&mut self) {
+    fn begin_request(&self) {
+        self.state.send_modify(|state| {
+            state.unanswered.insert(self.index);
+        });
+    }
+
+    fn end_request(&self) {
+        self.state.send_if_modified(|state| state.unanswered.remove(&self.index));
+    }
+
+    async fn is_open(&self) {
         let index = self.index;
-        self.state.wait_for(|state| index >= state.frozen_before).await.expect("the relay outlives its connections");
+        let mut changes = self.state.subscribe();
+        changes.wait_for(|state| index >= state.frozen_before).await.expect("the passage has a sender");
     }
 }

@@ -6,6 +6,7 @@ use postrider_devtools::sandbox::{http, smtp};
 use postrider_proto::v1::Status;
 use postrider_test_support::{
     caller::{emails, has_unknown, held, history, until},
+    outbox::end_leases,
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -13,15 +14,10 @@ use postrider_test_support::{
 
 use super::{arrived, gateway, relay};
 
-/// As [`Setup::new`], with a short lease.
-fn setup() -> Setup {
-    Setup::new().set("dispatch.lease", "2s")
-}
-
 #[tokio::test]
 async fn messages_of_a_killed_process_are_reclaimed_and_only_they_may_arrive_twice() {
     let (database, gateway) = (Database::new().await, gateway().await);
-    let setup = setup().http("gateway", &gateway.url());
+    let setup = Setup::new().http("gateway", &gateway.url());
     let killed = Process::start(&database, &setup).await;
     let sent = killed.send_all(emails("sent", 10)).await;
     killed.wait_for_all(&sent, Status::SuccessSent).await;
@@ -30,6 +26,7 @@ async fn messages_of_a_killed_process_are_reclaimed_and_only_they_may_arrive_twi
     let sending = killed.send_all(emails("sending", 10)).await;
     arrived(&gateway.inbox(), 20).await;
     killed.kill().await;
+    end_leases(&database).await;
     gateway.set_fault(http::Fault::None).unwrap();
 
     let other = Process::start(&database, &setup).await;
@@ -52,11 +49,12 @@ async fn messages_of_a_killed_process_are_reclaimed_and_only_they_may_arrive_twi
 async fn messages_accepted_before_a_kill_are_sent_afterwards() {
     let (database, gateway) = (Database::new().await, gateway().await);
     gateway.set_fault(http::Fault::Silent).unwrap();
-    let setup = setup().http("gateway", &gateway.url()).set("dispatch.concurrency", 5);
+    let setup = Setup::new().http("gateway", &gateway.url()).set("dispatch.concurrency", 5);
     let killed = Process::start(&database, &setup).await;
     let ids = killed.send_all(emails("ada", 15)).await;
     until("five are taken", || async { database.count("pending where status = 'IN_PROCESS'").await == 5 }).await;
     killed.kill().await;
+    end_leases(&database).await;
     gateway.set_fault(http::Fault::None).unwrap();
 
     let other = Process::start(&database, &setup).await;
@@ -70,12 +68,13 @@ async fn messages_accepted_before_a_kill_are_sent_afterwards() {
 async fn after_a_kill_at_the_final_dot_a_message_under_hold_is_not_duplicated() {
     let (database, relay) = (Database::new().await, relay().await);
     relay.set_fault(smtp::Fault::Delay { stage: smtp::Stage::Dot, by: Duration::from_secs(60) }).unwrap();
-    let setup = setup().smtp("relay", relay.address());
+    let setup = Setup::new().smtp("relay", relay.address());
     let killed = Process::start(&database, &setup).await;
     let resend = killed.send_all(emails("resend", 3)).await;
     let hold = killed.send_all(emails("hold", 3).into_iter().map(held)).await;
     arrived(&relay.inbox(), 6).await;
     killed.kill().await;
+    end_leases(&database).await;
     relay.set_fault(smtp::Fault::None).unwrap();
 
     let other = Process::start(&database, &setup).await;

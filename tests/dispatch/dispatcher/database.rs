@@ -11,6 +11,7 @@ use postrider_test_support::{
     caller::{PATIENCE, email_to, emails, has_unknown, history, until},
     checks::passing_checks,
     database_relay::DatabaseRelay,
+    outbox::until_blocked_on,
     own_server::own_server,
     postgres::Database,
     process::Process,
@@ -162,7 +163,7 @@ async fn a_message_stored_after_its_caller_has_gone_does_not_wait_for_its_lease(
     let (database, gateway) = (Database::new().await, gateway().await);
     let relay = DatabaseRelay::before(&database).await;
     let setup = Setup::new().http("gateway", &gateway.url()).set("dispatch.lease", "1h");
-    let setup = setup.set("database.statement_timeout", "5s").set("server.call_timeout", "2s");
+    let setup = setup.set("database.statement_timeout", "5s");
     // One connection for all messages, so that it knows the statement when the second one comes.
     let setup = setup.set("database.max_connections", 2);
     // A frozen statement of maintenance would hold the other connection for minutes.
@@ -175,15 +176,17 @@ async fn a_message_stored_after_its_caller_has_gone_does_not_wait_for_its_lease(
     let mut lock = database.sql.begin().await.expect("a transaction");
     sqlx::query("lock table pending in share mode").execute(&mut *lock).await.expect("the lock");
     let commit_without_answer = async {
-        let waiting = "pg_locks where relation = 'pending'::regclass and not granted";
-        until("the commit waits", || async { database.count(waiting).await > 0 }).await;
+        until_blocked_on(&database, "pending").await;
         relay.freeze_connections();
         lock.commit().await.expect("the lock is released");
         until("it is stored", || async { database.count("message").await == 2 }).await;
         assert_eq!(database.count("pending where status = 'IN_PROCESS'").await, 1);
     };
-    let (answer, ()) = tokio::join!(service.try_send(email_to("bob@example.net")), commit_without_answer);
-    answer.expect_err("the call has ended before the message was stored");
+    // The caller cancels its call while the service still waits for the answer of the database.
+    tokio::select! {
+        answer = service.try_send(email_to("bob@example.net")) => panic!("the call has ended by itself: {answer:?}"),
+        () = commit_without_answer => {}
+    }
     until("it is sent", || async { database.count("outbox where status = 'SUCCESS_SENT'").await == 2 }).await;
     assert_eq!(gateway.inbox().counts().mails, 2);
     service.finish().await;

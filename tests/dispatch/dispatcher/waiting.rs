@@ -126,7 +126,8 @@ async fn an_untried_message_is_tried_after_an_outage_longer_than_the_maximum_wai
     let over = "pending where give_up_at < now() - interval '1 second'";
     until("their time has passed", || async { database.count(over).await == 20 }).await;
 
-    let sends = Process::start(&database, &setup).await;
+    // The extra wait must not end before they are sent.
+    let sends = Process::start(&database, &setup.set("retry.longest_wait", "1h")).await;
     accepts.wait_for_all(&ids, Status::SuccessSent).await;
     let told = sends.wrote("they get a try now").await;
     assert!(told.contains("\"messages\":20"), "{told}");
@@ -134,19 +135,36 @@ async fn an_untried_message_is_tried_after_an_outage_longer_than_the_maximum_wai
     accepts.finish().await;
 }
 
+/// Waits until the only message meets the condition, and then shortens its waits by an hour.
+async fn skip_an_hour(database: &Database, condition: &str) {
+    let update = format!(
+        "with changed as (
+            update pending
+            set give_up_at = give_up_at - interval '1 hour', due_at = greatest(due_at - interval '1 hour', now())
+            where {condition}
+            returning id
+        )
+        select exists (select from changed)"
+    );
+    until(condition, || database.scalar::<bool>(&update)).await;
+}
+
 #[tokio::test]
 async fn a_message_that_waited_too_long_for_its_chain_gets_one_more_wait_only() {
     let (database, gateway) = (Database::new().await, gateway().await);
-    let setup = Setup::new().http("gateway", &gateway.url()).set("retry.longest_wait", "2s");
+    let setup = Setup::new().http("gateway", &gateway.url()).set("retry.longest_wait", "1h");
     // One round only: a message whose wait ends during a round is given up without the log line.
-    let process = Process::start(&database, &setup.set("retry.pause", "2s")).await;
+    let process = Process::start(&database, &setup.set("retry.pause", "1h")).await;
     process.set_provider_mode("gateway", ProviderMode::Off).await.unwrap();
+    until("the process knows the mode", || async { !process.is_serving("postrider.providers").await }).await;
     let id = process.send(email_to("ada@example.net")).await;
+    skip_an_hour(&database, "status = 'NOT_YET_SENT'").await;
     let over = "pending where give_up_at < now() - interval '2 seconds' and status = 'NOT_YET_SENT'";
     until("it waits on", || async { database.count(over).await == 1 }).await;
 
     gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();
     process.set_provider_mode("gateway", ProviderMode::On).await.unwrap();
+    skip_an_hour(&database, "status = 'REQUIRED_RESEND' and rounds > 0").await;
     let given_up = process.wait_for(&id, Status::FailedRetriesExhausted).await;
     assert!(given_up.rounds > 0, "{:?}", history(&given_up));
     assert_eq!(history(&given_up).last().unwrap(), "GAVE_UP");

@@ -5,6 +5,7 @@ use postrider_proto::v1::{GetStatusResponse, ProviderCondition, SendEmailRequest
 use postrider_test_support::{
     app::TestApp,
     caller::{Caller, email_to, until},
+    clock::TestClock,
     setup::Setup,
 };
 
@@ -42,6 +43,7 @@ async fn a_relay_whose_check_hangs_gets_no_email_until_a_check_passes() {
     assert!(has_avoided(&send(&app).await));
 
     silent.set_fault("none".parse().unwrap()).unwrap();
+    let _clock = TestClock::without_stalls();
     becomes(&app, "silent", ProviderCondition::Working).await;
     send(&app).await;
     assert_eq!((silent.inbox().count(), backup.inbox().count()), (1, 1));

@@ -4,6 +4,7 @@ use postrider_devtools::sandbox::http::{Fault, HttpServer};
 use postrider_proto::v1::{GetStatusResponse, Status};
 use postrider_test_support::{
     caller::{PATIENCE, email_to, history},
+    outbox::end_leases,
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -25,12 +26,12 @@ impl Reclaimed {
     async fn by(fault: Fault) -> Self {
         let (database, gateway) = (Database::new().await, gateway("gateway").await);
         let setup = Setup::new().http("gateway", &gateway.url()).set("retry.pause", "1h");
-        let setup = setup.set("dispatch.lease", "2s");
         let frozen = Process::start(&database, &setup).await;
         gateway.set_fault(Fault::Hold).unwrap();
         let id = frozen.send(email_to("ada@example.net")).await;
         gateway.inbox().wait_until(|inbox| inbox.count() == 1, PATIENCE).await.expect("it is taken");
         frozen.freeze();
+        end_leases(&database).await;
         gateway.set_fault(fault).unwrap();
         let other = Process::start(&database, &setup).await;
         Self { database, gateway, frozen, other, id }

@@ -11,6 +11,7 @@ use postrider_proto::v1::Status;
 use postrider_test_support::{
     app::TestApp,
     caller::{PATIENCE, email_to, held, history},
+    outbox::end_leases,
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -84,7 +85,7 @@ async fn a_restart_keeps_which_provider_may_have_the_message_and_was_asked_again
 #[tokio::test]
 async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again() {
     let (database, first, second) = (Database::new().await, gateway("first").await, gateway("second").await);
-    let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("dispatch.lease", "2s");
+    let setup = Setup::new().http("first", &first.url()).http("second", &second.url());
     for (address, request) in [
         ("resend@example.net", email_to("resend@example.net")),
         // The gateway recognizes keys, so it is asked again even for this message.
@@ -96,6 +97,7 @@ async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again
         let arrived = |inbox: &postrider_devtools::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
         first.inbox().wait_until(arrived, PATIENCE).await.expect("it is taken");
         killed.kill().await;
+        end_leases(&database).await;
         first.set_fault(Fault::None).unwrap();
 
         let other = Process::start(&database, &setup).await;

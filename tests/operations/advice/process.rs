@@ -2,6 +2,7 @@
 
 use postrider_test_support::{
     caller::email_to,
+    clock::TestClock,
     faulty_store::FaultyStore,
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
@@ -29,7 +30,10 @@ pub async fn the_session_that_stops_the_list_is_shown(code: &str) {
 }
 
 async fn assert_lock_is_shown(code: &str, lock: &'static str) {
+    // The statements of the start must not time out.
+    let clock = TestClock::slow();
     let system = System::start_with(|setup| only_api(setup).set("database.statement_timeout", "1s")).await;
+    drop(clock);
     let sql = &system.app.database.sql;
     let mut tx = sql.begin().await.unwrap();
     sqlx::query(lock).execute(&mut *tx).await.unwrap();

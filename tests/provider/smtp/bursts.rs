@@ -37,13 +37,12 @@ async fn needing_connections(count: usize) -> SmtpPeer {
 
 #[tokio::test]
 async fn a_small_burst_takes_few_connections() {
-    // A stall of the machine makes a burst a backlog, so it may take several tries.
-    until("20 emails share four connections", || async {
-        let peer = SmtpPeer::start(vec![Script::default().taking(|_| sleep(Duration::from_millis(20))); 20]).await;
-        send_burst(&provider(&settings(peer.address)), 20).await;
-        peer.seen().commands.len() <= 4
-    })
-    .await;
+    // A stall of the machine would make the burst a backlog.
+    let _clock = TestClock::without_stalls();
+    let peer = SmtpPeer::start(vec![Script::default().taking(|_| sleep(Duration::from_millis(20))); 20]).await;
+    send_burst(&provider(&settings(peer.address)), 20).await;
+    let connections = peer.seen().commands.len();
+    assert!(connections <= 4, "{connections} connections");
 }
 
 #[tokio::test]

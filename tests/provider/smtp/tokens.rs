@@ -10,6 +10,7 @@ use postrider_provider::{Provider, smtp::SmtpProvider};
 use postrider_test_support::{
     caller::{email_to, history},
     checks::steps,
+    clock::TestClock,
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
@@ -92,6 +93,7 @@ async fn all_connections_share_a_token() {
 
 #[tokio::test]
 async fn emails_are_sent_while_tokens_expire() {
+    let _clock = TestClock::without_stalls();
     let server = TokenServer::start(Duration::from_secs(4)).await;
     let relay = relay(&server, "XOAUTH2").await;
     let provider = provider(&with_tokens(&relay, &server));

@@ -248,7 +248,9 @@ async fn a_cancellation_respects_concurrent_changes() {
         sqlx::query(between).execute(&mut *transaction).await.unwrap();
         let outbox = db.outbox.clone();
         let canceling = tokio::spawn(async move { outbox.cancel(&[id], None).await.unwrap()[0] });
-        until("it waits", || async { db.count("pg_locks where not granted").await > 0 }).await;
+        let waiting = "pg_locks where not granted
+            and pid in (select pid from pg_stat_activity where datname = current_database())";
+        until("it waits", || async { db.count(waiting).await > 0 }).await;
         transaction.commit().await.unwrap();
         assert_eq!(canceling.await.unwrap(), Some(expected), "{between}");
         db.execute("delete from pending").await;

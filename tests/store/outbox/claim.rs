@@ -15,7 +15,7 @@ use postrider_store::{
 };
 use postrider_test_support::{
     database_relay::DatabaseRelay,
-    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, policy, request, request_of},
+    outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, policy, request, request_of, until_blocked_on},
     postgres::Database,
 };
 use sqlx::PgPool;
@@ -574,9 +574,7 @@ async fn claim_without_answer(db: &Database, relay: &DatabaseRelay, outbox: &Out
         let outbox = outbox.clone();
         async move { outbox.claim(&request).await }
     });
-    while db.count(&format!("pg_locks where relation = '{table}'::regclass and not granted")).await == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_blocked_on(db, table).await;
     relay.freeze_connections();
     lock.commit().await.unwrap();
     let claims = claiming.await.unwrap().unwrap();
@@ -588,6 +586,7 @@ async fn claim_without_answer(db: &Database, relay: &DatabaseRelay, outbox: &Out
 async fn messages_whose_claim_was_never_answered_are_released_immediately() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let outbox = relay.store(&db).await.outbox;
     // The connection knows the statement by now, and sends it without another question.
     Draft { wait: HOUR, ..Draft::default() }.accept(&outbox, 1).await;
@@ -614,6 +613,7 @@ async fn messages_whose_claim_was_never_answered_are_released_immediately() {
 async fn messages_whose_reclaim_was_never_answered_are_released_and_it_is_on_record_once() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let outbox = relay.store(&db).await.outbox;
     let ids = Draft::default().accept(&outbox, 3).await;
     for _ in 0..2 {

@@ -9,8 +9,9 @@ use postrider_intake::{CommitQueue, Receipt};
 use postrider_store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError};
 use postrider_test_support::{
     caller::until,
+    clock::TestClock,
     database_relay::DatabaseRelay,
-    outbox::{Draft, HOUR, attempt, claim, insert, settlement},
+    outbox::{Draft, HOUR, attempt, claim, insert, settlement, until_blocked_on},
     own_server::from_template,
     postgres::Database,
 };
@@ -30,6 +31,7 @@ async fn in_time<T>(work: impl Future<Output = T>) -> T {
 async fn work_continues_over_new_connections_when_the_old_ones_stop_responding() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let outbox = relay.store(&db).await.outbox;
     let ids = Draft::default().accept(&outbox, 1).await;
     // Each pool has a connection by now. Recently used ones are not checked before use.
@@ -57,6 +59,7 @@ async fn work_continues_over_new_connections_when_the_old_ones_stop_responding()
 async fn no_call_waits_for_ever_for_a_database_that_does_not_respond() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let outbox = relay.store(&db).await.outbox;
     let message = Draft::default().new_message(&outbox);
     insert(&outbox, std::slice::from_ref(&message)).await.unwrap();
@@ -89,6 +92,7 @@ async fn no_call_waits_for_ever_for_a_database_that_does_not_respond() {
 async fn a_commit_without_a_response_is_verified_by_its_ids() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let outbox = relay.store(&db).await.outbox;
     Draft::default().accept(&outbox, 1).await;
     let intake = CommitQueue::new(outbox.clone(), usize::MAX, None, Notifier::default());
@@ -97,9 +101,7 @@ async fn a_commit_without_a_response_is_verified_by_its_ids() {
     let new = Draft::keyed("order 7", "a").new_message(&outbox);
     let id = new.message.id;
     let accepting = tokio::spawn(async move { intake.accept(new).await });
-    while db.count("pg_locks where relation = 'pending'::regclass and not granted").await == 0 {
-        tokio::task::yield_now().await;
-    }
+    until_blocked_on(&db, "pending").await;
     relay.freeze_connections();
     lock.commit().await.unwrap();
 
@@ -112,6 +114,7 @@ async fn a_commit_without_a_response_is_verified_by_its_ids() {
 async fn a_listener_soon_detects_that_its_connection_is_dead() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
+    let _clock = relay.clock();
     let Store { outbox, cluster, .. } = relay.store(&db).await;
     let listener = cluster.listener().await.unwrap().expect("there are sessions");
     let wake = Notifier::default();
@@ -157,7 +160,9 @@ async fn a_read_only_connection_is_dropped_immediately() {
     let settings = config::Database { acquire_timeout: Duration::from_secs(1), ..db.settings.clone() };
     let mut url: url::Url = db.url.expose_secret().parse().unwrap();
     url.query_pairs_mut().append_pair("target_session_attrs", "read-write");
+    let clock = TestClock::slow();
     let refused = Store::connect(&settings, &url.to_string().into()).await.err().expect("it takes no writes");
+    drop(clock);
     assert_eq!(refused.database_fault(), Some(FaultKind::ReadOnly), "{refused}");
 
     // The pool backs off before it connects again.
@@ -201,7 +206,9 @@ async fn an_error_names_the_server_and_never_the_password() {
 async fn an_abandoned_statement_ends_on_the_server_too() {
     let db = Database::new().await;
     let settings = config::Database { statement_timeout: Duration::from_millis(500), ..db.settings.clone() };
+    let clock = TestClock::slow();
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
+    drop(clock);
     let ids = Draft::default().accept(&db.outbox, 1).await;
     let mut other = db.sql.begin().await.unwrap();
     sqlx::query("lock table message in access exclusive mode").execute(&mut *other).await.unwrap();
@@ -210,6 +217,7 @@ async fn an_abandoned_statement_ends_on_the_server_too() {
     let waiting = "pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'";
     until("none is left that waits for the lock", || async { db.count(waiting).await == 0 }).await;
     other.rollback().await.unwrap();
+    let _clock = TestClock::slow();
     assert_eq!(outbox.status(&ids, None).await.unwrap().len(), 1);
 }
 

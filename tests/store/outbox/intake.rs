@@ -34,7 +34,8 @@ async fn hold_commits(db: &Database) -> Transaction<'static, Postgres> {
 
 /// Waits until that many commits are blocked.
 async fn held(db: &Database, commits: i64) {
-    let held = "pg_locks where relation = 'pending'::regclass and not granted";
+    let held = "pg_locks where relation = 'pending'::regclass and not granted
+        and pid in (select pid from pg_stat_activity where datname = current_database())";
     while db.count(held).await < commits {
         tokio::task::yield_now().await;
     }

@@ -43,7 +43,14 @@ async fn a_stop_ends_sessions_with_421_after_the_email_whose_data_has_begun() {
 async fn an_email_that_never_ends_delays_the_stop_only_by_the_call_timeout() {
     let database = Database::new().await;
     let service = Process::start(&database, &accepting().set("server.call_timeout", "2s")).await;
-    let mut client = SmtpClient::connect(service.submission_address().await).await;
+    let address = service.submission_address().await;
+    // The call timeout also limits the wait for EHLO, so the command is there before the session begins.
+    service.freeze();
+    let mut client = SmtpClient::open(address).await.unwrap();
+    client.write("EHLO client.example\r\n").await;
+    service.thaw();
+    client.expect("220 ").await;
+    client.expect("250").await;
     client.begin(FROM, TO).await;
     client.write(EMAIL).await;
     service.terminate();
