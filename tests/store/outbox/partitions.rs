@@ -81,7 +81,8 @@ async fn waiting_for_a_locked_table_does_not_block_others() {
     let outbox = db.outbox.clone();
     let making = tokio::spawn(async move { outbox.create_partitions(3).await });
     // Until it waits for the lock.
-    while db.count("pg_locks where not granted").await == 0 {
+    let waiting = "pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'";
+    while db.count(waiting).await == 0 {
         Draft::default().accept(&db.outbox, 1).await;
     }
     Draft::default().accept(&db.outbox, 1).await;
