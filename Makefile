@@ -111,10 +111,10 @@ model:
 	cargo test --locked --test store $(MODEL_TEST) -- --ignored --nocapture
 
 histories:
-	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test dispatch generated_histories -- --nocapture
+	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test dispatch generated_histories -- --ignored --nocapture
 
 sequences: postgres
-	POSTRIDER_TEST_SEQUENCES=0..2000 cargo test --locked --test operations generated_sequences -- --nocapture
+	POSTRIDER_TEST_SEQUENCES=0..2000 cargo test --locked --test operations generated_sequences -- --ignored --nocapture
 
 simulation:
 	cargo test --release --locked --test dispatch $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1

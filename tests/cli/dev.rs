@@ -18,6 +18,7 @@ async fn receiver() -> HttpPeer {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_variable_brings_the_bounce_of_an_attachment_and_a_failure_back_by_webhook() {
     let mut receiver = receiver().await;
     let folder = tempfile::tempdir().unwrap();
@@ -94,6 +95,7 @@ webhook = { url = "http://0.0.0.0:REAL/events", secret_file = "missing" }
 "#;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_production_file_gives_its_clients_and_policy_and_reaches_nothing_real() {
     let real = TcpListener::bind("127.0.0.1:0").unwrap();
     real.set_nonblocking(true).unwrap();
@@ -150,6 +152,7 @@ async fn a_bad_setting_is_reported_before_anything_starts() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_inbox_moves_to_a_free_port_if_its_default_one_is_taken() {
     // If this fails, another program has the port.
     let _taken = std::net::TcpListener::bind("127.0.0.1:8025");
@@ -162,6 +165,7 @@ async fn the_inbox_moves_to_a_free_port_if_its_default_one_is_taken() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn on_a_wildcard_address_the_inbox_takes_any_host_and_the_console_needs_no_key() {
     let mut command = postrider(["dev", "--listen=127.0.0.1:0", "--submission=127.0.0.1:0"]);
     let mut dev = Dev::spawn(command.args(["--inbox=0.0.0.0:0", "--web=0.0.0.0:0"])).await;
@@ -181,6 +185,7 @@ async fn on_a_wildcard_address_the_inbox_takes_any_host_and_the_console_needs_no
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_inbox_page_says_why_an_email_was_refused_until_it_is_emptied() {
     let mut dev = Dev::start().await;
     let client = client_builder().build().unwrap();
@@ -196,6 +201,7 @@ async fn the_inbox_page_says_why_an_email_was_refused_until_it_is_emptied() {
 
 /// The host 0.0.0.0 reaches the mocks on this machine, but does not count as loopback.
 #[tokio::test]
+#[ignore = "slow"]
 async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_does_is_named() {
     let (mut chat, mut webhook, collector) = (receiver().await, receiver().await, receiver().await);
     let remote = |peer: &HttpPeer| peer.base().replace("localhost", "0.0.0.0") + "/hook";
@@ -221,6 +227,7 @@ async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_doe
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_variables_for_another_database_have_no_effect() {
     let mut command = Dev::command();
     command.envs([

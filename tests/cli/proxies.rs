@@ -60,6 +60,7 @@ async fn an_address_with_a_path_is_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_port_of_a_platform_that_is_ignored_gets_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let client = format!("[clients.shop]\nkeys = [\"sha256:{}\"]\n", "0".repeat(64));

@@ -226,6 +226,7 @@ async fn waiting_shows_an_attempt_and_the_reason_to_wait_immediately() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn waiting_exits_with_the_code_of_the_final_status() {
     let (gateway, program) = service().await;
     let send = |more: &'static [&'static str]| program.run([&EMAIL[..], more].concat());
@@ -322,6 +323,7 @@ async fn an_unreachable_service_may_be_retried() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_missing_response_may_mean_acceptance() {
     // Accepts connections, speaks no HTTP/2.
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -351,6 +353,7 @@ async fn a_refusal_for_a_limit_is_no_acceptance() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_deeply_nested_eml_file_is_refused() {
     let message = "Content-Type: message/rfc822\r\n\r\n".repeat(100_000);
     let encoded = BASE64_STANDARD.encode(format!("{message}Subject: a\r\n\r\nb"));

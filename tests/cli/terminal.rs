@@ -87,6 +87,7 @@ async fn a_long_scan_shows_how_far_it_has_come_and_how_to_go_on() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_list_fits_the_columns_and_is_whole_in_a_pipe() {
     let (_gateway, program) = service().await;
     let subject = "ご注文ありがとうございます, and here is your invoice 4711";

@@ -324,6 +324,7 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
@@ -333,7 +334,8 @@ fn every_documented_command_is_valid() {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
         assert!(commands.len() >= min, "{file}: {commands:#?}");
     }
-    found.iter().flat_map(|(_, commands)| commands).for_each(|command| is_understood(command));
+    let distinct = BTreeSet::from_iter(found.iter().flat_map(|(_, commands)| commands));
+    distinct.into_iter().for_each(|command| is_understood(command));
 }
 
 #[tokio::test]

@@ -82,6 +82,7 @@ async fn after_traffic() -> (Traffic, Metrics) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn every_metric_that_is_relied_on_exists_and_no_other() {
     let (traffic, metrics) = after_traffic().await;

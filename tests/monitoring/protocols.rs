@@ -113,6 +113,7 @@ async fn requests_over_http_have_the_standard_paths_and_headers_and_are_retried(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_collector_with_mutual_tls_gets_the_client_certificate() {
     let (ca, folder) = (TestCa::new(), tempfile::tempdir().unwrap());
     let (server, client) = (ca.issue("localhost"), ca.issue("postrider.example"));

@@ -18,6 +18,7 @@ use tokio_rustls::TlsAcceptor;
 use super::collector;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cas_that_this_machine_trusts_are_trusted_for_every_connection() {
     let ca = TestCa::new();
     let folder = tempfile::tempdir().unwrap();

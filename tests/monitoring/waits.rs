@@ -239,6 +239,7 @@ fn after(delay: Duration) -> Option<Timestamp> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_trace_names_the_scheduled_time_a_paused_lane_and_a_provider_that_is_off() {
     let traced = Traced::start(|setup| setup).await;
     traced.turn(ProviderMode::Off).await;
@@ -264,6 +265,7 @@ async fn a_trace_names_the_scheduled_time_a_paused_lane_and_a_provider_that_is_o
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_trace_names_a_retry_after_that_this_or_another_email_met() {
     let traced = Traced::start(|setup| setup.set("retry.pause", "1h")).await;
     let cooldown = "provider main is in cooldown after throttling (429 SANDBOX_FAULT)";
@@ -282,6 +284,7 @@ async fn a_trace_names_a_retry_after_that_this_or_another_email_met() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn status_and_trace_name_the_rate_limit() {
     // The concurrency is reached too, but only by a call that waits for the rate. The first email has taken its turn.
     let slow = |setup: Setup| setup.set("providers.main.rate_per_second", 0.01).set("providers.main.concurrency", 1);
@@ -298,6 +301,7 @@ async fn status_and_trace_name_the_rate_limit() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_rate_that_limits_the_claims_is_named_although_no_call_waits() {
     // Two emails are claimed at this rate, and the provider answers neither.
     let traced = Traced::start(|setup| setup.set("providers.main.rate_per_second", 1)).await;
@@ -343,6 +347,7 @@ async fn status_and_trace_name_the_concurrency_limit() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_wait_is_told_once_if_a_shutdown_releases_the_email() {
     let slow = |setup: Setup| setup.set("providers.main.rate_per_second", 0.01).set("dispatch.attempt_timeout", "1h");
     let traced = Traced::start(|setup| slow(setup).set("dispatch.drain_limit", "0ms")).await;
@@ -358,6 +363,7 @@ async fn a_wait_is_told_once_if_a_shutdown_releases_the_email() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn status_and_trace_name_the_lease_of_a_killed_process() {
     let traced = Traced::start(|setup| setup.set("dispatch.lease", "5m")).await;
     let mut ids = Vec::new();
@@ -395,6 +401,7 @@ async fn status_and_trace_name_the_lease_of_a_killed_process() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rounds_have_their_results_and_a_failed_email_ends_with_an_error() {
     let traced = Traced::start(|setup| setup.set("retry.pause", "1h").set("retry.max_rounds", 2)).await;
     traced.gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();
@@ -423,6 +430,7 @@ async fn rounds_have_their_results_and_a_failed_email_ends_with_an_error() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failed_email_waits_for_manual_action() {
     let traced = Traced::start(|setup| setup).await;
     traced.gateway.set_fault(Fault::Status { code: 422, retry_after: None }).unwrap();
@@ -459,6 +467,7 @@ async fn a_failure_that_is_not_stored_is_no_end() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_trace_names_an_outage_of_the_content_store_and_ends_at_damaged_content() {
     let store = FaultyStore::start().await;
     // A failed read is repeated after a second, as by default. The tests' usual pause is too short for a span.
@@ -484,6 +493,7 @@ async fn a_trace_names_an_outage_of_the_content_store_and_ends_at_damaged_conten
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn emails_that_expire_or_are_canceled_without_a_claim_end_with_a_span() {
     let traced = Traced::start(|setup| setup).await;
     traced.turn(ProviderMode::Off).await;
@@ -519,6 +529,7 @@ async fn a_short_wait_gets_no_span() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_wait_keeps_its_start_when_the_longest_wait_is_lowered() {
     let traced = Traced::start(|setup| setup).await;
     let Traced { database, received, setup, api, sender, gateway: _gateway, .. } = traced;

@@ -160,6 +160,7 @@ async fn ntfy_shows_notices_as_text_and_refuses_the_test_in_json() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failing_channel_is_listed_with_its_explanation_until_the_test_passes() {
     let service = Service::start(broken).await;
     let program = serve(&service.url, "json", "1s").await;

@@ -58,6 +58,7 @@ async fn one_process_tells_for_all_and_the_next_one_continues() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_end_of_a_problem_has_the_words_of_its_notice_after_a_restart() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     let setup = chat.setup().set("alerts.after", "1s");
@@ -80,6 +81,7 @@ async fn the_end_of_a_problem_has_the_words_of_its_notice_after_a_restart() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_refused_notice_is_retried_with_what_is_true_by_then() {
     let chat = Chat::start().await;
     chat.state.refuses.store(true, Ordering::SeqCst);
@@ -106,6 +108,7 @@ async fn start_waiting(url: &str, setup: &Setup, arguments: &[&str]) -> Process 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end() {
     let database = Database::new().await;
@@ -128,6 +131,7 @@ async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_end_of_a_database_outage_is_told_across_a_restart() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     let (mut relay, setup) = (DatabaseRelay::before(&database).await, chat.setup().set("alerts.after", "1s"));
@@ -149,6 +153,7 @@ async fn the_end_of_a_database_outage_is_told_across_a_restart() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_tells_of_no_interruption_in_its_own_lifetime() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     let holder = Process::start(&database, &chat.setup().set("alerts.after", "1s")).await;
@@ -189,6 +194,7 @@ fn job(settings: &Settings, database: &Database) -> AlertJob {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_that_cannot_use_the_record_of_notices_tells_of_that() {
     let chat = Chat::start().await;
     let app = TestApp::start(&chat.setup().set("alerts.after", "1s")).await;

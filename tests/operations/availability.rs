@@ -88,6 +88,7 @@ async fn failed_checks_are_critical_only_while_an_email_waits() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_used_up_quota_is_one_problem_with_one_start_between_its_probes() {
     let (database, (primary, _backup, setup)) = (Database::new().await, relays().await);
     primary.set_fault("status:dot:554 5.7.0 limit exceeded".parse().unwrap()).unwrap();

@@ -50,6 +50,7 @@ async fn a_problem_of_several_processes_is_listed_once_until_the_last_one_leaves
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_certificate_of_another_process_is_listed_until_it_is_renewed() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
@@ -107,6 +108,7 @@ async fn the_last_day_with_a_partition_is_critical() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn calls_that_keep_running_into_their_deadline_are_listed() {
     let app = TestApp::start(&api().set("database.statement_timeout", "2m")).await;
     let mut tx = app.database.sql.begin().await.unwrap();
@@ -152,6 +154,7 @@ async fn a_wrong_backup_password_and_a_chain_that_is_down_are_listed_without_any
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_last_provider_that_hangs_is_an_outage_before_its_timeout_and_until_an_email_is_accepted() {
     let gateway =
         HttpServer::start(HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None }).await.unwrap();

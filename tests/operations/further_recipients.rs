@@ -87,6 +87,7 @@ const REROUTED: Fault = Fault { backup: Some(Kind::Postmark), are_rerouted: true
 macro_rules! faults {
     ($($name:ident: $fault:expr,)*) => {$(
         #[tokio::test]
+        #[ignore = "slow"]
         async fn $name() {
             compare(&$fault).await;
         }
@@ -133,6 +134,11 @@ faults! {
 }
 
 #[tokio::test]
+async fn a_bcc_does_not_hide_that_the_customers_are_unknown() {
+    check_fault(&Fault { refusal: Some(UNKNOWN_USER), ..REJECTED }, Kind::Relay, Further::Bcc).await;
+}
+
+#[tokio::test]
 async fn a_copy_does_not_hide_that_the_only_relay_rejects_every_email() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
     let id = Box::pin(send_invoices(&shop, &Fault { refusal: Some(ACCESS_DENIED), ..REJECTED }, Further::Bcc)).await;
@@ -149,14 +155,18 @@ async fn compare(fault: &Fault) {
             continue;
         }
         for further in [Further::Nobody, Further::Bcc, Further::Cc] {
-            let shop = Box::pin(Shop::start(first, fault.backup, fault.settings)).await;
-            let run = format!("{first:?}, {further:?}");
-            let id = Box::pin(send_invoices(&shop, fault, further)).await;
-            Box::pin(check_result(&shop, fault, further, &id, &run)).await;
-            Box::pin(check_remedy(&shop, fault, further, &run)).await;
-            shop.app.finish().await;
+            check_fault(fault, first, further).await;
         }
     }
+}
+
+async fn check_fault(fault: &Fault, first: Kind, further: Further) {
+    let shop = Box::pin(Shop::start(first, fault.backup, fault.settings)).await;
+    let run = format!("{first:?}, {further:?}");
+    let id = Box::pin(send_invoices(&shop, fault, further)).await;
+    Box::pin(check_result(&shop, fault, further, &id, &run)).await;
+    Box::pin(check_remedy(&shop, fault, further, &run)).await;
+    shop.app.finish().await;
 }
 
 /// Waits until all invoices have ended, and returns the ID of the first.

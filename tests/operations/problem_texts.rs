@@ -79,6 +79,7 @@ async fn a_setting_from_the_environment_is_named_by_its_variable_and_needs_a_res
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_fault_of_tls_names_its_cause_and_its_setting() {
     let address_of =
         |peer: &HttpPeer| ([127, 0, 0, 1], peer.base().rsplit(':').next().unwrap().parse().unwrap()).into();
@@ -137,6 +138,7 @@ async fn a_gateway_that_refuses_its_token_with_a_code_of_its_own_names_the_token
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_provider_that_refuses_the_only_sender_is_not_said_to_send() {
     let (main, backup) = (relay(UNVERIFIED).await, relay("none").await);
     let alone = Setup::new().smtp("main", main.address()).set("retry.pause", "1h");

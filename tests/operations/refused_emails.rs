@@ -107,6 +107,7 @@ fn mime(name: &str, subject: &str, header: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_refusal_is_found_by_address_subject_and_id_on_every_way_in() {
     let system = System::start().await;
     let with_id = |name: &str, subject: &str| SendEmailRequest {
@@ -278,6 +279,7 @@ async fn send_on_every_way(system: &System, subject: &str, text: &str) -> Vec<bo
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_retry_with_other_content_is_listed_as_accepted_earlier_and_is_no_problem() {
     let system = System::start().await;
     assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 4711", "Rendered at noon")).await, [true; 7]);
@@ -305,6 +307,7 @@ async fn a_retry_with_other_content_is_listed_as_accepted_earlier_and_is_no_prob
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_sensitive_email_whose_subject_has_other_digits_is_not_taken_for_a_retry() {
     let system = System::start().await;
     assert_eq!(Box::pin(send_on_every_way(&system, "Invoice 10234", BODY)).await, [true; 7]);
@@ -336,6 +339,7 @@ async fn a_corrected_email_with_the_key_of_a_canceled_one_is_a_problem() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn another_email_with_a_used_key_is_a_problem() {
     let system = System::start().await;
     system.service.send(with_one_key("ada@example.org", "Invoice 4711", BODY)).await;

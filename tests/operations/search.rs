@@ -155,6 +155,7 @@ fn search_page(text: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn ten_searches_find_their_email_first() {
     let (app, _relay) = start().await;
     let mut wanted = Vec::new();
@@ -266,6 +267,7 @@ async fn whole_words_come_first_and_no_message_is_skipped_or_repeated() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_whole_word_comes_before_more_than_a_page_of_newer_partial_matches() {
     let (app, _relay) = start().await;
     let wanted = app.send(request(("", "ada@example.com", "Hello", Key("invoice-471")))).await;

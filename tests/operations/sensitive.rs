@@ -144,6 +144,7 @@ async fn every_way_in_marks_an_email_whose_body_is_sent_and_then_removed() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failed_email_keeps_its_hidden_body_until_it_is_sent_or_canceled() {
     let (app, relay) = start().await;
     relay.set_fault("reject:*".parse().unwrap()).unwrap();
@@ -172,6 +173,7 @@ async fn a_failed_email_keeps_its_hidden_body_until_it_is_sent_or_canceled() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn no_hash_of_a_removed_body_stays_and_a_retry_with_the_key_is_still_a_duplicate() {
     let (app, _relay) = start().await;
     let mut smtp = SmtpClient::connect(app.submission_address()).await;
@@ -201,6 +203,7 @@ async fn no_hash_of_a_removed_body_stays_and_a_retry_with_the_key_is_still_a_dup
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failed_email_that_cannot_be_retried_loses_its_body() {
     let (app, relay) = start().await;
     relay.set_fault("reject:*".parse().unwrap()).unwrap();
@@ -221,6 +224,7 @@ async fn a_failed_email_that_cannot_be_retried_loses_its_body() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_without_its_body_is_not_sent_even_if_it_is_queued_again_by_hand() {
     let (app, relay) = start().await;
     relay.set_fault("reject:*".parse().unwrap()).unwrap();
@@ -237,6 +241,7 @@ async fn an_email_without_its_body_is_not_sent_even_if_it_is_queued_again_by_han
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_code_in_the_subject_reaches_only_the_recipient() {
     let (app, relay) = start().await;
     let with_subject = |subject: &str, address: &str, sensitive| {

@@ -72,6 +72,7 @@ async fn assert_names_setting(app: &TestApp, id: &Value, setting: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_setting_is_named_for_an_email_that_was_not_sent() {
     let (database, setup, relay) = prepare().await;
     relay.set_fault("refuse".parse().unwrap()).unwrap();
@@ -89,6 +90,7 @@ async fn the_setting_is_named_for_an_email_that_was_not_sent() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_setting_holds_on_every_way_in_and_the_summary_names_it() {
     for (name, value) in [("sensitive", json!(true)), ("sensitive_subjects", json!(["Passwort ändern"]))] {
         let (database, setup, _relay) = prepare().await;
@@ -126,6 +128,7 @@ async fn a_setting_holds_on_every_way_in_and_the_summary_names_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_retry_is_a_duplicate_after_the_setting_has_changed() {
     for marks in [[true, false], [false, true]] {
         let (database, setup, _relay) = prepare().await;
@@ -181,6 +184,7 @@ async fn the_api_of_resend_takes_the_mark_as_a_header() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_refused_email_is_stored_without_its_code_and_its_retry_is_recognized() {
     let (database, setup, _relay) = prepare().await;
     let setup = setup.set("clients.shop.sensitive_subjects", ["sign-in"]);

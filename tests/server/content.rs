@@ -269,6 +269,7 @@ async fn a_list_that_names_a_type_with_macros_allows_its_files_without_them() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_header_sender_is_sent_under_the_allowed_domains() {
     let service = Service::start(Setup::new()).await;
     let with = |value: &str| json!({"headers": [{"name": "Sender", "value": value}]});

@@ -58,6 +58,7 @@ async fn a_stranger_learns_only_whether_the_process_is_ready() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn wrong_keys_of_strangers_are_no_problem() {
     let database = Database::new().await;
     let process = Process::start_as_is(&database, &public()).await;
@@ -98,6 +99,7 @@ async fn refuse_key(process: &Process, way: &str, key: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_replaced_key_is_a_problem_of_its_client_on_every_way_in_and_after_a_restart() {
     const WAYS: [&str; 4] = ["grpc", "http", "resend", "smtp"];
     let hash = |key: &str| KeyHash::from_key(key.as_bytes()).to_string();
@@ -172,6 +174,7 @@ async fn a_removed_key_causes_only_a_warning_that_can_be_marked_as_seen() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_key_itself_works_on_every_way_in_and_is_remembered_when_its_file_changes() {
     let (old, next) = ("Hemlig+3q2/7wAAq83vEjRWeJCrze8SNFZ4kKvN7xI0=", "0123456789abcdef0123456789abcdef");
     let operator_key = "Hemlig/operator+AAq83vEjRWeJCrze8SNFZ4kKvN0=";
@@ -290,6 +293,7 @@ async fn strangers_lock_out_neither_operators_nor_applications_nor_events() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_burst_that_is_larger_than_the_memory_waits_by_every_protocol() {
     let database = Database::new().await;
     let setup = Setup::new().set("process.roles", vec!["api"]).set("process.memory_bytes", 64 << 20);

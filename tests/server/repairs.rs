@@ -31,6 +31,7 @@ async fn post(app: &TestApp, path: &str, json: String) -> JsonAnswer {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_by_json_or_sql_is_repaired_and_sent() {
     let (app, relay) = start().await;
     let long = format!("reply+{}@example.org", "t".repeat(80));

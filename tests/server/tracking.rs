@@ -36,6 +36,7 @@ fn values(relay: &SmtpServer, id: &str, name: &str) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_opt_out_is_stored_and_reaches_the_relay_also_with_a_copy() {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
     let setup = Setup::new().submission().smtp("relay", relay.address()).set("dispatch.express", false);

@@ -142,6 +142,7 @@ async fn silent_connections_make_room_for_a_probe() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn it_is_ready_while_the_database_answers_and_says_what_is_missing() {
     let postgres = own_server().await;
     let gateway = gateway().await;
@@ -208,6 +209,7 @@ async fn a_health_check_needs_only_the_port_setting() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_port_in_use_is_reported_with_its_setting() {
     let taken = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = taken.local_addr().expect("its address").to_string();

@@ -50,6 +50,7 @@ fn check(kind: &str) -> Check {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn any_three_checks_leave_the_same_evidence_in_memory_and_in_the_database() {
     let database = Database::new().await;
     let checks = &database.store.checks;

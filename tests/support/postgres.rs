@@ -289,6 +289,9 @@ async fn fill_template(options: PgConnectOptions) {
     let vacuum = AssertSqlSafe(format!("vacuum (full, freeze) {catalogs}"));
     sqlx::raw_sql(vacuum).execute(&mut connection).await.expect("the catalogs are compacted");
     connection.close().await.expect("it closes");
+
+    // The next session writes the cache file of the catalogs, which each copy would otherwise have to build.
+    options.connect().await.expect("the template").close().await.expect("it closes");
 }
 
 /// Starts a cluster in a folder of its own. Tests connect through its socket, which only its owner can reach, so that

@@ -1,6 +1,10 @@
 //! An email that uses every feature, and its send request.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, LazyLock},
+    time::Duration,
+};
 
 use bytes::Bytes;
 use postrider_email::message::{
@@ -21,6 +25,7 @@ pub fn mailbox(name: Option<&str>, address: &str) -> Mailbox {
 
 /// The email.
 pub fn message() -> Message {
+    static FILE: LazyLock<Vec<u8>> = LazyLock::new(|| (0..200_000_u32).map(|n| (n % 251) as u8).collect());
     let accepted_at = datetime!(2026-12-01 11:38:29.123456 UTC);
     Message {
         id: MessageId::new_at(accepted_at),
@@ -48,7 +53,7 @@ pub fn message() -> Message {
             text: Some("Во вложении.\r\n.\r\n".to_owned()),
             html: Some("<p>Во вложении</p><img src=\"cid:logo\">".to_owned()),
             attachments: vec![
-                attachment("Счёт.pdf", "application/pdf", None, (0..200_000_u32).map(|n| (n % 251) as u8).collect()),
+                attachment("Счёт.pdf", "application/pdf", None, FILE.clone()),
                 attachment("logo.png", "image/png", Some("logo"), b"\x89PNG\n.\r\n".to_vec()),
                 attachment("empty.txt", "text/plain", None, Vec::new()),
             ],

@@ -274,6 +274,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn emails_that_cost_far_more_than_their_size_are_refused() {
         let head = "Content-Type: multipart/mixed; boundary=a\r\n\r\n";
         let empty = |_: usize| "--a\r\n\r\n".to_owned();

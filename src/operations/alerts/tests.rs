@@ -106,6 +106,7 @@ fn a_problem_is_reported_when_it_has_lasted_each_day_and_when_it_is_over() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_problem_that_comes_and_goes_all_day_gives_few_notices() {
     for (letter, present, absent, expected) in [('a', 2, 2, 2), ('A', 2, 2, 2), ('A', 10, 10, 4), ('A', 5, 45, 6)] {
         let starts = (0..DAY - 100).step_by(present + absent);

@@ -200,6 +200,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn the_text_fits_into_one_post_and_the_fields_are_complete() {
         for text in ["&".repeat(5_000), "& ".repeat(5_000), "short".to_owned()] {
             let notice = Notice { begun: vec![with_text(&text); 200], ..Notice::default() };

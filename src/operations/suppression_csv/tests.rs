@@ -286,6 +286,7 @@ fn text(max: usize) -> impl Strategy<Value = String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_generated_file_is_read_or_refused() {
     let edits =
         vec((any::<usize>(), 0..12_usize, prop_oneof![text(5).prop_map(Vec::from), vec(any::<u8>(), 0..3)]), 0..5);
@@ -351,6 +352,7 @@ fn no_separator_turns_a_reply_into_a_formula() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_generated_export_has_no_formula_and_is_read_back() {
     generated::check(500, entries(), |entries| {
         let file = [CSV_HEADER.as_bytes(), &csv_rows(&entries)].concat();

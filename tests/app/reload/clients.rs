@@ -32,6 +32,7 @@ fn watching(id: &str) -> WatchStatusRequest {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_revoked_key_ends_its_streams_calls_and_sessions_and_no_others() {
     let with_keys = |keys| with_client(without_sending(), "shop", keys, &["send", "read", "monitor"]);
     let server = Server::start(&with_keys(&["old"])).await;
@@ -60,6 +61,7 @@ async fn a_revoked_key_ends_its_streams_calls_and_sessions_and_no_others() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_session_stays_ended_when_its_key_is_put_back() {
     let with_keys = |keys| with_client(without_sending(), "ops", keys, &["monitor"]);
     let server = Server::start(&with_keys(&["ada", "bob"])).await;
@@ -78,6 +80,7 @@ async fn a_session_stays_ended_when_its_key_is_put_back() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_stream_ends_when_it_would_be_refused_or_would_belong_to_another_client() {
     let server = Server::start(&without_sending()).await;
     let mut connection = server.connect().await;
@@ -98,6 +101,7 @@ async fn a_stream_ends_when_it_would_be_refused_or_would_belong_to_another_clien
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_immediately() {
     let quota = |messages: u64| {
         with_client(without_sending(), "shop", &["key"], USUAL).set("clients.shop.messages_per_day", messages)
@@ -121,6 +125,7 @@ async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_immediately() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_reload_stops_a_loop_that_is_under_way() {
     let setup = with_client(without_sending(), "shop", &["key"], USUAL);
     let server = Server::start(&setup).await;

@@ -28,6 +28,7 @@ fn code(request: &Received) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_webhook_is_added_changed_and_removed() {
     let (mut first, mut second) = (endpoint().await, endpoint().await);
     let server = Server::start(&without_sending()).await;

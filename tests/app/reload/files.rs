@@ -31,6 +31,7 @@ fn replace(file: &Path, content: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_changed_secret_is_used_and_an_edit_of_the_settings_file_is_not() {
     let relay = relay("relay", &Inbox::default(), Some("right")).await;
     let volume = tempfile::tempdir().unwrap();
@@ -60,6 +61,7 @@ async fn a_changed_secret_is_used_and_an_edit_of_the_settings_file_is_not() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_changed_secret_waits_for_the_signal_if_the_settings_beside_it_were_edited() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("token");
@@ -97,6 +99,7 @@ async fn a_changed_secret_does_not_hide_that_the_settings_file_was_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cas_and_dkim_keys_are_read_again_and_half_a_file_is_not_used() {
     let (ca, inbox) = (TestCa::new(), Inbox::default());
     let Pair { certificate, key } = ca.issue("localhost");

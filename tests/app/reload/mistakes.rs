@@ -124,6 +124,7 @@ async fn the_log_names_what_changed_and_what_needs_a_restart_without_values() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_key_can_be_revoked_while_the_database_does_not_answer() {
     let server = Server::start(&with_client(without_sending(), "shop", &["old"], &["send"])).await;
     let mut lock = server.database.sql.begin().await.unwrap();

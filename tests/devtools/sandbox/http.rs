@@ -102,6 +102,7 @@ async fn invalid_emails_are_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_large_email_is_accepted() {
     let (sink, client) = (sink().await, client());
     let mut mail = mail("m1", &["a@example.org"]);

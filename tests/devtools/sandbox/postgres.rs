@@ -28,6 +28,7 @@ async fn ask(url: &str, question: &'static str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_database_is_reached_by_its_url_and_only_with_the_password() {
     let postgres = Postgres::start(quick(None)).await.expect("Postgres starts");
     postgres.create_database("postrider").await.expect("created");
@@ -46,6 +47,7 @@ async fn a_database_is_reached_by_its_url_and_only_with_the_password() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn commits_are_durable_by_default_and_given_settings_take_precedence() {
     let settings = vec![("max_connections".to_owned(), "17".to_owned())];
     let postgres = Postgres::start(PostgresOptions { settings, ..PostgresOptions::default() }).await.expect("starts");
@@ -54,6 +56,7 @@ async fn commits_are_durable_by_default_and_given_settings_take_precedence() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn committed_data_survives_both_ways_to_stop_on_the_same_port() {
     let postgres = Postgres::start(quick(None)).await.expect("Postgres starts");
     let url = postgres.url("postgres");
@@ -78,6 +81,7 @@ async fn committed_data_survives_both_ways_to_stop_on_the_same_port() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn a_given_folder_keeps_the_data_and_is_used_by_one_server_at_a_time() {
     let place = tempfile::tempdir().expect("a folder");
@@ -115,6 +119,7 @@ async fn a_temporary_cluster_leaves_nothing_behind() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_setting_that_postgres_refuses_is_reported_with_its_log() {
     let settings = vec![("shared_buffers".to_owned(), "nonsense".to_owned())];
     let options = PostgresOptions { settings, ..quick(None) };
@@ -134,6 +139,7 @@ async fn a_folder_that_the_account_cannot_enter_is_named() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn postgres_ends_with_a_killed_program_and_the_next_program_uses_its_data() {
     let place = tempfile::tempdir().expect("a folder");

@@ -54,6 +54,7 @@ fn suggests_resend(problem: &Problem) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_receiver_that_blames_the_account_moves_only_its_own_emails() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Reports(Event::bounce(BANNED_ACCOUNT)));
@@ -65,6 +66,7 @@ async fn a_receiver_that_blames_the_account_moves_only_its_own_emails() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn blocks_at_the_subdomains_of_one_domain_move_that_domain() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Silent);
@@ -78,6 +80,7 @@ async fn blocks_at_the_subdomains_of_one_domain_move_that_domain() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn late_emails_to_slow_companies_and_made_up_domains_move_nothing() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Silent);
@@ -92,6 +95,7 @@ async fn late_emails_to_slow_companies_and_made_up_domains_move_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn two_sender_domains_without_signatures_move_only_their_own_emails() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Reports(Event::bounce(FAILED_DMARC)));
@@ -105,6 +109,7 @@ async fn two_sender_domains_without_signatures_move_only_their_own_emails() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_sender_domain_without_a_webhook_moves_nothing_and_is_shown_as_not_watched() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Silent);
@@ -141,6 +146,7 @@ async fn a_pause_of_the_webhooks_moves_traffic_quietly() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_provider_that_defers_every_email_without_a_reason_is_left_and_becomes_critical() {
     let (service, mut chain) = start_warm("resend").await;
     chain.set_fault(PRIMARY, Fault::Reports(Event::delay(TRY_LATER)));
@@ -163,6 +169,7 @@ async fn refuse_event_of_latest_email(service: &Service) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_posts_of_a_stranger_do_not_change_the_advice_about_silence() {
     let (service, mut chain) = start_warm("http").await;
     let reported: String = service.database.scalar("select min(message_id::text) from delivery_event").await;
@@ -182,6 +189,7 @@ async fn the_posts_of_a_stranger_do_not_change_the_advice_about_silence() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn silence_suggests_no_resend_while_the_posts_of_the_provider_are_refused() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Silent);
@@ -194,6 +202,7 @@ async fn silence_suggests_no_resend_while_the_posts_of_the_provider_are_refused(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_webhook_whose_posts_were_always_refused_is_a_problem() {
     let mut chain = Chain::start(0, "http", 0).await;
     let service = Service::start_with(std::slice::from_ref(&chain), Setup::new(), "2s").await;
@@ -207,6 +216,7 @@ async fn a_webhook_whose_posts_were_always_refused_is_a_problem() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn traffic_returns_to_the_primary_if_a_receiver_is_slow_for_the_backup_too() {
     let mut chain = Chain::start(0, "http", 0).await.with_events_of_the_backup();
     let service = Service::start(std::slice::from_ref(&chain)).await;
@@ -226,6 +236,7 @@ async fn traffic_returns_to_the_primary_if_a_receiver_is_slow_for_the_backup_too
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_block_at_the_receiver_of_many_companies_moves_all_domains_where_the_provider_does_not_deliver() {
     let (service, mut chain) = start_warm("http").await;
     let busy = Event::delay("451 4.7.500 Server busy. Please try again later from [192.0.2.1]. (S77719)");
@@ -258,6 +269,7 @@ async fn a_provider_that_takes_emails_and_never_reports_is_a_problem_until_an_ev
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_demotion_does_not_hide_that_the_emails_of_its_provider_fail() {
     let (service, mut chain) = start_warm("http").await;
     chain.set_fault(PRIMARY, Fault::Silent);

@@ -114,6 +114,7 @@ async fn the_backup_takes_over_while_a_provider_refuses() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_while_a_provider_holds_what_it_accepts() {
     let kinds = KINDS.into_iter().filter(|kind| reports_deliveries(kind));
     let cases = kinds.map(|kind| (kind, Fault::Silent, HITS_FOR_SILENCE)).collect();
@@ -159,6 +160,7 @@ async fn the_backup_takes_over_while_an_account_is_suspended_behind_a_success() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_for_a_receiver_that_blocks_a_provider() {
     let cases = of_all_kinds(&Event::bounce(BANNED_IP), HITS_AT_ONE_DOMAIN);
     Incident { reason: DemotionReason::Cause(EventCause::Ip), domain: Some(OUTLOOK) }.replay(cases).await;
@@ -185,6 +187,7 @@ async fn the_backup_takes_over_while_the_signatures_of_a_provider_are_broken() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn broken_signatures_of_one_sender_domain_leave_the_other_where_it_is() {
     let (service, mut chains) = start(["http"], 0).await;
     let chain = &mut chains[0];
@@ -245,6 +248,7 @@ async fn bounces_that_are_not_the_fault_of_the_provider_move_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn traffic_moves_once_for_each_provider_whose_webhooks_are_down() {
     let mut chains = vec![Chain::start(0, "http", 0).await.with_events_of_the_backup()];
     let service = Service::start(&chains).await;

@@ -207,7 +207,6 @@ fn demotion(scope: DemotionScope, cause: EventCause) -> Demotion {
 }
 
 #[tokio::test]
-#[ignore = "slow"]
 async fn a_suspended_account_gets_nothing_while_the_backup_throttles() {
     let backup = Backup::start(Answer::AcceptsTwoASecond).await;
     let pair = Pair::start_suspended(Setup::new().http(BACKUP, &backup.url)).await;
@@ -219,7 +218,6 @@ async fn a_suspended_account_gets_nothing_while_the_backup_throttles() {
 }
 
 #[tokio::test]
-#[ignore = "slow"]
 async fn a_suspended_account_gets_nothing_while_the_backup_is_down() {
     let backup = Backup::start(Answer::Fails).await;
     let setup = Setup::new()
@@ -258,6 +256,7 @@ async fn a_suspended_account_gets_nothing_while_one_receiver_defers_the_backup()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_mailing_that_waits_for_the_backup_takes_no_send_slots_from_other_domains() {
     let backup = Backup::start(Answer::Hangs).await;
     let setup = Setup::new().http(BACKUP, &backup.url).set("dispatch.concurrency", 8).set("events.slow_after", "1h");
@@ -276,6 +275,7 @@ async fn a_mailing_that_waits_for_the_backup_takes_no_send_slots_from_other_doma
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_blocked_provider_gets_an_email_that_has_waited_although_the_backup_keeps_throttling() {
     let backup = Backup::start(Answer::Throttles).await;
     let pair = Pair::start_blocked(Setup::new().http(BACKUP, &backup.url).set("events.slow_after", "4s")).await;
@@ -288,6 +288,7 @@ async fn a_blocked_provider_gets_an_email_that_has_waited_although_the_backup_ke
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn waiting_emails_provide_the_trial_and_are_sent_when_the_suspension_ends() {
     let backup = Backup::start(Answer::Accepts).await;
     let setup = Setup::new().http(BACKUP, &backup.url).set("process.roles", ["api", "dispatch"]);

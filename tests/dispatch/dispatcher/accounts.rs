@@ -130,6 +130,7 @@ async fn the_reason_for_an_unavailable_provider_is_logged_and_reported_by_every_
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_rate_limit_is_shared_and_the_last_process_gets_all_of_it() {
     let (database, gateway) = (Database::new().await, Counting::start(Duration::ZERO).await);
     let (one, other) = pair(&database, &gateway, |setup| setup.set("providers.gateway.rate_per_second", 20)).await;
@@ -155,6 +156,7 @@ async fn a_rate_limit_is_shared_and_the_last_process_gets_all_of_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_concurrency_limit_is_shared() {
     let (database, gateway) = (Database::new().await, Counting::start(Duration::from_millis(20)).await);
     let (one, other) = pair(&database, &gateway, |setup| setup.set("providers.gateway.concurrency", 3)).await;
@@ -168,6 +170,7 @@ async fn a_concurrency_limit_is_shared() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_without_a_share_of_the_limit_leaves_its_messages_to_others() {
     let (database, gateway) = (Database::new().await, Counting::start(Duration::from_millis(1)).await);
     let (one, other) = pair(&database, &gateway, |setup| setup.set("providers.gateway.concurrency", 1)).await;
@@ -234,6 +237,7 @@ async fn a_running_process_is_notified_of_provider_health() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_that_every_relay_refuses_for_its_own_sake_keeps_no_other_waiting_and_ends() {
     let refusal = |line: &str| {
         let is_outside = line.to_ascii_uppercase().starts_with("RCPT TO:<") && line.contains("@outside.example");
@@ -272,6 +276,7 @@ async fn messages_that_show_that_a_relay_refuses_all_of_them_wait_for_it_and_los
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_misconfigured_account_is_unavailable_to_all_processes_for_the_same_time() {
     let (database, broken, backup) = (Database::new().await, gateway().await, gateway().await);
     broken.set_fault(Fault::Status { code: 401, retry_after: None }).unwrap();
@@ -299,6 +304,7 @@ async fn a_misconfigured_account_is_unavailable_to_all_processes_for_the_same_ti
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_provider_is_probed_with_a_message_of_the_lowest_priority() {
     let gateway = gateway().await;
     gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();

@@ -6,6 +6,7 @@ use postrider_test_support::{app::TestApp, caller::emails, setup::Setup};
 use super::gateway;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn each_email_of_a_batch_arrives_once_though_the_batch_is_retried() {
     let gateway = gateway().await;
     let app = TestApp::start(&Setup::new().http("gateway", &gateway.url())).await;

@@ -133,6 +133,7 @@ async fn messages_of_a_refused_sender_domain_wait_until_a_probe_succeeds() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_bound_to_one_provider_is_sent_as_soon_as_that_is_turned_on() {
     let (database, first, second) = (Arc::new(Database::new().await), gateway().await, gateway().await);
     let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("retry.pause", "1h");

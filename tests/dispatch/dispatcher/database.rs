@@ -117,6 +117,7 @@ async fn after_an_outage_other_processes_have_time_to_write_their_outcomes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_stops_in_time_though_the_database_does_not_respond() {
     let (database, gateway) = (Database::new().await, HeldGateway::start().await);
     let relay = DatabaseRelay::before(&database).await;
@@ -138,6 +139,7 @@ async fn a_process_stops_in_time_though_the_database_does_not_respond() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_stops_in_time_though_database_provider_and_collector_do_not_respond() {
     let (database, gateway) = (Database::new().await, HeldGateway::start().await);
     let relay = DatabaseRelay::before(&database).await;
@@ -159,6 +161,7 @@ async fn a_process_stops_in_time_though_database_provider_and_collector_do_not_r
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_stored_after_its_caller_has_gone_does_not_wait_for_its_lease() {
     let (database, gateway) = (Database::new().await, gateway().await);
     let relay = DatabaseRelay::before(&database).await;

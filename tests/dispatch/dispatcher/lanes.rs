@@ -115,6 +115,7 @@ async fn content_in_memory_stays_within_its_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_silent_provider_leaves_send_slots_and_memory_to_other_chains() {
     let (silent, working) = (gateway().await, gateway().await);
     let setup = Setup::new().http("silent", &silent.url()).http("working", &working.url());

@@ -66,6 +66,7 @@ async fn a_process_is_notified_of_messages_that_another_accepted_also_after_it_r
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn behind_a_transaction_pooler_polling_is_enough() {
     let (database, gateway) = (Arc::new(Database::new().await), gateway().await);
     let by_transaction = |setup: Setup| {

@@ -54,6 +54,7 @@ async fn a_provider_that_does_not_respond_blocks_no_connection_and_no_call() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_idle_process_releases_connections_and_quota() {
     let gateway = gateway().await;
     let setup = Setup::new().http("gateway", &gateway.url()).set("database.max_connections", 20);

@@ -62,6 +62,7 @@ async fn one_process_accepts_another_sends_and_a_third_maintains() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_names_its_chain_while_no_process_that_sends_has_it() {
     let (database, gateway) = (Database::new().await, gateway().await);
     let with = |roles| setup(roles).http("gateway", &gateway.url());

@@ -40,6 +40,7 @@ async fn two_processes_share_the_work_and_each_message_is_sent_once() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_at_its_limit_continues_with_waiting_messages() {
     let (database, gateway) = (Database::new().await, gateway().await);
     gateway.set_fault(Fault::Delay(Duration::from_millis(20))).unwrap();

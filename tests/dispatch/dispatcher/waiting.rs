@@ -27,6 +27,7 @@ fn until_tomorrow(code: u16) -> Fault {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn messages_held_back_by_a_cooldown_are_sent_when_an_operator_turns_the_provider_on() {
     for code in [429, 402, 401] {
         let gateway = gateway().await;
@@ -107,6 +108,7 @@ async fn survive_an_outage(count: usize) -> Vec<GetStatusResponse> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_single_message_survives_an_outage_like_one_of_many() {
     for count in [1, 20] {
         for status in survive_an_outage(count).await {
@@ -150,6 +152,7 @@ async fn skip_an_hour(database: &Database, condition: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_that_waited_too_long_for_its_chain_gets_one_more_wait_only() {
     let (database, gateway) = (Database::new().await, gateway().await);
     let setup = Setup::new().http("gateway", &gateway.url()).set("retry.longest_wait", "1h");

@@ -14,6 +14,7 @@ use postrider_test_support::{
 use super::{arrivals, relay};
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn refusals_of_our_account_fail_no_message() {
     let replies = [
         ("status:dot:554 Message rejected: Email address is not verified.", "MISCONFIGURED"),
@@ -102,6 +103,7 @@ async fn use_with_three(small: SmallRelay) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn without_another_provider_messages_wait_for_a_free_connection() {
     let small = SmallRelay::start(2, Duration::from_millis(5)).await;
     let app = TestApp::start(&Setup::new().smtp("small", small.address).set("retry.pause", "1h")).await;

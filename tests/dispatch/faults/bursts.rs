@@ -27,6 +27,7 @@ async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_that_began_before_the_quota_was_used_up_does_not_end_the_failure() {
     let (arrived, released) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let signals = (arrived.clone(), released.clone());

@@ -73,6 +73,7 @@ async fn show(setup: &Setup, class: &str, code: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_answer_of_a_gateway_is_classified_and_shown() {
     let sink = gateway("gateway").await;
     let setup = Setup::new().http("provider", &sink.url());
@@ -83,6 +84,7 @@ async fn every_answer_of_a_gateway_is_classified_and_shown() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_answer_of_a_relay_is_classified_and_shown() {
     let sink = relay("relay").await;
     let setup = Setup::new().smtp("provider", sink.address());

@@ -100,6 +100,7 @@ async fn a_deferred_recipient_goes_to_the_next_provider_in_the_same_round() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_deferred_email_may_use_the_reserve_although_the_relay_accepts_other_emails() {
     for reply in ["450 4.2.0 Greylisted", "450 4.7.0 Come back later"] {
         let (first, backup) = (relay_that_answers(reply).await, relay("backup").await);

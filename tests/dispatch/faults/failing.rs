@@ -33,6 +33,7 @@ fn has_avoided(status: &GetStatusResponse) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_relay_whose_check_hangs_gets_no_email_until_a_check_passes() {
     let (silent, backup) = (relay("silent").await, gateway("backup").await);
     silent.set_fault("silent:banner".parse().unwrap()).unwrap();
@@ -51,6 +52,7 @@ async fn a_relay_whose_check_hangs_gets_no_email_until_a_check_passes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_lost_reply_is_stored_as_a_costly_failure_that_began_with_the_first_of_a_series() {
     let only = gateway("only").await;
     only.set_fault(Fault::DropAfterAccept).unwrap();

@@ -44,6 +44,7 @@ async fn history_of(app: &TestApp, request: SendEmailRequest, status: Status) ->
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_from_every_kind_of_provider_after_three_emails() {
     let (gateway, _serving) = broken_gateway().await;
     let refusal = json!({"statusCode": 422, "name": "missing_required_field", "message": "Missing `subject` field."});
@@ -74,6 +75,7 @@ async fn the_backup_takes_over_from_every_kind_of_provider_after_three_emails() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn concurrent_invoices_all_reach_the_relay_and_only_an_accepted_email_shows_the_gateway_as_working() {
     let ((gateway, _serving), backup) = (broken_gateway().await, relay("backup").await);
     let setup = Setup::new().http("first", &gateway).smtp("backup", backup.address());
@@ -98,6 +100,7 @@ async fn concurrent_invoices_all_reach_the_relay_and_only_an_accepted_email_show
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn invalid_emails_do_not_stop_the_only_provider() {
     let (gateway, _serving) = broken_gateway().await;
     let app = TestApp::start(&Setup::new().http("only", &gateway).set("providers.only.account_rest", "1h")).await;

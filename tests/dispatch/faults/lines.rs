@@ -122,6 +122,7 @@ async fn urgent_emails_that_share_a_slow_uplink_stay_with_their_relay() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn silence_after_a_large_upload_ends_with_the_timeout() {
     let (first, database) = (gateway("first").await, Database::new().await);
     first.set_fault(Fault::Silent).unwrap();

@@ -72,6 +72,7 @@ async fn an_invoice_goes_through_a_gateway_with_oauth_and_a_client_certificate_a
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_error_without_a_class_leaves_the_email_to_the_next_provider() {
     for status in [200, 400, 422, 500] {
         let refusal = Behaviour::Answer(response(status, "", r#"{"resultCode": "E_42"}"#));
@@ -128,6 +129,7 @@ async fn mapped_events_need_the_password_and_suppress_an_unknown_address() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_error_of_jq_is_not_logged_and_a_corrected_file_is_taken() {
     let (gateway, backup, database) =
         (HttpPeer::start(&[accepted()]).await, relay("relay").await, Database::new().await);
@@ -152,6 +154,7 @@ async fn an_error_of_jq_is_not_logged_and_a_corrected_file_is_taken() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn check_config_names_the_line_of_a_mistake_and_a_test_shows_the_answer() {
     let gateway = HttpPeer::start(&[accepted()]).await;
     let settings = format!(
@@ -244,6 +247,7 @@ async fn replacing_each_line_end_of_a_long_text_takes_little_memory() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn replacing_each_tag_of_a_large_table_takes_little_memory() {
     let (mut gateway, backup, database) =
         (HttpPeer::start(&[accepted()]).await, relay("relay").await, Database::new().await);
@@ -261,6 +265,7 @@ async fn replacing_each_tag_of_a_large_table_takes_little_memory() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_range_counts_against_the_limit_of_steps() {
     for range in ["range(1000000)", "range(1; 1000000)", "limit(1000000; range(0; 1; 0))"] {
         let found = findings_for(&format!("def check: {{body: ([{range}] | length)}};")).await;
@@ -319,6 +324,7 @@ async fn check_config_warns_of_what_a_request_shows_or_loses() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_complete_mapping_gets_no_warning() {
     // The blind copies are only in the envelope, `recipients`.
     let mapping = "def request: {body: (del(.bcc) | .headers |= from_entries)}; def response: .body;";
@@ -350,6 +356,7 @@ async fn an_answer_that_looks_like_a_web_page_or_a_redirect_causes_no_second_cop
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_account_that_accepts_emails_but_sends_none_is_left_and_reported() {
     let queued =
         r#"[{"email": "ada@example.net", "status": "queued", "queued_reason": "account-suspended", "_id": "1"}]"#;

@@ -221,6 +221,7 @@ async fn a_postfix_that_refuses_everyone_delays_no_email() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_relay_that_refuses_everyone_is_not_shown_as_working_until_it_accepts_an_email() {
     let (first, backup) = (relay("first").await, relay("backup").await);
     first.switch().switch_to(&format!("status:rcpt:450 4.1.2 {UNKNOWN_WORDS}")).unwrap();
@@ -252,6 +253,7 @@ async fn relay_with_dns() -> SmtpPeer {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn mistyped_domains_raise_no_critical_problem_and_hold_up_no_email() {
     let (first, strict, lenient) = (relay_with_dns().await, relay_with_dns().await, relay("backup").await);
     for addresses in [vec![first.address], vec![first.address, strict.address], vec![first.address, lenient.address()]]

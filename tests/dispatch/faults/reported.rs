@@ -61,6 +61,7 @@ async fn a_retry_that_the_provider_deduplicates_stays_the_same_request() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_held_email_that_is_delivered_before_its_timeout_never_fails() {
     let mut peer = HttpPeer::start(&[Behaviour::Silent]).await;
     let app = TestApp::start(

@@ -30,6 +30,7 @@ async fn send_once(app: &TestApp, address: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_refusal_of_one_recipient_leaves_both_relays_in_use() {
     for (address, reply) in [
         (r#""a> smtp relay limit <b"@own.example"#, r#"550 <"a> smtp relay limit <b"@own.example>: no"#),
@@ -87,6 +88,7 @@ async fn assert_that_it_takes_three_recipients(setup: Setup) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_recipient_does_not_stop_the_only_relay() {
     for reply in [
         "550 The sending account is disabled",
@@ -119,6 +121,7 @@ async fn one_recipient_does_not_stop_the_only_api() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_first_refusal_shows_the_only_relay_as_failing_until_it_accepts_an_email() {
     let relay = refusing_relay("550 The sending account is disabled").await;
     let app = TestApp::start(&Setup::new().smtp("only", relay.address).set("retry.pause", "1h")).await;

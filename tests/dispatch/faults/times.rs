@@ -98,6 +98,7 @@ async fn a_message_that_waits_for_an_unavailable_provider_expires() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_that_waits_for_a_busy_provider_expires() {
     let gateway = gateway("gateway").await;
     let setup = Setup::new().http("gateway", &gateway.url()).set("providers.gateway.concurrency", 1);

@@ -98,6 +98,7 @@ async fn under_hold_a_message_that_a_relay_may_have_needs_manual_action() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn under_hold_a_gateway_that_recognizes_keys_is_retried_and_not_failed_over() {
     let (first, second) = (gateway("first").await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());

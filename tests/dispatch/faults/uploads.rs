@@ -33,6 +33,7 @@ fn invoices(count: usize) -> Vec<SendEmailRequest> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn half_an_upload_to_an_api_goes_on_to_the_backup() {
     // Postmark gets the attachment in base64, and Mailgun as it is.
     for (kind, behaviour) in [
@@ -54,6 +55,7 @@ async fn half_an_upload_to_an_api_goes_on_to_the_backup() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_stop_during_an_upload_leaves_the_email_to_the_next_process() {
     let stalled_relay = SmtpPeer::start([Script::default().on("body", Action::Stall)]).await;
     let api = gateway("first").await;

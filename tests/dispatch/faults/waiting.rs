@@ -12,6 +12,7 @@ use postrider_test_support::{
 use super::gateway;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn behind_an_open_circuit_messages_wait_without_using_rounds() {
     let down = Behaviour::Answer(response(503, "", ""));
     let well = Behaviour::Answer(response(200, "content-type: application/json\r\n", r#"{"id":"g-1"}"#));

@@ -214,7 +214,7 @@ impl History {
             providers.push(Account { limits: generator.limits(&[limit]), ..generator.account() });
         }
         let interval = generator.pick(&[Duration::ZERO, SECOND, 10 * SECOND]);
-        // The expiry ends the history. It is too far away to be a mark in that half hour.
+        // The expiry is too far away to be a mark in that half hour.
         let mailing = (0..40).map(|n| Email { valid_for: Some(90 * MINUTE), ..Email::ordinary(MINUTE + interval * n) });
         let mut emails = Vec::from_iter(mailing);
         emails.push(Email::sign_in_code(generator.time(2 * MINUTE..10 * MINUTE)));

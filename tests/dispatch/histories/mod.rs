@@ -1,7 +1,7 @@
 //! Holds the promises of failover against generated histories. `make histories` runs 10,000 of them.
 //!
 //! To look at one history, with all its calls:
-//! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories -- --nocapture`.
+//! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories -- --ignored --nocapture`.
 
 mod comparisons;
 mod history;
@@ -56,6 +56,15 @@ fn print_if_alone(title: &str, history: &History, run: &world::Run) {
 }
 
 #[test]
+fn a_sample_of_histories_keeps_every_promise() {
+    for seed in 0..4 {
+        let history = History::generate(seed);
+        assert_eq!(promises::check(&history, &world::run(&history, seed)).breaches, [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn generated_histories_keep_every_promise() {
     assert_generated(MIN_ASSERTIONS, |history, seed| {
         let run = world::run(history, seed);
@@ -65,11 +74,13 @@ fn generated_histories_keep_every_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn in_generated_histories_a_backup_makes_no_email_later() {
     assert_generated(&[("a backup makes no email later", 2_000)], comparisons::add_backup);
 }
 
 #[test]
+#[ignore = "slow"]
 fn in_generated_histories_other_emails_make_no_email_later() {
     assert_generated(&[("other emails make no email later", 1_500)], comparisons::add_emails);
 }
@@ -124,6 +135,7 @@ fn password_resets_do_not_wait_for_a_relay_that_never_greets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_event_about_the_account_does_not_stop_sign_in_codes_for_good() {
     for fault in [Fault::Suspended, Fault::DropsForQuota] {
         let only = Account::healthy(Kind::ApiWithKeys).with(fault, SECOND..MINUTE);
@@ -152,6 +164,7 @@ fn an_email_does_not_queue_behind_calls_that_hang_from_an_earlier_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_provider_that_throttles_without_a_retry_after_carries_most_of_its_rate() {
     for limiter in [Limiter::TokenBucket, Limiter::FixedWindow] {
         let only = Account::healthy(Kind::Api).with(Fault::Throttles { per_second: 50, limiter }, Duration::ZERO..DAY);

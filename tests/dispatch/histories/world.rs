@@ -32,6 +32,9 @@ pub const START: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
 /// How long a claim takes.
 pub const STATEMENT: Duration = Duration::from_millis(5);
 
+/// How long a history goes on after its last email has arrived.
+const LONGEST_RUN: Duration = Duration::from_hours(12);
+
 /// What has happened in a history.
 pub struct Run {
     /// In the order of their start.
@@ -83,21 +86,26 @@ impl Jitter {
 }
 
 pub fn run(history: &History, seed: u64) -> Run {
-    run_with(history, Jitter(Some(Random::seed_from_u64(seed))))
+    run_for(history, seed, LONGEST_RUN)
+}
+
+/// Stops that long after the last email has arrived.
+pub fn run_for(history: &History, seed: u64, length: Duration) -> Run {
+    run_with(history, Jitter(Some(Random::seed_from_u64(seed))), length)
 }
 
 /// For runs that are compared with each other.
 pub fn run_without_jitter(history: &History) -> Run {
-    run_with(history, Jitter(None))
+    run_with(history, Jitter(None), LONGEST_RUN)
 }
 
-fn run_with(history: &History, jitter: Jitter) -> Run {
+fn run_with(history: &History, jitter: Jitter, length: Duration) -> Run {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let accounts = history.providers.iter().cloned().enumerate();
         let adapters: Vec<_> =
             accounts.map(|(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone()))).collect();
-        let fates = World::new(history, &adapters, jitter).dispatch().await;
+        let fates = World::new(history, &adapters, jitter).dispatch(length).await;
         let mut calls: Vec<Call> = adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()).collect();
         calls.sort_by_key(|call| call.start);
         Run { calls, fates }
@@ -143,15 +151,15 @@ impl<'a> World<'a> {
         self.records.clock.now()
     }
 
-    /// Runs until every email has ended, or for 12 hours after the last one has arrived.
-    async fn dispatch(mut self) -> Vec<Fate> {
+    /// Runs until every email has ended, or for `length` after the last one has arrived.
+    async fn dispatch(mut self, length: Duration) -> Vec<Fate> {
         let started_at = Instant::now();
         for index in 0..self.history.providers.len() {
             let times: Vec<Duration> = self.history.emails.iter().map(|email| email.at).collect();
             let is_quiet = move |now: Duration| times.iter().all(|at| now + 10 * MINUTE < *at || *at + 3 * HOUR < now);
             tokio::spawn(self.records.clone().maintain(index, is_quiet));
         }
-        let end = self.history.emails.last().unwrap().at + 12 * HOUR;
+        let end = self.history.emails.last().unwrap().at + length;
         while started_at.elapsed() < end {
             while let Some(email) = self.history.emails.get(self.outbox.len()).filter(|e| e.at <= started_at.elapsed())
             {

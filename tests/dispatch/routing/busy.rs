@@ -69,6 +69,7 @@ async fn when_all_are_busy_the_first_free_provider_gets_the_message() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_always_waits_for_the_provider_that_may_have_it() {
     let (first, second) = (gateway("first").await, gateway("second").await);
     let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("retry.pause", "1h");
@@ -107,6 +108,7 @@ fn codes(count: usize) -> Vec<SendEmailRequest> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn codes_leave_a_rate_limit_for_the_backup_while_invoices_wait() {
     for (is_express, invoice_count) in [(true, 3), (false, 3), (false, 0)] {
         let (first, second) = (gateway("first").await, gateway("second").await);
@@ -130,6 +132,7 @@ async fn codes_leave_a_rate_limit_for_the_backup_while_invoices_wait() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_code_waits_for_a_rate_limit_if_the_backup_fails() {
     let (first, second) = (gateway("first").await, gateway("second").await);
     second.set_fault(Fault::Refuse).unwrap();

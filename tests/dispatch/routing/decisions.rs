@@ -112,6 +112,7 @@ async fn a_message_that_waits_in_a_paused_lane_shows_that() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_message_that_expired_while_it_waited_shows_the_skipped_providers() {
     let (first, second) = (gateway("first").await, gateway("second").await);
     let setup = Setup::new().http("first", &first.url()).http("second", &second.url()).set("retry.pause", "1h");

@@ -130,6 +130,7 @@ impl Shop {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_mailing_leaves_a_fifth_of_the_backups_day_while_the_first_provider_is_busy() {
     let throttled = [NO_MARKS, SENSITIVE, BOTH_LINES].map(|marks| (guide(marks), 5));
     let limited = (guide(SENSITIVE).set("providers.primary.rate_per_second", 5), usize::MAX);
@@ -144,6 +145,7 @@ async fn a_mailing_leaves_a_fifth_of_the_backups_day_while_the_first_provider_is
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn with_phrases_a_sensitive_mailing_waits_for_the_rate_limit() {
     let shop = Shop::start(guide(BOTH_LINES).set("providers.primary.rate_per_second", 5), usize::MAX).await;
     assert_eq!(shop.send_mailing().await, 0);

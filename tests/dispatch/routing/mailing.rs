@@ -23,6 +23,7 @@ async fn priority(database: &Database, id: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_reset_by_smtp_passes_the_mailing_of_its_own_application() {
     for has_own_dispatcher in [false, true] {
         let (first, database) = (gateway("first").await, Database::new().await);

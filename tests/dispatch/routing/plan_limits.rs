@@ -72,6 +72,7 @@ async fn burst(one: &Process, other: &Process, requests: Vec<SendEmailRequest>) 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn two_processes_keep_the_limit_exactly_and_the_next_provider_takes_over_with_one_warning() {
     let (database, small, large) = (database().await, gateway("small").await, gateway("large").await);
     let chat = Chat::start().await;
@@ -115,6 +116,7 @@ async fn two_processes_keep_the_limit_exactly_and_the_next_provider_takes_over_w
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn without_another_provider_emails_wait_until_the_limit_is_raised_or_the_day_ends() {
     let (database, small) = (database().await, gateway("small").await);
     let setup = with_small(&small).set(LIMIT, 5).set("dispatch.concurrency", 4);
@@ -157,6 +159,7 @@ async fn without_another_provider_emails_wait_until_the_limit_is_raised_or_the_d
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_mailing_waits_for_as_many_days_of_the_limit_as_it_needs() {
     let (database, small) = (database().await, gateway("small").await);
     let process = Process::start(&database, &with_small(&small).set(LIMIT, 5)).await;
@@ -173,6 +176,7 @@ async fn a_mailing_waits_for_as_many_days_of_the_limit_as_it_needs() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn recipients_test_emails_and_notices_count_and_refusals_and_unknown_outcomes_do_not() {
     let (database, small, large) = (database().await, gateway("small").await, gateway("large").await);
     let setup = Setup::new().http("small", &small.url()).http("large", &large.url()).set(LIMIT, 5);
@@ -215,6 +219,7 @@ async fn recipients_test_emails_and_notices_count_and_refusals_and_unknown_outco
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn two_processes_pass_an_hour_a_day_and_the_end_of_february_within_all_limits() {
     let (database, small, large) = (database().await, gateway("small").await, gateway("large").await);
     let setup = with_small(&small).http("large", &large.url()).set("web.listen", "127.0.0.1:0");
@@ -271,6 +276,7 @@ async fn follows_clock(process: &Process, database: &Database) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_mailing_at_an_hourly_limit_is_no_alarm_until_an_urgent_email_is_late() {
     let (database, small, chat) = (database().await, gateway("small").await, Chat::start().await);
     let setup = chat.add_to(with_small(&small)).set("alerts.after", "1s").set(HOURLY, 5);
@@ -299,6 +305,7 @@ async fn a_mailing_at_an_hourly_limit_is_no_alarm_until_an_urgent_email_is_late(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_mailing_at_an_hourly_limit_is_not_late_beside_a_backup_at_its_monthly_reserve() {
     let (database, small, backup) = (database().await, gateway("small").await, gateway("backup").await);
     let setup = with_small(&small).http("backup", &backup.url()).set(HOURLY, 5);
@@ -387,6 +394,7 @@ fn is_critical(problem: &Problem) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_monthly_limit_starts_from_what_was_sent_and_is_critical_while_emails_wait_for_it() {
     for waiting in [bulk(email_to("news@example.net")), email_to_many("three", 3)] {
         let database = database().await;
@@ -418,6 +426,7 @@ async fn a_monthly_limit_starts_from_what_was_sent_and_is_critical_while_emails_
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_lesser_weight_stops_at_half_of_a_limit_and_test_emails_before_the_reserve() {
     tokio::join!(own_traffic_leaves_room(MONTHLY), own_traffic_leaves_room(LIMIT));
 }

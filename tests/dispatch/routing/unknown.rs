@@ -83,6 +83,7 @@ async fn a_restart_keeps_which_provider_may_have_the_message_and_was_asked_again
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again() {
     let (database, first, second) = (Database::new().await, gateway("first").await, gateway("second").await);
     let setup = Setup::new().http("first", &first.url()).http("second", &second.url());

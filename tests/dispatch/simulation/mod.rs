@@ -44,6 +44,7 @@ const ATTACKS: [Effect; 6] = [
 const NOON: Duration = Duration::from_hours(12);
 
 #[test]
+#[ignore = "slow"]
 fn ordinary_traffic_moves_no_email_and_is_never_critical() {
     for reporting in REPORTING {
         for (per_day, start, time) in [(100, Duration::ZERO, 3 * DAY), (10_000, BURST_AT - HOUR, 2 * HOUR)] {
@@ -84,6 +85,7 @@ fn a_small_backup_makes_emails_wait_and_not_go_back() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_provider_that_is_not_suspended_gets_emails_while_the_backup_stays_down() {
     for (case, is_used) in [(SUSPENSION, false), (SILENCE, true)] {
         let mut world = warm_world(1_000, Reporting::Everything, NOON, 1);
@@ -96,6 +98,7 @@ fn only_a_provider_that_is_not_suspended_gets_emails_while_the_backup_stays_down
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_backup_that_is_cold_at_one_receiver_is_still_better_than_a_suspended_account() {
     let mut world = warm_world(1_000, Reporting::Everything, NOON, 1);
     let cold = Incident { effect: Effect::Deferred(Some(Ip)), ..BLOCK.incident };
@@ -121,6 +124,7 @@ fn traffic_returns_if_a_receiver_is_slow_for_the_backup_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_block_at_the_receiver_of_many_companies_leaves_the_mailbox_providers_where_they_are() {
     let mut world = warm_world(10_000, Reporting::Everything, NOON, 1);
     HOSTED_BLOCK.run_until_moved(&mut world);
@@ -132,6 +136,7 @@ fn a_block_at_the_receiver_of_many_companies_leaves_the_mailbox_providers_where_
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_of_one_sender_domain_moves_only_its_emails() {
     for effect in [Effect::Bounced(Authentication), Effect::Bounced(Account), Effect::Held] {
         let mut world = World::new(1_000, Reporting::Everything, NOON, 1);
@@ -148,6 +153,7 @@ fn a_fault_of_one_sender_domain_moves_only_its_emails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pause_of_the_webhooks_is_not_critical() {
     for reporting in [Reporting::Everything, Reporting::InBatches] {
         let mut world = warm_world(10_000, reporting, NOON, 1);

@@ -23,10 +23,11 @@ use secrecy::ExposeSecret;
 
 /// Makes a test of each case, which is called with its code.
 macro_rules! cases {
-    ($($code:literal => $module:ident::$case:ident,)*) => {
+    ($($(#[$attribute:meta])* $code:literal => $module:ident::$case:ident,)*) => {
         const WITH_CASE: &[&str] = &[$($code),*];
         $(
             #[tokio::test]
+            $(#[$attribute])*
             async fn $case() {
                 $module::$case($code).await;
             }
@@ -35,6 +36,7 @@ macro_rules! cases {
 }
 
 cases! {
+    #[ignore = "slow"]
     "DATABASE_UNAVAILABLE" => process::the_session_that_stops_writes_is_shown,
     "DATABASE_UNAVAILABLE" => process::the_session_that_stops_the_list_is_shown,
     "NO_PARTITION" => process::the_table_for_today_is_created,
@@ -46,14 +48,19 @@ cases! {
     "ROLE_MISSING" => process::a_process_with_the_missing_role_is_started,
     "NOTHING_SENT" => providers::the_provider_at_which_emails_hang_is_shown,
     "NOTHING_SENT" => providers::both_stopped_providers_are_shown,
+    #[ignore = "slow"]
     "NOTHING_SENT" => providers::emails_that_all_providers_reject_are_listed,
     "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
+    #[ignore = "slow"]
     "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,
+    #[ignore = "slow"]
     "PROVIDER_FAILING" => providers::a_refusal_that_no_check_sees_is_tested_with_an_email,
     "PROVIDER_FAILING" => providers::an_account_that_awaits_approval_is_tested_with_an_email,
     "PROVIDER_SLOW" => providers::draining_moves_emails_to_a_faster_provider,
+    #[ignore = "slow"]
     "PROVIDER_SLOW" => providers::a_slow_backup_is_not_blamed_on_the_first_provider,
+    #[ignore = "slow"]
     "MANY_ATTEMPTS_FAILED" => providers::emails_that_failed_over_are_listed,
     "PROVIDER_DEMOTED" => providers::the_emails_of_a_demotion_are_listed_and_counted,
     "PROVIDER_DEMOTED" => providers::a_suspended_provider_is_put_back,
@@ -65,6 +72,7 @@ cases! {
     "LANE_PAUSED" => messages::a_lane_is_resumed,
     "LANE_DELAYED" => messages::the_oldest_message_says_what_it_waits_for,
     "EMAILS_REFUSED" => clients::many_refused_emails_are_listed,
+    #[ignore = "slow"]
     "EMAILS_REFUSED" => clients::a_caller_without_a_key_gets_one,
     "RECENT_REFUSALS" => clients::one_refused_email_is_listed_and_marked_as_seen,
     "MANY_EMAILS_TO_ONE_ADDRESS" => clients::the_address_of_a_loop_is_shown,

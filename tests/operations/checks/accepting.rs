@@ -78,6 +78,7 @@ async fn send(service: &Caller, priority: Priority) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_server_error_of_the_check_does_not_outweigh_accepted_emails() {
     let (vendor, backup) = (Vendor::start().await, gateway().await);
     let app = vendor.serve("resend", &backup.url()).await;

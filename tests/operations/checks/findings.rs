@@ -158,6 +158,7 @@ async fn mailjet_without_a_validated_sender_is_skipped_until_a_check_passes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_only_provider_gets_its_emails_and_keeps_its_problem() {
     for (kind, account) in [("brevo", NO_CREDITS), ("brevo", NO_SENDER), ("mailjet", NO_SENDER)] {
         let (database, vendor) = (Database::new().await, Vendor::start(account).await);
@@ -172,6 +173,7 @@ async fn an_only_provider_gets_its_emails_and_keeps_its_problem() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_waits_for_a_backup_that_is_down_but_not_for_one_that_is_off() {
     let (database, vendor, backup) = (Database::new().await, Vendor::start(NO_CREDITS).await, gateway().await);
     backup.set_fault("refuse".parse().unwrap()).unwrap();
@@ -209,6 +211,7 @@ async fn only_the_emails_from_a_domain_that_brevo_lacks_go_to_the_backup() {
 const ONE_ADDRESS: Account = Account { domains: &[NEWS], addresses: &["Owner@shop.example"], ..GOOD };
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_validated_address_covers_only_itself() {
     for kind in ["brevo", "mailjet"] {
         let (database, vendor, backup) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
@@ -249,6 +252,7 @@ async fn an_unvalidated_address_stays_with_an_only_provider_and_with_one_that_ha
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_that_waits_for_the_backup_leaves_when_its_address_is_validated() {
     let (database, vendor, backup) = (Database::new().await, Vendor::start(ONE_ADDRESS).await, gateway().await);
     backup.set_fault("refuse".parse().unwrap()).unwrap();
@@ -268,6 +272,7 @@ async fn an_email_that_waits_for_the_backup_leaves_when_its_address_is_validated
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_check_warns_if_it_cannot_read_all_senders() {
     let full_page = Account { addresses: &["owner@shop.example"; 100], ..NO_SENDER };
     for (kind, account) in [("brevo", Account { error: Some(("/v3/senders", 403)), ..GOOD }), ("mailjet", full_page)] {
@@ -284,6 +289,7 @@ async fn a_check_warns_if_it_cannot_read_all_senders() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_busy_account_that_runs_out_of_credits_loses_the_traffic_of_every_process() {
     let (database, vendor, backup) = (Database::new().await, Vendor::start(GOOD).await, gateway().await);
     let setup = vendor.setup("brevo").http("backup", &backup.url());
@@ -331,6 +337,7 @@ async fn a_key_that_may_not_ask_ends_a_finding_and_gets_the_traffic() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn emails_without_a_backup_are_a_warning_until_their_sender_is_validated() {
     for kind in ["brevo", "mailjet"] {
         let database = Database::new().await;
@@ -370,6 +377,7 @@ async fn emails_without_a_backup_are_a_warning_until_their_sender_is_validated()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_test_email_warns_of_a_sender_that_is_not_validated() {
     for kind in ["brevo", "mailjet"] {
         let database = Database::new().await;

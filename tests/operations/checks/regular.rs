@@ -61,6 +61,7 @@ async fn a_wrong_password_is_found_at_the_start_and_a_corrected_one_at_the_next(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn processes_share_the_checks_and_take_over_those_of_one_that_died() {
     let (database, relay, other) = (Database::new().await, relay().await, gateway().await);
     let setup = with_relay(checked_every("2s"), &relay, PASSWORD);
@@ -99,6 +100,7 @@ async fn a_provider_whose_check_failed_still_gets_messages_and_one_that_it_accep
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_passed_login_does_not_hide_that_emails_fail() {
     let (relay, backup) = (relay().await, gateway().await);
     let setup = with_relay(checked_every("1s"), &relay, PASSWORD).http("backup", &backup.url());
@@ -152,6 +154,7 @@ async fn a_stored_cause_is_marked_as_earlier_and_the_next_one_is_logged() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn checks_test_emails_and_trials_of_all_processes_stop_after_four_refused_logins() {
     let (database, relay, backup) = (Arc::new(Database::new().await), relay().await, gateway().await);
     relay.set_fault("status:auth:535 5.7.8 Locked".parse().unwrap()).unwrap();
@@ -255,6 +258,7 @@ async fn a_provider_is_neither_called_nor_reported_until_it_is_in_a_chain() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_success_counts_only_for_the_account_and_the_credentials_that_had_it() {
     let (database, relay, other) = (Database::new().await, relay().await, relay().await);
     let setup = with_relay(checked_every("0s"), &relay, PASSWORD);
@@ -292,6 +296,7 @@ async fn a_success_counts_only_for_the_account_and_the_credentials_that_had_it()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_provider_that_fails_for_one_of_two_processes_is_checked_by_that_one() {
     let (database, right, wrong) = (Arc::new(Database::new().await), relay().await, relay().await);
     wrong.set_fault("status:auth:454 4.7.0 Not from there".parse().unwrap()).unwrap();

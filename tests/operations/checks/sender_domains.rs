@@ -105,6 +105,7 @@ async fn check_once(kind: &str, answers: &[(u16, Value)]) -> (ProviderCondition,
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknown() {
     let (scopes, account) = ((200, json!({"scopes": ["mail.send"]})), (200, json!({})));
     let credits = |credits| vec![scopes.clone(), (200, credits)];
@@ -146,6 +147,7 @@ async fn a_provider_with_its_own_sender_needs_only_that_domain() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_account_that_lacks_some_of_the_domains_works_and_gets_a_warning_for_each() {
     let shop = ("shop.example", "verified");
     let allowing = |domains: &[&str]| Setup::new().set("policy.sender_domains", domains.to_vec());

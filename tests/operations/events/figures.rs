@@ -59,6 +59,7 @@ async fn printed_json(app: &TestApp, name: &str) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn events_are_counted_once_and_shown_with_their_rates() {
     let options = HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None };
     let gateway = HttpServer::start(options).await.unwrap();

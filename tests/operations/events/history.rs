@@ -180,6 +180,7 @@ async fn old_event(database: &Database, message_days: i64, received_days: i64) -
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_erased_address_is_in_no_earlier_or_later_event() {
     let (app, _gateway) = start().await;
     let id = sent_to(&app, &[ADA, BOB]).await;

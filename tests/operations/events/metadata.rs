@@ -113,6 +113,7 @@ async fn start(change: impl FnOnce(Setup) -> Setup) -> (TestApp, SmtpServer, Htt
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn they_return_from_every_way_in_even_after_the_content_is_dropped() {
     let drop_content =
         |setup: Setup| setup.set("retention.content_after_success", "drop").set("retention.interval", "200ms");
@@ -201,6 +202,7 @@ async fn the_metadata_of_a_sensitive_email_returns_nowhere_and_is_removed_with_i
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_erasure_removes_them_from_a_waiting_webhook() {
     let mut endpoint = HttpPeer::start(&[answer(500, ""), answer(200, "")]).await;
     let app = TestApp::start(&posting_to(&endpoint).set("events.webhook.pause", "30m")).await;

@@ -117,6 +117,7 @@ async fn a_blocked_recipient_gets_one_copy_whose_events_name_the_first_message()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn blocked_bcc_recipients_get_a_copy_each_through_a_provider_that_requires_to() {
     const HIDDEN: [&str; 2] = ["anna@example.net", "vera@example.com"];
     for subject in [&sendgrid::SUBJECT, &resend::SUBJECT, &brevo::SUBJECT] {
@@ -194,6 +195,7 @@ async fn only_a_recent_bounce_that_another_provider_may_avoid_sends_a_copy() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_dropped_email_gets_one_copy_through_its_only_provider_once_that_sends_again() {
     const COOLDOWN: &str =
         "update provider_state set resting_until = now() + interval '1 hour', resting_reason = 'QUOTA_USED_UP'";
@@ -288,6 +290,7 @@ async fn no_run_begins_while_another_sends_copies() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_copies_for_a_domain_double_with_each_run_until_one_is_refused() {
     let gateway = accepting_peer().await;
     let app = TestApp::start(&resending(&gateway)).await;

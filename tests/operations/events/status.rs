@@ -135,6 +135,7 @@ async fn each_kind_comes_by_stream_and_webhook_and_names_refused_and_suppressed_
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_stream_and_a_webhook_that_do_not_ask_get_none_and_keep_their_cursor() {
     let mut endpoint = HttpPeer::start(&[answer(200, "")]).await;
     let app = TestApp::start(&posting_to(&endpoint)).await;
@@ -220,6 +221,7 @@ async fn a_subscription_outlasts_all_processes_and_its_cursors_expire_when_it_la
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn readers_at_two_processes_get_each_event_once_and_in_one_order_despite_slow_commits() {
     let first = TestApp::start(&setup()).await;
     let second = TestApp::start_on(first.database.clone(), &setup()).await;

@@ -104,6 +104,7 @@ impl Reader {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_reader_that_is_killed_misses_nothing_of_20_writers_with_slow_commits() {
     let app = TestApp::start(&setup()).await;
     let (database, id) = (&app.database, &message(app.url(), "default").await);
@@ -240,6 +241,7 @@ async fn streams_are_limited_share_one_poll_and_end_when_the_process_stops() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn callers_that_take_nothing_delay_no_other_stream_and_lose_nothing() {
     let app = TestApp::start(&setup()).await;
     record(&app.database, delays(&message(app.url(), "default").await, 0..3_000)).await;

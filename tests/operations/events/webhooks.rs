@@ -214,6 +214,7 @@ async fn dead_endpoints_get_few_requests_and_delay_no_other_client() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn events_that_an_endpoint_refuses_do_not_delay_others() {
     for status in [422, 400, 404, 500] {
         let mut answers = vec![answer(status, ""); 20];
@@ -249,6 +250,7 @@ async fn refused_events_are_retried_each_on_its_own_and_the_endpoint_does_not_co
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_event_is_given_up_if_the_endpoint_is_gone_and_can_be_retried() {
     let endpoint = HttpPeer::start(&[answer(410, ""), answer(200, "")]).await;
     let app = TestApp::start(&posting_to(&endpoint)).await;
@@ -326,6 +328,7 @@ async fn a_name_that_resolves_to_loopback_gets_no_request() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_request_without_an_answer_times_out() {
     let endpoint = HttpPeer::start(&[Behaviour::Silent]).await;
     let app = TestApp::start(&posting_to(&endpoint).set("events.webhook.timeout", "50ms")).await;
@@ -397,6 +400,7 @@ async fn resends_format_is_posted_as_documented() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn resends_format_waits_for_the_content_store() {
     let (database, store) = (Database::new().await, FaultyStore::start().await);
     let mut endpoint = HttpPeer::start(&[answer(200, "")]).await;

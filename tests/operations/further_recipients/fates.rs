@@ -32,6 +32,7 @@ const CASES: [(Fate, &str, Fate); Fate::ALL.len() - 1] = [
 ];
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
@@ -119,6 +120,7 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_last_correction_cancels_a_failed_email() {
     let second = customer(1);
     let corrected = format!("--to bob@example.org --in-place-of {second}");

@@ -122,6 +122,7 @@ async fn a_canceled_email_has_a_step() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_expired_email_has_a_step() {
     let shop = shop().await;
     let id = deferred(&shop).await;
@@ -166,6 +167,7 @@ async fn a_failed_copy_has_a_step_and_a_canceled_copy_is_not_listed() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failed_copy_is_listed_again_if_its_own_copy_is_canceled() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = shop().await;

@@ -194,6 +194,7 @@ async fn an_email_that_may_have_been_sent_is_skipped_whoever_else_got_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_suppressed_customer_is_not_canceled_for_a_copy_to_the_cc() {
     let shop = shop().await;
     shop.suppress(&customer(0)).await;

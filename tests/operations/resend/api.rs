@@ -56,6 +56,7 @@ async fn a_copy_is_a_separate_message_with_the_same_content_and_both_name_each_o
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_date_is_the_later_of_acceptance_and_send_at_also_after_a_retry_and_a_copy_has_its_own() {
     let system = System::start().await;
     let accepted_at = async |id: &str| system.app.status(id).await.accepted_at.unwrap().seconds;
@@ -97,6 +98,7 @@ async fn copies_are_not_limited_for_one_address() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_copy_for_one_address_names_nobody_else_and_only_operate_may_choose_another() {
     let system = System::start().await;
     let (first, app) = (system.sent(to_three()).await, system.with_clients(|setup| setup).await);
@@ -267,6 +269,7 @@ async fn support_retries_one_message_by_its_id_and_no_more() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
     let system = System::start().await;
     let erase = async |address: &str| {

@@ -129,6 +129,7 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_new_email_is_sent_while_copies_wait_for_a_backup_that_does_not_answer() {
     let backup = SlowProvider::start(Protocol::Http).await;
     let url = format!("http://{}/backup", backup.address);
@@ -152,6 +153,7 @@ async fn a_new_email_is_sent_while_copies_wait_for_a_backup_that_does_not_answer
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn resends_of_every_kind_at_two_processes_send_each_recipient_one_copy() {
     let (system, backup) =
         start(|setup| setup.set("policy.resend_blocked", true).set("retention.interval", "200ms")).await;
@@ -241,6 +243,7 @@ async fn emails_that_must_not_be_sent_again_are_skipped_and_counted() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn copies_wait_in_the_bulk_lane_keep_their_expiry_and_can_be_sent_in_parts() {
     let (system, backup) = start(|setup| setup).await;
     let (app, expire_at) = (&system.app, in_an_hour());

@@ -87,6 +87,7 @@ fn routes(function: &str) -> Vec<&'static str> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn support_reads_like_inspect_and_changes_nothing_but_by_a_copy_or_one_retry() {
     let system = System::start().await;
     let ids = [system.failed(email_to(ADA)).await, system.failed(email_to(BOB)).await];

@@ -1,7 +1,7 @@
 //! Holds the promises of sending again against generated sequences of refusals, bounces and actions of operators. Each
 //! sequence has one original, and is judged by what the provider has received. `make sequences` runs 2,000.
 //!
-//! To look at one: `POSTRIDER_TEST_SEQUENCES=17..18 cargo test --test operations generated_sequences`.
+//! To look at one: `POSTRIDER_TEST_SEQUENCES=17..18 cargo test --test operations generated_sequences -- --ignored`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -78,6 +78,7 @@ fn seeds() -> Range<u64> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn generated_sequences_double_no_email_and_hide_nobody() {
     drop(postrider_config::crypto_provider().install_default());
     let mailboxes = Mailboxes::default();

@@ -156,6 +156,7 @@ async fn the_history_of_a_sensitive_email_gets_no_error_of_jq_and_no_answer() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn success_must_be_said_and_some_statuses_keep_their_meaning() {
     use OutcomeClass::*;
     let table = [

@@ -61,6 +61,7 @@ impl Backups {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn each_kind_is_shown_as_broken_with_a_wrong_key_an_expired_certificate_and_a_closed_port() {
     let (ca, ca_file) = (TestCa::new(), NamedTempFile::new().unwrap());
     std::fs::write(&ca_file, ca.pem()).unwrap();

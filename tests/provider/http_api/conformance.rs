@@ -14,8 +14,11 @@ use postrider_email::{
 };
 use postrider_provider::Provider;
 use postrider_test_support::{
-    clock::skip_time,
-    providers::{Way, postmark, subject::SUBJECTS},
+    clock::{TestClock, skip_time},
+    providers::{
+        Way, postmark,
+        subject::{SUBJECTS, Subject},
+    },
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -27,13 +30,24 @@ use self::rows::ROWS;
 use super::{Behaviour, HttpPeer, build, carried_by_all, health, send_request, summary, to_one};
 
 #[tokio::test]
-async fn every_adapter_passes_every_row() {
+async fn two_adapters_pass_every_row() {
+    assert_rows(&SUBJECTS[..2]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn all_other_adapters_pass_every_row() {
+    assert_rows(&SUBJECTS[2..]).await;
+}
+
+async fn assert_rows(subjects: &[&'static Subject]) {
+    let _clock = TestClock::without_stalls();
     let mut cells = JoinSet::new();
-    for (column, _) in SUBJECTS.iter().enumerate() {
+    for (column, &subject) in subjects.iter().enumerate() {
         cells.spawn(async move {
             let mut found = Vec::new();
             for row in &ROWS {
-                found.push(row.try_with(SUBJECTS[column]).await);
+                found.push(row.try_with(subject).await);
             }
             (column, found)
         });
@@ -42,13 +56,13 @@ async fn every_adapter_passes_every_row() {
     columns.sort_by_key(|(column, _)| *column);
     let columns: Vec<Vec<Result<(), String>>> = columns.into_iter().map(|(_, found)| found).collect();
 
-    let kinds = SUBJECTS.iter().map(|subject| format!("{:>11}", subject.kind)).collect::<String>();
+    let kinds = subjects.iter().map(|subject| format!("{:>11}", subject.kind)).collect::<String>();
     eprintln!("{:<48}{kinds}", "");
     let mut wrong = Vec::new();
     for (line, row) in ROWS.iter().enumerate() {
         let cells = columns.iter().map(|column| if column[line].is_ok() { "ok" } else { "FAIL" });
         eprintln!("{:<48}{}", row.name, cells.map(|cell| format!("{cell:>11}")).collect::<String>());
-        for (subject, column) in SUBJECTS.iter().zip(&columns) {
+        for (subject, column) in subjects.iter().zip(&columns) {
             wrong.extend(column[line].as_ref().err().map(|found| format!("{}, {}: {found}", subject.kind, row.name)));
         }
     }

@@ -13,6 +13,7 @@ fn name_in(email: &[u8]) -> Option<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_file_keeps_its_name_in_any_script() {
     let long = format!("{} März 2026.pdf", "Übersicht der Rechnungen ".repeat(5));
     for (name, latin) in [

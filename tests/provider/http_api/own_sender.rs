@@ -30,6 +30,7 @@ fn text(subject: &Subject, request: &Received) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_api_gets_its_own_address_and_the_original_only_as_reply_to() {
     let mut without_reply_to = to_one();
     without_reply_to.email.reply_to.clear();

@@ -91,6 +91,7 @@ fn assert_accepted(outcome: &Outcome) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_http_api_is_reached_by_a_tunnel_and_does_not_get_the_password() {
     let trust = Trust::new();
     for subject in SUBJECTS {

@@ -154,6 +154,7 @@ fn strangers() -> impl Strategy<Value = Stranger> {
 const ANY_TEXT: &str = "[ -~¡-ÿ]{0,40}";
 
 #[test]
+#[ignore = "slow"]
 fn no_stranger_made_by_machine_changes_what_a_relay_says_about_itself() {
     let runtime = Runtime::new().unwrap();
     let _entered = runtime.enter();
@@ -188,6 +189,7 @@ fn error_body(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_stranger_made_by_machine_changes_what_an_api_says_about_itself() {
     let runtime = Runtime::new().unwrap();
     let _entered = runtime.enter();

@@ -61,9 +61,17 @@ async fn the_prediction_for_small_emails_at_brevo_holds_in_an_outage() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_prediction_for_every_kind_of_backup_holds_in_an_outage() {
-    for kind in subjects().map(|subject| subject.kind).chain(["smtp"]) {
+async fn the_prediction_for_every_built_in_kind_of_backup_holds_in_an_outage() {
+    for kind in subjects().filter(|subject| !subject.is_mapped()).map(|subject| subject.kind).chain(["smtp"]) {
         assert_predictions(kind, &EMAILS).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_prediction_for_every_mapped_backup_holds_in_an_outage() {
+    for subject in subjects().filter(|subject| subject.is_mapped()) {
+        assert_predictions(subject.kind, &EMAILS).await;
     }
 }
 

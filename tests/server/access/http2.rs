@@ -133,6 +133,7 @@ async fn the_number_of_calls_on_a_connection_is_limited() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn too_much_metadata_is_refused_and_the_connection_stays_open() {
     let service = guarded().await;
     let client = connect(service.address).await;

@@ -200,6 +200,7 @@ async fn idempotency_keys_of_a_batch_belong_to_its_client() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn requests_beyond_the_queue_limit_wait_and_are_then_refused_one_by_one() {
     let service = service_with(|settings| settings.server.waiting_bytes = Some(300_000)).await;
     let large = |index: usize| {

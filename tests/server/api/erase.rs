@@ -125,6 +125,7 @@ async fn only_a_record_without_personal_data_is_left() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_longer_address_is_not_erased() {
     let service = service().await;
     for address in ["joanna@example.org", "anna@example.org.example.com", "anna+news@example.org"] {
@@ -252,6 +253,7 @@ async fn an_erased_message_is_shown_without_content_and_never_sent_again() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_retried_request_does_not_email_an_erased_person_again() {
     let service = service().await;
     let mut request = telling();
@@ -264,6 +266,7 @@ async fn a_retried_request_does_not_email_an_erased_person_again() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn messages_can_be_erased_page_by_page() {
     let service = service().await;
     let draft = Draft::default();

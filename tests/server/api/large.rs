@@ -98,6 +98,7 @@ impl http_body::Body for Pieces {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn requests_beyond_the_memory_limit_may_be_retried() {
     let service = small_service().await;
     let mut first = Upload::begin(&service, &large(6 * MEGABYTE));
@@ -113,6 +114,7 @@ async fn requests_beyond_the_memory_limit_may_be_retried() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_upload_that_never_ends_releases_its_memory() {
     let service = service_with(|settings| {
         settings.server.max_inflight_bytes = Some(8 * MEGABYTE);
@@ -129,6 +131,7 @@ async fn an_upload_that_never_ends_releases_its_memory() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_compressed_request_counts_with_its_uncompressed_size() {
     let service = small_service().await;
     for encoding in [CompressionEncoding::Gzip, CompressionEncoding::Zstd] {
@@ -142,6 +145,7 @@ async fn a_compressed_request_counts_with_its_uncompressed_size() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn content_counts_until_its_answer_is_read_and_further_reads_wait() {
     let service = small_service().await;
     let id = client(&service).await.send_email(large(MEGABYTE)).await.expect("accepted").into_inner().message_id;

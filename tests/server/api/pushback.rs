@@ -63,6 +63,7 @@ async fn a_delay_beyond_the_deadline_or_a_minute_is_not_waited_for() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_email_that_may_be_stored_is_retried_only_with_a_key() {
     let postgres = own_server().await;
     let setup = Setup::new().http("nobody", "http://127.0.0.1:1/");

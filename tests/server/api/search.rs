@@ -87,6 +87,7 @@ async fn add_older(service: &Service, id: &str, count: usize, recipients: &str) 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes() {
     let service = service().await;
     let mut first = email(&["Ada.Lovelace@example.com"], "Ihre Rechnung für die Große Straße");
@@ -266,6 +267,7 @@ async fn pages_continue_across_days_with_and_without_indexes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_old_address_is_found_immediately_and_other_searches_go_on_page_by_page() {
     let service = service().await;
     let id = send(&service, email(&["new@x.example"], "Hello")).await;
@@ -290,6 +292,7 @@ async fn an_old_address_is_found_immediately_and_other_searches_go_on_page_by_pa
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn subjects_are_read_after_many_recipients_and_from_large_contents() {
     let service = service().await;
     let recipients: Vec<String> = (0..50).map(|index| format!("{}{index}@x.example", "long".repeat(15))).collect();

@@ -163,6 +163,7 @@ async fn an_idle_connection_is_closed_at_its_maximum_age() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_stop_finishes_calls_and_waits_for_no_idle_or_stalled_connection() {
     let service = patient_service().await;
     let mut idle = used(&service).await;

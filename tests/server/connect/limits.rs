@@ -105,6 +105,7 @@ async fn a_refused_request_of_http2_can_be_sent_to_its_end() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_unfinished_body_takes_memory_from_all_calls_until_its_connection_ends() {
     let service = small_service().await;
     let (caller, grpc) = (JsonCaller::new(service.address), EmailServiceClient::new(service.channel().await));

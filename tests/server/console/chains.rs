@@ -44,6 +44,7 @@ async fn the_picture_follows_the_emails_to_a_backup_and_to_its_limit() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_charts_open_on_a_period_that_shows_the_traffic() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;

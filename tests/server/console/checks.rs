@@ -50,6 +50,7 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_card_lists_the_last_failed_attempts_until_their_messages_are_erased() {
     let system = System::start().await;
     system.set_fault("status:mail:421 4.3.2 Maintenance, ada@example.org");

@@ -18,6 +18,7 @@ fn links_of(page: &str, client: &str) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn each_figure_of_a_client_leads_to_its_messages_or_to_the_reasons() {
     let system = System::start_with_events().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;

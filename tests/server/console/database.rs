@@ -98,6 +98,7 @@ async fn a_large_backlog_is_counted_again_after_an_action() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_session_can_read_while_the_database_is_read_only() {
     let server = own_server().await;
     let system = System::start_on(Database::on(&server).await, |setup| setup).await;

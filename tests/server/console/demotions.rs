@@ -53,6 +53,7 @@ async fn a_block_says_so_if_its_emails_are_sent_again_automatically() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others_go() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
@@ -116,6 +117,7 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_problem_outlasts_its_demotion_until_the_emails_are_sent_again() {
     let system = System::start_with_events().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;

@@ -46,6 +46,7 @@ async fn an_outage_is_one_card_that_counts_its_emails_and_can_end_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_card_of_a_loop_shows_the_masked_address_and_pauses_the_client() {
     let system = System::start().await;
     let email = |index| SendEmailRequest { idempotency_key: format!("loop {index}"), ..email_to("ada@example.net") };

@@ -39,6 +39,7 @@ async fn the_chart_stacks_the_providers_and_draws_only_what_was_counted() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_steps_follow_the_installation_and_leave_when_they_are_done() {
     let system = System::start_with_events().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;

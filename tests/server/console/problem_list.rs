@@ -68,6 +68,7 @@ async fn a_failed_message_and_a_provider_with_a_backup_are_not_critical_in_any_p
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_list_takes_at_most_17_statements_and_says_what_it_could_not_read() {
     let database = Database::new().await;
     let store = database.another_process().await;

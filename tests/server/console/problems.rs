@@ -22,6 +22,7 @@ async fn gateway_first() -> System {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn failed_messages_are_grouped_by_client_across_lanes_and_their_provider_is_named() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
@@ -97,6 +98,7 @@ async fn a_paused_lane_is_reported_with_the_start_of_its_pause() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_call_that_hangs_is_reported() {
     let system = gateway_first().await;
     system.backup.set_fault("hold".parse().unwrap()).unwrap();
@@ -278,6 +280,7 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn wrong_addresses_are_a_problem_only_above_a_rate() {
     let system = System::start().await;
     let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);

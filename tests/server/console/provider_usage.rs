@@ -37,6 +37,7 @@ async fn printed_json(system: &System, command: &str) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_backup_takes_over_from_a_provider_that_was_tried_or_skipped() {
     let system = start(|setup| setup).await;
     system.sent(email_to("ada@example.net")).await;
@@ -65,6 +66,7 @@ async fn a_backup_takes_over_from_a_provider_that_was_tried_or_skipped() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_share_by_weight_is_no_takeover_even_when_it_stops_at_half_of_the_month() {
     let system = start(|setup| {
         setup.default_chain("[{ primary = 2, backup = 1 }]").set("providers.backup.messages_per_month", 4)

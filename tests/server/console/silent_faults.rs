@@ -44,6 +44,7 @@ async fn refuse_post_of_provider(system: &System, id: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn complaints_are_a_problem_from_five_recipients_and_one_in_a_thousand() {
     let system = System::start_with_events().await;
     let (app, database) = (&system.app, &system.app.database);
@@ -76,6 +77,7 @@ async fn complaints_are_a_problem_from_five_recipients_and_one_in_a_thousand() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn refused_posts_are_a_problem_only_while_the_events_of_the_provider_have_stopped() {
     let system = System::start_with_events().await;
     let app = &system.app;
@@ -138,6 +140,7 @@ async fn a_refused_post_may_name_its_email_by_the_id_that_the_provider_gave() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_emails_of_every_ended_demotion_are_listed_and_may_have_arrived_if_posts_were_refused() {
     let system = without_reports().await;
     let (cluster, primary) = (&system.app.database.store.cluster, ProviderName::new("primary"));

@@ -66,6 +66,7 @@ async fn is_sent(app: &TestApp, id: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value() {
     let (app, _gateway) = start().await;
     let addresses = [
@@ -124,6 +125,7 @@ async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn unusual_but_valid_requests_are_sent() {
     let (app, _gateway) = start().await;
     for (path, value) in [

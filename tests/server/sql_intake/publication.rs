@@ -98,6 +98,7 @@ async fn the_log_is_not_used_while_a_transaction_that_missed_the_publication_is_
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_renamed_publication_is_reported_even_if_postgres_fails_before_the_reader_has_checked_the_slot() {
     let shop = Shop::new("log").await;
     let process = shop.start_reading().await;

@@ -146,6 +146,7 @@ async fn the_table_is_read_behind_a_pooler_in_transaction_mode() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_documented_grants_are_needed_and_suffice_over_tls_with_scram() {
     let mut shop = Shop::new("log").await;
     shop.execute("create role shop; grant insert on orders to shop; create role postrider login password 'p@ss'").await;

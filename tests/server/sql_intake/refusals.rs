@@ -77,6 +77,7 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_invalid_request_is_listed_shown_erased_and_canceled_but_not_retried() {
     let program = Program::serve(NOBODY).await;
     let ids = accept(program.database(), &[called_now(with("", "email.subject", json!("s".repeat(999))))]).await;

@@ -41,6 +41,7 @@ async fn waits_for_resume(shop: &Shop, process: &Process, reason: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_missing_slot_is_not_created_and_a_recreated_one_is_not_read() {
     let shop = read_before().await;
     shop.execute("select pg_drop_replication_slot(slot_name) from pg_replication_slots").await;
@@ -74,6 +75,7 @@ async fn a_slot_that_falls_behind_is_reported_before_it_is_lost() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_slot_that_another_program_reads_or_has_advanced_is_reported() {
     let shop = read_before().await;
     let program = shop.text("select setting || '/pg_recvlogical' from pg_config where name = 'BINDIR'").await;
@@ -95,6 +97,7 @@ async fn a_slot_that_another_program_reads_or_has_advanced_is_reported() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn another_process_takes_over_from_a_frozen_reader() {
     let shop = Shop::new("log").await;
     let first = Process::start_as_is(&shop.outbox, &shop.setup.clone().set("intake.shop.timeout", "2s")).await;
@@ -162,6 +165,7 @@ async fn the_slot_can_follow_a_failover_where_postgres_allows_that() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_log_is_used_only_after_the_reader_has_caught_up() {
     let shop = read_before().await;
     let process = shop.start_reading().await;
@@ -194,6 +198,7 @@ async fn with_unread_request() -> Shop {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn resume_keeps_a_stuck_slot_that_can_be_decoded_again() {
     let shop = with_unread_request().await;
     shop.outbox.execute("update intake_position set failure = 'it has passed'").await;

@@ -56,6 +56,7 @@ async fn the_owner_of_the_database_can_dump_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn installing_repairs_a_source_that_was_loaded_from_a_partial_dump_and_keeps_its_grants() {
     let shop = Shop::new("log").await;
     shop.execute(

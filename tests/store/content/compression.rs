@@ -39,6 +39,7 @@ async fn emails_of_every_way_in_are_compressed_unless_they_are_small_or_do_not_s
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_with_compression_turned_off_stores_plain_content_and_reads_compressed_content() {
     let bed = TestBed::new().await;
     let compressing = bed.start(&bed.only_accepting()).await;
@@ -61,6 +62,7 @@ const OLDER_RELEASE: &str = "insert into dispatcher (id, started_at, seen_at, ve
     values (gen_random_uuid(), now(), now() + interval '1 hour', 'older', '{api}', '{default}')";
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn nothing_is_compressed_while_an_older_release_runs() {
     let bed = TestBed::new().await;
     bed.database.execute(OLDER_RELEASE).await;

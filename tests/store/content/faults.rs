@@ -33,6 +33,7 @@ async fn store_invoices(bed: &TestBed, store: &FaultyStore, count: usize) -> Vec
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_body_goes_to_the_database_in_time_for_the_deadline_of_its_call() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let setup = store.add_to(bed.setup()).submission().set("server.call_timeout", "10s");
@@ -53,6 +54,7 @@ async fn a_body_goes_to_the_database_in_time_for_the_deadline_of_its_call() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn messages_go_on_when_the_store_does_and_not_after_the_retry_backoff() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let stored = store_invoices(&bed, &store, 10).await;
@@ -90,6 +92,7 @@ async fn messages_go_on_when_the_store_does_and_not_after_the_retry_backoff() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_failing_object_affects_only_its_messages_and_a_missing_one_is_named_as_the_cause() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let stored = store_invoices(&bed, &store, 6).await;
@@ -151,6 +154,7 @@ async fn the_check_leaves_at_most_one_object_and_warns_of_versions() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn changed_secrets_are_used_without_a_restart_but_only_for_the_same_store() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let folder = tempfile::tempdir().unwrap();

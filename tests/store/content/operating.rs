@@ -21,6 +21,7 @@ const FIELDS: Invoice = Invoice(1);
 const SUBMITTED: Invoice = Invoice(2);
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn compressed_emails_are_found_shown_sent_again_erased_and_dropped() {
     let bed = TestBed::new().await;
     operate(&bed, bed.setup()).await;

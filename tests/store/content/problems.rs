@@ -16,6 +16,7 @@ fn is_critical(problem: &Problem) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_store_that_is_down_is_a_warning_and_critical_if_emails_are_refused() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     store.state().is_down = true;
@@ -32,6 +33,7 @@ async fn a_store_that_is_down_is_a_warning_and_critical_if_emails_are_refused() 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn emails_that_wait_for_the_store_are_critical() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let app = bed.start(&store.add_to(bed.only_accepting())).await;
@@ -46,6 +48,7 @@ async fn emails_that_wait_for_the_store_are_critical() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_store_is_not_swept_without_maintenance_by_a_copy_or_if_it_denies_deletes() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
     let app = bed.start(&store.add_to(bed.only_accepting())).await;

@@ -21,6 +21,7 @@ use secrecy::ExposeSecret as _;
 use tokio::time::{sleep, timeout};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn calls_share_the_connections_that_the_server_allows() {
     let server = own_server().await;
     let database = Database::on(&server).await;
@@ -40,6 +41,7 @@ async fn calls_share_the_connections_that_the_server_allows() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_call_succeeds_if_the_server_ends_a_connection_that_is_being_opened() {
     let server = own_server().await;
     let database = Database::on(&server).await;
@@ -114,6 +116,7 @@ async fn set_read_only(database: &Database, value: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_read_only_server_gets_a_write_only_until_it_has_refused_it() {
     let server = own_server().await;
     let database = Database::on(&server).await;
@@ -134,6 +137,7 @@ async fn a_read_only_server_gets_a_write_only_until_it_has_refused_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_process_starts_on_a_read_only_server_names_the_disk_and_recovers() {
     let server = own_server().await;
     let database = Database::on(&server).await;

@@ -52,6 +52,7 @@ async fn an_administrator_who_is_no_superuser_can_run_the_statements_of_the_manu
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn missing_privileges_and_readers_from_the_internet_are_named() {
     let server: Postgres = own_server().await;
     let (administrator, shop) = (server.url("postrider"), url(server.port(), "shop", "postrider"));

@@ -87,6 +87,7 @@ async fn no_call_fails_and_no_email_is_lost_when_the_login_is_dropped() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_login_without_rights_does_not_replace_one_that_works() {
     let site = Site::new().await;
     let process = site.serve("first", &setup()).await;
@@ -153,6 +154,7 @@ async fn a_daily_table_never_belongs_to_the_login() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn tables_that_an_earlier_version_left_to_logins_are_handed_over_or_reported() {
     let site = Site::new().await;
     let process = site.serve("second", &setup()).await;

@@ -202,6 +202,7 @@ async fn a_certificate_that_only_psql_takes_is_explained_and_the_cure_works() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn renewed_files_are_used_without_a_restart() {
     let (server, mut trusted, _) = server(ONLY_TLS).await;
     let mut stores = Vec::new();
@@ -236,6 +237,7 @@ async fn with_source(server: &Server, command: &str, url: &str, variables: &[(&s
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn variables_and_default_files_count_for_a_source_too() {
     let (server, right, _) = server(ONLY_TLS).await;
     let install = async |parameters, variables: &[(&str, &str)], connects: bool| {

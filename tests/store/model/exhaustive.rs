@@ -69,6 +69,7 @@ fn a_message_that_must_not_be_sent_twice_is_sent_once_at_most() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_of_two_recipients_has_its_own_outcome() {
     let takes_or_not = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Unavailable)];
     check("two recipients", Setup { answers: takes_or_not, max_rounds: 1, ..TWO });

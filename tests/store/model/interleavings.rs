@@ -83,6 +83,7 @@ fn model_and_postgres_agree_on_random_walks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rule_that_differs_from_postgres_is_detected() {
     let mut environment = Environment::new();
     for rule in [

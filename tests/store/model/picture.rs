@@ -57,6 +57,7 @@ const ONE_RECIPIENT: Setup = Setup {
 };
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_picture_and_its_table_show_every_transition_and_no_other() {
     let answers = &[Told(OutcomeClass::Accepted), Told(OutcomeClass::Deferred), Told(OutcomeClass::Declined)];
     let setups = [

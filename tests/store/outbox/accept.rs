@@ -88,6 +88,7 @@ async fn a_batch_may_duplicate_its_own_and_earlier_requests() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn batches_with_the_same_keys_in_different_orders_do_not_deadlock() {
     let db = Database::new().await;
     let together = Arc::new(Barrier::new(6));

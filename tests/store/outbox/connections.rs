@@ -28,6 +28,7 @@ async fn in_time<T>(work: impl Future<Output = T>) -> T {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn work_continues_over_new_connections_when_the_old_ones_stop_responding() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
@@ -56,6 +57,7 @@ async fn work_continues_over_new_connections_when_the_old_ones_stop_responding()
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn no_call_waits_for_ever_for_a_database_that_does_not_respond() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;

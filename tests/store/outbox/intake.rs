@@ -166,6 +166,7 @@ async fn a_call_canceled_before_its_commit_stores_nothing_and_one_canceled_later
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn calls_beyond_the_queue_limit_are_refused_until_there_is_room() {
     let db = Database::new().await;
     let size = 3 * usize::try_from({

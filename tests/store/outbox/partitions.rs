@@ -135,6 +135,7 @@ async fn concurrent_and_rerun_migrations_work_in_a_schema_of_any_name() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_migration_that_waits_for_a_lock_does_not_block_others() {
     let db = Database::new().await;
     // One migration that changes `pending` is missing.

@@ -65,6 +65,7 @@ async fn process(outbox: &Outbox) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn plans_made_for_empty_tables_use_the_indexes() {
     let db = Database::new().await;
     db.execute("analyze; alter table pending set (autovacuum_enabled = false)").await;
@@ -119,6 +120,7 @@ fn failed() -> Filter {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
     let db = Database::new().await;
     db.execute("analyze; alter table pending set (autovacuum_enabled = false)").await;

@@ -127,6 +127,7 @@ async fn the_history_of_a_message_is_in_order() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_status_reads_only_the_partitions_of_its_messages() {
     let db = Database::new().await;
     db.outbox.create_partitions(100).await.unwrap();

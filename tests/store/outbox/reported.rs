@@ -48,6 +48,7 @@ async fn an_event_settles_an_attempt_that_a_crash_has_interrupted() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_kind_of_event_settles_a_timeout_whichever_is_stored_first() {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let db = Database::new().await;

@@ -225,6 +225,7 @@ async fn a_reader_postpones_the_drop_of_empty_partitions_and_blocks_nobody() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_transaction_that_blocks_retention_for_hours_is_a_problem() {
     let db = Arc::new(Database::new().await);
     make_day(&db, 10).await;

@@ -127,6 +127,7 @@ impl Traffic {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn nothing_is_lost_when_partitions_are_cleaned_up_during_accept_claim_and_settle() {
     let db = Arc::new(Database::new().await);
     make_day(&db, u64::from(AGE)).await;

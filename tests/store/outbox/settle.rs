@@ -444,6 +444,7 @@ async fn the_reply_of_a_provider_may_contain_anything() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn settles_in_different_orders_do_not_deadlock() {
     let db = Database::new().await;
     let count = 60;

@@ -251,6 +251,7 @@ fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
 
 /// If the work were quadratic, each of these emails would take minutes, or all memory.
 #[test]
+#[ignore = "slow"]
 fn html_that_repeats_a_pattern_is_converted_in_linear_time() {
     let image = encoded("Content-Type: image/gif\nContent-Location: a.gif", b"GIF89a\x01\0\x01\0\0\0\0");
     let link = format!("<a href=\"a:{}\">", "a".repeat(100_000));

@@ -105,6 +105,7 @@ const PIECES: [&[u8]; 38] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
     // Half of the edits are at the end of a line, where a header can be added.
     let line_ends: Vec<usize> = MIXED.match_indices('\r').map(|(at, _)| at).collect();

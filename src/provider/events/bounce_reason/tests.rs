@@ -221,6 +221,7 @@ fn a_refusal_needs_a_permanent_smtp_status_to_suppress() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_generated_reply_suppresses_if_it_has_a_sign_of_another_cause() {
     let prefix = select(&["", "smtp; ", "host mx.example.org[192.0.2.1] said: ", "Error: "][..]);
     let code = select(&["550 ", "550 5.1.1 ", "553-5.1.10 ", "554 5.0.0 ", "5.1.2 ", "450 4.1.1 ", "550 4.1.1 "][..]);

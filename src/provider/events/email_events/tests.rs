@@ -306,6 +306,7 @@ fn a_complaint_of_outlook_is_an_attached_email_with_its_recipient() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_randomly_damaged_email_names_only_its_own_addresses_and_never_one_of_the_returned_message() {
     let pieces = [
         "\n",

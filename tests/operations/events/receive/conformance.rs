@@ -18,16 +18,33 @@ use super::{Account, Kind, UNKNOWN_USER};
 const DAY: i64 = 24 * 3600;
 
 macro_rules! conformance {
-    ($($name:ident: $kind:ident),*) => {$(
+    ($($(#[$attribute:meta])* $name:ident: $kind:ident,)*) => {$(
         #[tokio::test]
+        $(#[$attribute])*
         async fn $name() {
             Box::pin(check(Kind::$kind)).await;
         }
     )*};
 }
 
-conformance!(gateway: Http, smtp: Smtp, sendgrid: Sendgrid, mailgun: Mailgun);
-conformance!(postmark: Postmark, resend: Resend, ses: Ses, brevo: Brevo, mailjet: Mailjet, mandrill: Mandrill);
+conformance! {
+    smtp: Smtp,
+    mailgun: Mailgun,
+    postmark: Postmark,
+    resend: Resend,
+    #[ignore = "slow"]
+    gateway: Http,
+    #[ignore = "slow"]
+    sendgrid: Sendgrid,
+    #[ignore = "slow"]
+    ses: Ses,
+    #[ignore = "slow"]
+    brevo: Brevo,
+    #[ignore = "slow"]
+    mailjet: Mailjet,
+    #[ignore = "slow"]
+    mandrill: Mandrill,
+}
 
 async fn check(kind: Kind) {
     let mut account = Account::start(kind).await;

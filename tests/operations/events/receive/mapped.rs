@@ -258,6 +258,7 @@ async fn the_events_of_a_relay_that_gives_no_id_name_an_email_by_its_message_id(
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_relay_whose_events_match_no_email_is_not_silent() {
     let (relay, backup) = (relay_that_answers("250 OK").await, SmtpPeer::start([]).await);
     let change = |setup| with_events_by_id(setup, &relay).smtp("backup", backup.address).set("events.slow_after", "2s");

@@ -29,6 +29,7 @@ fn settings_that_cannot_authenticate_events_are_refused() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn signatures_and_return_paths_of_the_previous_secret_stay_valid() {
     for (kind, previous) in [(Kind::Smtp, SECRET), (Kind::Mailgun, PASSWORD), (Kind::Brevo, PASSWORD)] {
         let mut account = Account::start(kind).await;

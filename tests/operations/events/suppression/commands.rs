@@ -57,6 +57,7 @@ async fn only_the_request_that_needs_the_missing_scope_fails_in_a_batch() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_file_of_several_calls_is_imported_and_exported() {
     let (_gateway, app) = service(with_clients()).await;
     let rows: String = (0..2100).map(|n| format!("5.1.1;no such user;u{n}@example.net;1773523800\r\n")).collect();

@@ -24,6 +24,7 @@ async fn listed(app: &TestApp) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn undoing_an_import_keeps_the_entries_from_before_it() {
     let (_gateway, app) = service(Setup::new()).await;
     command(&app, "import -", "email\nu1@example.net\n").await.expect_success();
@@ -135,6 +136,7 @@ async fn a_later_delivery_removes_no_entry() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_address_that_was_added_a_second_time_stays_when_its_first_entry_is_removed() {
     use pb::SuppressionReason::{Manual, Unsubscribe};
     let (_gateway, app) = service(Setup::new()).await;

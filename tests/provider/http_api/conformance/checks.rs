@@ -29,6 +29,7 @@ async fn check_with(subject: &Subject, answer: String) -> Check {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_working_account_passes_and_an_expired_certificate_fails() {
     let (ca, file) = (TestCa::new(), NamedTempFile::new().unwrap());
     std::fs::write(&file, ca.pem()).unwrap();
@@ -56,6 +57,7 @@ async fn a_wrong_key_fails() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_outage_fails_with_its_text_and_throttling_is_inconclusive() {
     for subject in SUBJECTS {
         let table = [

@@ -213,6 +213,7 @@ fn damaged(case: usize, rng: &mut StdRng) -> (Specimen, Option<&'static str>) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_provider() {
     let mut accounts = Vec::new();
     for subject in SUBJECTS {

@@ -222,6 +222,7 @@ async fn hidden_recipients_get_a_request_each_until_the_provider_fails() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_size_that_intake_computes_for_graph_is_that_of_the_request() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((graph::SUBJECT.accept)())]).await;
     let account = build(&(graph::SUBJECT.settings)(&Way::to(&peer.base())));

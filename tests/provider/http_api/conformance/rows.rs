@@ -27,8 +27,8 @@ enum End {
     Does(fn(&Subject) -> Behaviour),
     /// A test server that does not finish in time.
     Outlasts(fn(&Subject) -> Behaviour),
-    /// A test server that does this to an email that is larger than the buffers of a connection.
-    Interrupts(fn() -> Behaviour),
+    /// A test server that does this to an email that is larger than the buffers of a connection, and the timeout.
+    Interrupts(fn() -> Behaviour, Duration),
     /// A test server that answers late. The next message must get its own response.
     Late,
     /// A server that redirects to another one, which must get no request.
@@ -60,7 +60,12 @@ pub const ROWS: [Row; 33] = [
     row("accept, drop in the body", Resend, Does(cut_short), "OUTCOME_UNKNOWN WIRE {} / failing"),
     row("answer late", Resend, Late, TIMEOUT),
     row("no answer", Resend, Outlasts(|_| Behaviour::Silent), TIMEOUT),
-    row("nothing is read", Hold, Interrupts(|| Behaviour::StopReading), "UNAVAILABLE PROVIDER timeout / failing"),
+    row(
+        "nothing is read",
+        Hold,
+        Interrupts(|| Behaviour::StopReading, SHORT),
+        "UNAVAILABLE PROVIDER timeout / failing",
+    ),
     row(
         "refuse for a reason that is not known",
         Resend,
@@ -70,7 +75,7 @@ pub const ROWS: [Row; 33] = [
     row(
         "reset half way through the request",
         Resend,
-        Interrupts(|| Behaviour::ResetAfter(20_000)),
+        Interrupts(|| Behaviour::ResetAfter(20_000), LONG),
         "UNAVAILABLE PROVIDER connection_lost / failing",
     ),
     row("throttle", Resend, Does(|s| throttled(s, "")), "THROTTLED PROVIDER * / cooldown"),
@@ -121,25 +126,20 @@ pub const ROWS: [Row; 33] = [
     row("no connection", Hold, Nobody, "UNAVAILABLE PROVIDER connect / failing"),
 ];
 
+/// The timeout of the rows that wait for it.
+const SHORT: Duration = Duration::from_secs(1);
+const LONG: Duration = Duration::from_secs(20);
+
 const DATES: &str = "date: Tue, 01 Dec 2026 12:00:00 GMT\r\nretry-after: Tue, 01 Dec 2026 12:01:30 GMT\r\n";
 
 impl Row {
     /// Runs the row with an adapter. The error is an unexpected outcome.
     pub async fn try_with(&self, subject: &Subject) -> Result<(), String> {
-        match (self.try_within(subject, Duration::from_secs(1)).await, &self.end) {
-            // On a busy machine a short timeout may end before the server has begun to answer.
-            (Err(_), Outlasts(_) | Interrupts(_) | Late) => self.try_within(subject, Duration::from_secs(10)).await,
-            (result, _) => result,
-        }
-    }
-
-    /// `timeout` is for the rows that wait for it.
-    async fn try_within(&self, subject: &Subject, timeout: Duration) -> Result<(), String> {
         let found = match &self.end {
-            Does(behaviour) => self.outcome(subject, behaviour(subject), Duration::from_secs(20)).await,
-            Outlasts(behaviour) => self.outcome(subject, behaviour(subject), timeout).await,
-            Interrupts(behaviour) => self.interrupted(subject, behaviour(), timeout).await,
-            Late => self.late(subject, timeout * 2).await?,
+            Does(behaviour) => self.outcome(subject, behaviour(subject), LONG).await,
+            Outlasts(behaviour) => self.outcome(subject, behaviour(subject), SHORT).await,
+            Interrupts(behaviour, timeout) => self.interrupted(subject, behaviour(), *timeout).await,
+            Late => self.late(subject, SHORT * 2).await?,
             Redirects(status) => self.redirected(subject, *status).await?,
             Certified(name) => self.certified(subject, name).await,
             Nobody => self.nobody(subject).await,
@@ -184,7 +184,7 @@ impl Row {
     async fn redirected(&self, subject: &Subject, status: u16) -> Result<String, String> {
         let mut elsewhere = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
         let answer = response(status, &format!("location: {}/\r\n", elsewhere.base()), "");
-        let found = self.outcome(subject, Behaviour::Answer(answer), Duration::from_secs(20)).await;
+        let found = self.outcome(subject, Behaviour::Answer(answer), LONG).await;
         if elsewhere.is_quiet() { Ok(found) } else { Err("the redirect was followed".to_owned()) }
     }
 

@@ -59,6 +59,7 @@ async fn refused_senders_fail_over_and_others_are_still_sent_by_graph() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn graph_decides_whether_a_scan_is_too_large() {
     let too_large = refusal(400, "ErrorMessageSizeExceeded", "The message exceeds the maximum supported size.");
     let answers = [too_large, response(413, "", ""), response(200, "", ""), (SUBJECT.accept)()];

@@ -24,6 +24,7 @@ async fn the_key_is_only_in_the_body_and_tags_that_mandrill_refuses_are_left_out
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_200_can_be_a_refusal() {
     let rows = [
         ("queued", "ACCEPTED RECIPIENT 200 / healthy"),

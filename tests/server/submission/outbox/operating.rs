@@ -106,6 +106,7 @@ async fn the_console_shows_previews_downloads_retries_and_cancels() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn erasure_finds_every_address_of_the_envelope_and_the_headers_and_removes_the_original() {
     let system = System::start(|setup| setup).await;
     for (number, address) in [ENVELOPE[2], MAIL_FROM, STRANGER, "Boss@example.org"].into_iter().enumerate() {

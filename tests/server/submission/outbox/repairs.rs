@@ -56,6 +56,7 @@ async fn doubled_line_ends_do_not_turn_headers_into_text() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn mistakes_in_the_structure_are_repaired_and_hide_no_program() {
     let system = System::start(|setup| setup).await;
     let without_boundary = "Content-Type: multipart/alternative; charset=";

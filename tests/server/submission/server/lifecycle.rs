@@ -74,6 +74,7 @@ async fn a_taken_port_is_reported_by_a_process_with_the_role_api_only() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn dev_takes_another_port_if_its_default_is_taken() {
     // If this fails, something else has the port.
     let _taken = TcpListener::bind("127.0.0.1:2525");

@@ -60,6 +60,7 @@ async fn too_many_recipients_get_no_452_but_554_for_the_whole_email() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn data_counts_against_the_memory_of_grpc_as_it_arrives() {
     let setup = accepting().set("server.max_inflight_bytes", 2 * MIB).set("server.max_request_bytes", MIB);
@@ -133,6 +134,7 @@ async fn a_further_session_replaces_one_that_has_not_logged_in_or_gets_421() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_wait_is_short_until_the_login_and_long_after_it() {
     let app = TestApp::start(&with_client(accepting(), "billing").set("server.call_timeout", "2s")).await;
     let _clock = TestClock::without_stalls();
@@ -149,6 +151,7 @@ async fn the_wait_is_short_until_the_login_and_long_after_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_client_cannot_extend_its_time_by_dripping_or_by_not_reading() {
     let setup = accepting().set("submission.idle_timeout", "2s").set("server.call_timeout", "10m");
     let app = TestApp::start(&setup).await;

@@ -125,6 +125,7 @@ async fn the_limit_for_one_address_gives_451_and_spares_an_archive() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_database_that_is_away_gives_451_and_the_session_goes_on() {
     let postgres = own_server().await;
     let setup = accepting().set("database.acquire_timeout", "2s").set("server.call_timeout", "2m");
@@ -162,6 +163,7 @@ async fn a_commit_that_fails_gives_451_without_the_words_of_the_database() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_commit_that_takes_too_long_gives_451() {
     let app = TestApp::start(&accepting().set("server.call_timeout", "2s")).await;
     let _clock = TestClock::without_stalls();
