@@ -38,6 +38,8 @@ class DateShift:
     SCHEDULE = re.compile(r"(?<=f001)(?:[89a-f][0-9a-f]){7}0[0-9a-f]")
     # A time in the JSON of a demotion or of a provider's delivery history, in microseconds.
     DEMOTION = re.compile(r"(?<=[ \[])\d{16}(?=[,\]}])")
+    # When an email without a backup was sent, in the JSON of a rehearsal, in seconds.
+    REHEARSAL = re.compile(r'(?<="sent_at": )\d{10}(?=[,}])')
     HEADER = re.compile(r"(?m)^Date: \w{3}, (\d\d \w{3} \d{4}) ")
 
     def __init__(self, recorded_at: datetime, extra_days: int = 0) -> None:
@@ -55,6 +57,11 @@ class DateShift:
         """Makes the demotions in a dump, and their evidence, as young as they were. After a day they would end."""
         age = (datetime.now(timezone.utc) - self.recorded_at) // timedelta(microseconds=1)
         return self.DEMOTION.sub(lambda match: str(int(match[0]) + age), dump)
+
+    def rehearsals_to_now(self, dump: str) -> str:
+        """Makes the emails without a backup as young as they were. After a day their warning could end."""
+        age = (datetime.now(timezone.utc) - self.recorded_at) // timedelta(seconds=1)
+        return self.REHEARSAL.sub(lambda match: str(int(match[0]) + age), dump)
 
     def schedules_to_today(self, dump: str) -> str:
         """Moves the times for which emails are scheduled in the stored content of a dump."""

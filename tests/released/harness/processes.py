@@ -145,7 +145,7 @@ class Postgres:
         """Creates the database as the released version left it, in place of that of the folder before."""
         self.sql("postgres", "drop database if exists outbox with (force); create database outbox")
         dump = dates.to_today((folder / "data.sql").read_text())
-        self.sql("outbox", dates.schedules_to_today(dates.demotions_to_now(dump)))
+        self.sql("outbox", dates.schedules_to_today(dates.demotions_to_now(dates.rehearsals_to_now(dump))))
         if "finding_at" in dump:
             # The providers have other ports than they had, which would count as another account and end a finding.
             self.sql("outbox", "update postrider.provider_check set account = null where finding_at is not null")

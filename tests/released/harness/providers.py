@@ -1,5 +1,5 @@
-"""Simulated providers: a gateway over HTTP and a relay over SMTP. The gateway's server also takes webhooks, and
-notices for a chat.
+"""Simulated providers: a gateway over HTTP and a relay over SMTP. The gateway's server also takes webhooks,
+notices for a chat, and emails for Brevo.
 """
 
 import base64
@@ -93,6 +93,10 @@ class Providers:
                     # A passed check would end the stored refusal of this account, which the console has to show.
                     return self.answer(429 if self.path.strip("/") == "second" else 200, {})
                 body = json.loads(text)
+                if self.path.startswith("/brevo/"):
+                    email = {name: body.get(name) for name in ("to", "subject", "htmlContent", "attachment")}
+                    providers.keep(provider="brevo", id=body["headers"]["X-Mailin-custom"].split(":")[1], email=email)
+                    return self.answer(201, {"messageId": f"<{len(providers.accepted)}@brevo.example.com>"})
                 provider, key = self.path.strip("/"), self.headers["Idempotency-Key"]
                 headers = {header["name"]: header["value"] for header in body["headers"]}
                 reply = providers.reply(provider, key, headers.get(providers.reply_header))
