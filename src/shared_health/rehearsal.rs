@@ -1,9 +1,8 @@
 //! The result of a *rehearsal*: when an email has been sent, its chain is asked whether another provider would have
 //! taken it.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
 use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_primitives::sha256;
 use time::OffsetDateTime;
 
 /// Whether one email had a backup.
@@ -36,9 +35,9 @@ pub struct HashedSender {
     pub hash: u32,
 }
 
-/// A short hash of an address in lowercase. It tells a few senders apart, and identifies none.
+/// A short hash of an address in lowercase. It tells a few senders apart, and identifies none. It is stored, so
+/// every version must compute the same value.
 pub fn sender_hash(address: &str) -> u32 {
-    let mut hasher = DefaultHasher::new();
-    address.hash(&mut hasher);
-    hasher.finish() as u32
+    let [a, b, c, d, ..] = sha256::hash(address);
+    u32::from_be_bytes([a, b, c, d])
 }
