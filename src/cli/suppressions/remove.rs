@@ -41,7 +41,7 @@ const NOTHING_SELECTED: &str = "name what to remove: <ADDRESS>, --file or a filt
 
 #[derive(Debug, Args)]
 pub(super) struct Remove {
-    /// The email address; not with --file or filters.
+    /// The email address; not with --file or filters, except with --reported-by.
     #[arg(value_name = "ADDRESS", conflicts_with_all = BULK_OPTIONS, value_parser = not_blank)]
     recipient: Option<String>,
     /// Remove the addresses of this CSV file.
@@ -117,6 +117,9 @@ impl Remove {
             return Err(CommandError::other("the address is on Postrider's list, so the providers keep it too"));
         }
         let answer = client.remove_suppression(service.request(request)).await?.into_inner();
+        if let Some(provider) = self.reported_by.as_ref().filter(|_| answer.providers.is_empty()) {
+            return Err(CommandError::NotFound(format!("--reported-by: no provider {provider} keeps such a list")));
+        }
 
         let mut text = format!("entries removed: {}\n", answer.removed);
         let mut providers = Vec::new();

@@ -167,6 +167,9 @@ async fn a_removal_that_is_throttled_is_retried_within_bounds() {
     let app = TestApp::start(&setup).await;
     let removals = remove(&app, GONE).await.providers;
     assert_eq!(Vec::from_iter(removals.iter().map(pb::ProviderRemoval::result)), [Removed, Failed, Failed]);
+    let mistyped =
+        run(command(app.url(), &format!("suppressions remove {GONE} --reason bounce --reported-by d"))).await;
+    assert!(mistyped.code != 0 && mistyped.err.contains("no provider d"), "{mistyped:?}");
     for (mut peer, requests) in peers {
         for _ in 0..requests {
             peer.request().await;
