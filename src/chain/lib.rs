@@ -271,7 +271,7 @@ pub trait AttemptLog: Send + Sync {
     /// Called at the end of the round for each refusal that has turned out to be the provider's fault.
     fn after_judgment(&self, _attempt: &Attempt) {}
 
-    /// Called at the end of the round if a backup has taken over all recent emails of this attempt's provider.
+    /// Called at the end of the round if all recent emails of this attempt's provider were rerouted.
     fn after_refusal_of_all(&self, _attempt: &Attempt) {}
 
     /// Records the message as the trial of a demoted provider. `scope` identifies the demotion by the emails that it

@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use super::{
     format,
     parameters::{InvalidField, Parameters},
+    request::PageContext,
     session::{Access, Session},
 };
 
@@ -25,9 +26,9 @@ pub(crate) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
 }
 
 /// The button that downloads the list with these parameters. `page` is `export` or `export-refused`.
-pub(crate) fn export_button(session: &Session, parameters: &Parameters, page: &str) -> Markup {
+pub(crate) fn export_button(context: &PageContext, parameters: &Parameters, page: &str) -> Markup {
     html! {
-        @if session.access >= Access::Inspect { a.button href=(parameters.without(&["page"]).link(page)) { "Export as CSV" } }
+        @if context.may(Access::Inspect) { a.button href=(parameters.without(&["page"]).link(page)) { "Export as CSV" } }
     }
 }
 

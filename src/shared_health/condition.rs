@@ -34,7 +34,7 @@ named_enum! {
         Working = "working",
         /// It has a [`ProviderProblem`].
         Failing = "failing",
-        /// Nothing shows that it works: it is untested, or a backup has taken over all of its recent emails.
+        /// Nothing shows that it works: it is untested, or all of its recent emails were rerouted.
         Unknown = "unknown",
     }
 }
@@ -348,7 +348,7 @@ impl Evidence {
         (!self.predates_account_change(at)).then_some(at)
     }
 
-    /// Whether a backup takes over all of its emails. A relay that refuses every email passes its checks, so no check
+    /// Whether all of its emails are rerouted. A relay that refuses every email passes its checks, so no check
     /// ends this. Strangers can cause it with wrong addresses, so it is no failure.
     pub fn refuses_all(&self) -> bool {
         self.refused_all_at.is_some_and(|at| !self.accepted_since(at) && !self.is_cleared_or_outdated(at))

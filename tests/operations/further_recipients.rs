@@ -54,7 +54,7 @@ struct Fault {
     /// How many emails each customer gets.
     received: usize,
     problems: &'static [&'static str],
-    /// Whether a warning says that the backup has taken the invoices over.
+    /// Whether a warning says that the invoices were rerouted.
     are_rerouted: bool,
     /// The state of the invoice on the customer's page.
     badge: &'static str,

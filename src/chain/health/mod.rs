@@ -344,7 +344,7 @@ impl ProviderHealth {
         self.throttle.confirm(now);
     }
 
-    /// Counts the first attempt of an email. Returns whether a backup has taken over all recent ones.
+    /// Counts the first attempt of an email. Returns whether all recent ones were rerouted.
     pub(crate) fn on_first_attempt(&mut self, attempt: FirstAttempt, now: ClockPair) -> bool {
         self.reroutes.count(attempt, now.time);
         self.reroutes.are_all(now.time)

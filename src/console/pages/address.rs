@@ -55,7 +55,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                 h2 { "Emails to this address" }
                 div.buttons {
                     a href=(link("messages", &[("recipient", text)])) { "Filter them" }
-                    (forms::export_button(&context.session, &Parameters::from_pairs(&[("recipient", text)]), "export"))
+                    (forms::export_button(context, &Parameters::from_pairs(&[("recipient", text)]), "export"))
                     @if list.has_unsent() {
                         (bulk_resend::unsent_button(context, &Parameters::from_pairs(&[("recipient", text)])))
                     }

@@ -103,7 +103,8 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
     let left_out = left_out::section(context, &query, parameters).await?;
     let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
     let has_period = query.filter.accepted_after.is_some() || query.filter.accepted_before.is_some();
-    let buttons = html! { (resend_buttons(context, &query, &list)) (forms::export_button(&context.session, parameters, "export")) };
+    let buttons =
+        html! { (resend_buttons(context, &query, &list)) (forms::export_button(context, parameters, "export")) };
     let list = html! {
         @if let Some(lane) = &query.filter.lane {
             p.notice.neutral { "Only unfinished messages in the lane of " (lane.to_string()) "." }

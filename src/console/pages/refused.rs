@@ -26,7 +26,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let below = below.map_err(|_| PageError::invalid("page", "is not a page of this list"))?;
     let (emails, next) = context.operator().refused_emails(&query, below, Some(PAGE_SIZE)).await?;
     let body = html! {
-        div.heading { h1 { "Refused emails" } (forms::export_button(&context.session, parameters, "export-refused")) }
+        div.heading { h1 { "Refused emails" } (forms::export_button(context, parameters, "export-refused")) }
         section.card {
             @if emails.is_empty() { p { "No refused email matches." } } @else { (table(context, &emails)) }
             (forms::page_links("refused", parameters, next.map(|id| id.to_string())))

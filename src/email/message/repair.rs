@@ -128,7 +128,8 @@ impl Repair {
     }
 }
 
-/// Stored among the repairs of an email, but shown apart from them, since the file is sent as it is.
+/// Stored among the repairs of an email, but shown apart from them, since the file is sent as it is. Stored
+/// emails are compared with this text, so it must not change.
 pub const PDF_WARNING: &str = "an attached PDF is not a PDF file";
 
 /// The warning for a file that its name or its type calls a PDF, but that lacks the header of one. It is mostly an error

@@ -42,7 +42,7 @@ pub(super) fn repair(draft: &mut Draft, max_attachments: usize, max_bytes: usize
         repairs.insert(Repair::TextAdded);
     }
 
-    // Each file is compared with each reference in the HTML, so this is skipped for an email that will be refused.
+    // Each file is compared with each reference in the HTML, so this is skipped if either is past its limit.
     let is_within_limits = html.len() <= max_bytes && attachments.len() <= max_attachments;
     if is_within_limits {
         replace_invalid_ids(attachments, html, &mut repairs);

@@ -60,7 +60,7 @@ pub(super) fn confirm_refused_processes(snapshot: &Snapshot, reported: &mut Vec<
     });
 }
 
-/// Completes the warnings of processes about a provider whose emails a backup takes over, with its reply to the example.
+/// Completes the warnings of processes about a provider whose emails are rerouted, with its reply to the example.
 /// Removes them while the provider has a problem of its own, which says more.
 pub(super) async fn explain_reroutes(
     operator: &Operator,
