@@ -184,6 +184,13 @@ $$;
 
 
 --
+-- Name: FUNCTION advance_event_sequences(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.advance_event_sequences() IS 'Moves the sequences of events past every number that a copy of this database has used. False if another call has the lock.';
+
+
+--
 -- Name: attempts(uuid[], bigint[], integer[], integer[], text[], timestamp with time zone[], bigint[], text[], text[], text[], text[], text[], text[], text[], text[]); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -228,6 +235,13 @@ CREATE FUNCTION postrider.billing_date(day date, billing_day integer) RETURNS da
         (date_trunc('month', day::timestamp) + interval '1 month')::date - 1
     )
 $$;
+
+
+--
+-- Name: FUNCTION billing_date(day date, billing_day integer); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.billing_date(day date, billing_day integer) IS 'The billing day in the month of a day, or the last day of a shorter month.';
 
 
 --
@@ -293,6 +307,13 @@ begin
     order by claimed.position;
 end
 $$;
+
+
+--
+-- Name: FUNCTION claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.claim_webhooks(client_name text, max_webhooks bigint, token uuid, lease_length interval, only_untried boolean, delivery_from bigint, status_from bigint, due_from timestamp with time zone) IS 'Leases due webhooks of a client, and returns their events.';
 
 
 --
@@ -429,6 +450,13 @@ $$;
 
 
 --
+-- Name: FUNCTION count_recipients(provider_name text, added bigint, at timestamp with time zone, limits jsonb, maxima jsonb, OUT is_granted boolean, OUT usage jsonb); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.count_recipients(provider_name text, added bigint, at timestamp with time zone, limits jsonb, maxima jsonb, OUT is_granted boolean, OUT usage jsonb) IS 'Adds recipients to the counts of a plan, unless one would exceed its maximum. A negative number refunds them.';
+
+
+--
 -- Name: day_of(uuid); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -439,6 +467,13 @@ CREATE FUNCTION postrider.day_of(id uuid) RETURNS date
         ('x' || left(replace(id::text, '-', ''), 12))::bit(48)::bigint / 86400000
     )::integer
 $$;
+
+
+--
+-- Name: FUNCTION day_of(id uuid); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.day_of(id uuid) IS 'The day in UTC on which a message ID was made.';
 
 
 --
@@ -516,6 +551,13 @@ $$;
 
 
 --
+-- Name: FUNCTION enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint) IS 'Queues webhooks for the events after the cursor of a client, and advances that cursor.';
+
+
+--
 -- Name: erase_metadata(); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -527,6 +569,13 @@ begin
     return new;
 end
 $$;
+
+
+--
+-- Name: FUNCTION erase_metadata(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.erase_metadata() IS 'A trigger that erases the metadata of a message together with its tags.';
 
 
 --
@@ -562,6 +611,13 @@ CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_a
     order by client desc
     limit 1
 $$;
+
+
+--
+-- Name: FUNCTION find_webhook_cursor(log_name text); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.find_webhook_cursor(log_name text) IS 'The cursor of a log of events. It stays fast while vacuum is held back.';
 
 
 --
@@ -668,6 +724,13 @@ $$;
 
 
 --
+-- Name: FUNCTION is_unavailable(state postrider.provider_state); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.is_unavailable(state postrider.provider_state) IS 'Whether a provider has an open circuit, a misconfiguration, a cooldown or a used-up quota.';
+
+
+--
 -- Name: period_usage(jsonb, bigint, timestamp without time zone); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -680,6 +743,13 @@ CREATE FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, 
         'resets_at', extract(epoch from ends_in_utc)::bigint
     )
 $$;
+
+
+--
+-- Name: FUNCTION period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp without time zone); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.period_usage(max_recipients jsonb, recipients bigint, ends_in_utc timestamp without time zone) IS 'One period of plan_usage: its limit, its recipients and its end.';
 
 
 --
@@ -747,6 +817,13 @@ $$;
 
 
 --
+-- Name: FUNCTION plan_usage(provider_name text, limits jsonb, at timestamp with time zone); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.plan_usage(provider_name text, limits jsonb, at timestamp with time zone) IS 'The recipients of a provider in an hour and its day, and in the billing month if that has a limit.';
+
+
+--
 -- Name: quota_part(bigint, bigint); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -755,6 +832,13 @@ CREATE FUNCTION postrider.quota_part(quota bigint, taken bigint) RETURNS bigint
     AS $$
     select greatest(0, least(quota - taken, greatest(1, least(500, (quota - taken) / 64))))
 $$;
+
+
+--
+-- Name: FUNCTION quota_part(quota bigint, taken bigint); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.quota_part(quota bigint, taken bigint) IS 'How much of a quota one process takes at a time. The part shrinks as the quota runs out.';
 
 
 --
@@ -805,6 +889,13 @@ $$;
 
 
 --
+-- Name: FUNCTION read_cost(content_bytes bigint, metadata_bytes bigint); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.read_cost(content_bytes bigint, metadata_bytes bigint) IS 'The cost of reading a message for a list, in bytes of content.';
+
+
+--
 -- Name: recipient_hashes(text[]); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -821,6 +912,13 @@ begin
     return hashes;
 end
 $$;
+
+
+--
+-- Name: FUNCTION recipient_hashes(recipients text[]); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.recipient_hashes(recipients text[]) IS 'The hashes by which messages are found by a recipient, in any letter case.';
 
 
 --
@@ -904,6 +1002,13 @@ $$;
 
 
 --
+-- Name: FUNCTION record_ended_demotions(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.record_ended_demotions() IS 'A trigger that copies the demotions that have ended to ended_demotion.';
+
+
+--
 -- Name: set_paused_since(); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -917,6 +1022,13 @@ begin
     return new;
 end
 $$;
+
+
+--
+-- Name: FUNCTION set_paused_since(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.set_paused_since() IS 'A trigger that records when a lane was paused.';
 
 
 --
@@ -940,6 +1052,13 @@ $$;
 
 
 --
+-- Name: FUNCTION set_provider_times(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.set_provider_times() IS 'A trigger that records when a provider changed its mode or became unavailable.';
+
+
+--
 -- Name: set_put_back_at(); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -951,6 +1070,13 @@ begin
     return new;
 end
 $$;
+
+
+--
+-- Name: FUNCTION set_put_back_at(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.set_put_back_at() IS 'A trigger that records when an operator put a provider back.';
 
 
 --
@@ -991,6 +1117,13 @@ $$;
 
 
 --
+-- Name: FUNCTION settle_webhooks(client_name text, positions bigint[], tokens uuid[], errors text[], retry_delays interval[], retry_for interval); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.settle_webhooks(client_name text, positions bigint[], tokens uuid[], errors text[], retry_delays interval[], retry_for interval) IS 'Deletes the webhooks that were posted. The others get their next attempt, or are given up.';
+
+
+--
 -- Name: stage_failed(); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -1009,6 +1142,13 @@ begin
     return null;
 end
 $$;
+
+
+--
+-- Name: FUNCTION stage_failed(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.stage_failed() IS 'A trigger that stages a status event for a failed message, if its client has subscribed.';
 
 
 --
@@ -1066,6 +1206,13 @@ $$;
 
 
 --
+-- Name: FUNCTION stage_finished(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.stage_finished() IS 'A trigger that stages status events for the messages that leave pending, if their clients have subscribed.';
+
+
+--
 -- Name: status_event_kind(postrider.status); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -1075,12 +1222,26 @@ CREATE FUNCTION postrider.status_event_kind(ended postrider.status) RETURNS text
 
 
 --
+-- Name: FUNCTION status_event_kind(ended postrider.status); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.status_event_kind(ended postrider.status) IS 'The kind of the status event for a message that has ended with this status.';
+
+
+--
 -- Name: status_log(text); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
 CREATE FUNCTION postrider.status_log(client text) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN (client || ' status'::text);
+
+
+--
+-- Name: FUNCTION status_log(client text); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.status_log(client text) IS 'The name under which cursors and queued webhooks refer to the status events of a client.';
 
 
 --
@@ -1096,6 +1257,13 @@ CREATE FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, con
         else ''
     end
 $$;
+
+
+--
+-- Name: FUNCTION stored_metadata(metadata bytea, size_bytes bigint, content bytea); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.stored_metadata(metadata bytea, size_bytes bigint, content bytea) IS 'The bytes that hold the metadata of a message. For a row of an older version, that is its content if it is small.';
 
 
 --
@@ -1117,6 +1285,13 @@ CREATE FUNCTION postrider.suppression_reasons(sending_client text, recipients te
     ) as entry on true
     order by recipient.nth
 $$;
+
+
+--
+-- Name: FUNCTION suppression_reasons(sending_client text, recipients text[]); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.suppression_reasons(sending_client text, recipients text[]) IS 'Why each recipient is suppressed for a client, in their order. Empty for one that is not.';
 
 
 --
@@ -1163,6 +1338,13 @@ $$;
 
 
 --
+-- Name: FUNCTION tally_from(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.tally_from() IS 'The transaction of the last opening balance. The tally has no row before it.';
+
+
+--
 -- Name: tally_sum(); Type: FUNCTION; Schema: postrider; Owner: -
 --
 
@@ -1177,6 +1359,13 @@ CREATE FUNCTION postrider.tally_sum() RETURNS TABLE(day date, status postrider.s
     group by day, status
     having sum(n) <> 0
 $$;
+
+
+--
+-- Name: FUNCTION tally_sum(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.tally_sum() IS 'The number of messages for each day and status.';
 
 
 --
@@ -1195,6 +1384,13 @@ CREATE FUNCTION postrider.unfinished_counts() RETURNS TABLE(waiting bigint, retr
         ), 0)::bigint
     from tally_sum()
 $$;
+
+
+--
+-- Name: FUNCTION unfinished_counts(); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.unfinished_counts() IS 'The numbers of messages that are waiting, are being retried, or have failed.';
 
 
 --
@@ -1330,6 +1526,13 @@ begin
     );
 end
 $$;
+
+
+--
+-- Name: FUNCTION webhook_work(client_name text, status_kinds text[], subscription_length interval, staged_since timestamp with time zone, delivery_from bigint, status_from bigint, due_from timestamp with time zone, OUT to_enqueue boolean, OUT to_subscribe boolean, OUT to_publish boolean, OUT next_due_in_seconds double precision, OUT next_delivery_from bigint, OUT next_status_from bigint, OUT next_due_from timestamp with time zone); Type: COMMENT; Schema: postrider; Owner: -
+--
+
+COMMENT ON FUNCTION postrider.webhook_work(client_name text, status_kinds text[], subscription_length interval, staged_since timestamp with time zone, delivery_from bigint, status_from bigint, due_from timestamp with time zone, OUT to_enqueue boolean, OUT to_subscribe boolean, OUT to_publish boolean, OUT next_due_in_seconds double precision, OUT next_delivery_from bigint, OUT next_status_from bigint, OUT next_due_from timestamp with time zone) IS 'What the webhook of a client has to do next, and where its next read can begin.';
 
 
 --
@@ -7206,82 +7409,83 @@ ALTER TABLE ONLY postrider.message ATTACH PARTITION postrider.message_20270109 F
 --
 
 COPY postrider._sqlx_migrations (version, description, installed_on, success, checksum, execution_time) FROM stdin;
-1	outbox	2027-01-02 17:09:25.734565+00	t	\\x24385eb7cc7647587f3f54a26d9a0bce9ccf0487efd6de330f642d81ec1be06cd4ffce2efb5dceb4fc211694d2d27a66	38854464
-2	counts and presence	2027-01-02 17:09:25.734565+00	t	\\xe7e5a6c3aa841566156d2629180297e28def16b30f7a21ce456f86d91a2ab418a1e781ce08921596356841723fc429ba	15717653
-3	provider state	2027-01-02 17:09:25.734565+00	t	\\xbf55b055c34a64b1979d3182387d227a2732c6a69a9b006defc5a56a5bc32b5549be18c4ff8070c8e3b01f815c7abe34	4195527
-4	decisions	2027-01-02 17:09:25.734565+00	t	\\x3dd09abf9c5c6c9af18a8044331ec7d1210f39e9c9f94af761e2a8245ee50b8193210317bb49bfc6b9e9fe1c7bfbcf97	1126160
-5	failed by id	2027-01-02 17:09:25.734565+00	t	\\x629a4e5d1467617c7c2f5c0d7cb839c2aeee0cc74ba0ec0c0e410a01dc92c3ae715223d8e3b32de954f4967ca0aa515c	1540071
-6	deferrals	2027-01-02 17:09:25.734565+00	t	\\x47634343bf924dba1f52f0446a97d90714c96854765766180d5c7f4ae5e95e5a60bb2cf46b58d12c00a5e99e4d58fe08	2531700
-7	obstacles	2027-01-02 17:09:25.734565+00	t	\\xce21a1068d37b5670db32f2b6daf1cf1a7e10a348d4c27e698013182030d74a3f946920f909c9db82181c4e8e6553c21	8509476
-8	attempts	2027-01-02 17:09:25.734565+00	t	\\x010fdf0722525f6db160b5b394b56bdc1687f2dc126dbd601d07061e41dbf5b784e86f1b875d7e12927546ef729964fb	2214635
-9	client quota	2027-01-02 17:09:25.734565+00	t	\\x0e06963bc8751e7ab084d7130eabb963456fc90e2f2d492df3348dc74c2f8fa26bf1e74f8a047b8dab9aa4278213a2df	2587491
-10	provider causes	2027-01-02 17:09:25.734565+00	t	\\xaa8dcf27a6dd1e103fdec03c3d5864ac03c685b13867801f5d9d6ce2e35f95aa891204ed6fb4af283298eacd5fbcef55	1303811
-11	waiting	2027-01-02 17:09:25.734565+00	t	\\x7d05ccc48f3d615deac1023663c96ee0fcca16ea3ea0f137ae125114cf65133610361c24fc6dea27ec86c2ecf12e1062	4394328
-12	delivery events	2027-01-02 17:09:25.734565+00	t	\\x6d52d4ef9599a7aabeb651eebd91d8367c67c6986b610c5011ae858a08ce026007554adc26fb5b6a498f89d868b2d9b9	15705476
-13	suppression check	2027-01-02 17:09:25.734565+00	t	\\xa3afcf22b41ab666fa9a85c6d0994e0a2fb45c64b39bbe1243c07c6fc396d6f10523f5961356bd5d1d85879398e7ffee	4296724
-14	webhooks	2027-01-02 17:09:25.734565+00	t	\\x48dcbbe0eefad1507b9a157f65a2bb7cada88063391a5b10e68aba01d84c0b6cb88106cbe39dc05e1275b71cc3e48b8b	7990920
-15	unreported	2027-01-02 17:09:25.734565+00	t	\\x91ba5de71f632db72bd36b257920e5a1d3b91e6aa065f8006a87506cfd36fa739d5b6a30fa6cb6563c8ad173d1089600	8018661
-16	message aliases	2027-01-02 17:09:25.734565+00	t	\\xf59785149ec0f291016df5020369d50c9f5812053d81e2a7174ad0ed4892b93c3afa2d0d0ab330fe65594170df453561	6602143
-17	intake position	2027-01-02 17:09:25.734565+00	t	\\x8b93c388b8c21632db8a7b0de64f1d80f563b4e7a21fce8686ef435038d11e7412284bb34da217984f84d5c9a6564016	3356172
-18	audit log	2027-01-02 17:09:25.734565+00	t	\\x07073efad59f300fba9858c8c4afccf5ae6ca458bddb050ebd1803c5727d9173bc53e6ea963ed9720f625bee09213179	15523096
-19	statistics	2027-01-02 17:09:25.734565+00	t	\\xf0e7115b6eec9ac63a89f60eca4ee790d3864d291558624f487c0c6dd3d33f5ef23289f053d2a95a1da76eb0f44bb639	16263091
-20	console sessions	2027-01-02 17:09:25.734565+00	t	\\x32c93ba17e6772fe508bb709e32691c472566432f5e5985f00ccfebc5eed0f680d8f250d102d181ecd03caef7259e774	7324589
-21	lane paused since	2027-01-02 17:09:25.734565+00	t	\\x5561e0f228150c65f40e4e73c336562bee8afe99bf6c0e9e953edc39903ff17ffd08926408e4aa4631d4a1dfcab6ad16	2380746
-22	submitted forms	2027-01-02 17:09:25.734565+00	t	\\xccc366aed39c3a46666a2de1f99abe3b6d1b0d2fc56298a90da06f8f424b753b15053717416d9de10715fc98aac1f42f	5112010
-23	suppression origin	2027-01-02 17:09:25.734565+00	t	\\x0a1d753f8c3debf7a6f60dc83722dbdca733d53c16ab59e390bacd97dc8207f7945b2620849e82310528a0dbac6b1db4	1777197
-24	intake failure	2027-01-02 17:09:25.734565+00	t	\\x259142c887181967737027e66e0e6eb1be4039b1f0b687192a3d4c774309eab14baea8616e45d148d4fa65acbd4fb12f	1094294
-25	tally replica identity	2027-01-02 17:09:25.734565+00	t	\\xc7b311514e70eb2bf288e83303df3013500fa6216843436e4dd2e7dd995ac2661c6086545561525528839a08a39af61e	3685295
-26	suppression second reason	2027-01-02 17:09:25.734565+00	t	\\x08ab2f200f298ebdd64287f4f56ac5632cb1e80f6b47a45653f07a5f75bd8e0c213c3b79f97eb652c87d3cc7096ab242	1280429
-27	provider checks	2027-01-02 17:09:25.734565+00	t	\\x596942a54aa041460fa727d775aa90458ee90ae0f359e4ee0b434dc6293813bdf477f2064e8696dac180e90ec575b4f9	16078215
-28	status events	2027-01-02 17:09:25.734565+00	t	\\xcf5cfe1b3057e576e344e328920c88825fce96facc63efffaf643c4b67b69cf0b893db7c8c91053c2e1c359d3610f1e4	21134982
-29	reload failure	2027-01-02 17:09:25.734565+00	t	\\x51385572529a191713023ae675b95aca8190e1edf22b510da3b8e62e1a1f99a745ee4490e51d2a5f043c3171d55aa37e	1086563
-30	sensitive messages	2027-01-02 17:09:25.734565+00	t	\\x7a31c4b43a2e6a46f8ac5262e6023fe172fe61edc5415753ed95cd20080383c4f08090bb725ccb8c2341a692789840b8	2187453
-31	recipient hashes	2027-01-02 17:09:25.734565+00	t	\\xee3cdff6bf98d776053cd353c50953005196a224850556e37838735cd37fb2b6ce565acd5920d70d92ab45fae636cee8	982879
-32	copy links	2027-01-02 17:09:25.734565+00	t	\\xdbe9754eade7483c4c8a5eee7ae03b2a2f6593526eb6955f654295d5ee2cec8bcc7ff493fb1c95f808db2a4c4d674283	5721824
-33	delivery statistics	2027-01-02 17:09:25.734565+00	t	\\x5ad876352fc9066e18e9cda219711d27fc0ded8453adfed3da0b66e42df841c627cb8aaa32a4e2d54a71a1541d6ab589	6615615
-34	packed content	2027-01-02 17:09:25.734565+00	t	\\x442614d0f8009d8becfbd9afb117e007c0826976cca7f9afbe101630b5886c12b5834acfc8ccc1b5191d65b415e8ef71	8634573
-35	idempotency limits	2027-01-02 17:09:25.734565+00	t	\\x33c96c8ce6319fa14f554bf1c8e877bbd3eeb3298c94b9aec060551e3ac9e0adf0ae252ce72b9f97377653ca6e60c2e1	2906823
-36	check backoff	2027-01-02 17:09:25.734565+00	t	\\x05cdf56f3cf5bc26b057dacfbf473eb0b8056b10c67c6c88090fa104f7f8825b51130ef548d397c2b1577dadf59e89ac	1635111
-37	content marks	2027-01-02 17:09:25.734565+00	t	\\x9d5abe79d3bb1c7bf7fcf8ed73d8ac2bb8d1622e14657ce1b9e7c5fb9263a102760a8e3a6c8e7c058bac2ac3ac7b3882	3593245
-38	accounts and sequences	2027-01-02 17:09:25.734565+00	t	\\xa9afa33b452136246af850c7e1a9b308bd8076f9b9dc8bbd0e5f6402ddfd2863a3a96c5e984cd13f10616dd3f0a074c2	2087314
-39	session keys	2027-01-02 17:09:25.734565+00	t	\\x2d59c0f87e28834d41ff4df192df6f25e9db5d81a48cec003f1aa4b208ddb920a8f3bba2e9b0c8c3799f1a1b3c8204c0	6388509
-40	event causes	2027-01-02 17:09:25.734565+00	t	\\x0c33b586e5ee3b6f5b3e35eda1fbefdf15c32063b0d7f505e23a74d29367652d52523ccad59066436ca9170fcd961491	5350473
-41	demotions	2027-01-02 17:09:25.734565+00	t	\\xc1816dfbccbc44476f220725ee0b30d70a9d440405079dbc7c1338490cdb1eab212290373f2ff4d06ee98a2cd950a7aa	15405109
-42	copy recipients	2027-01-02 17:09:25.734565+00	t	\\xa91a5f4e5fd16ebea2db3ea9bbaf2903123f45eb4c72e22419c848b4c56d6b72a220a53d1b1a92be6e46cd9a3aad1e22	1398199
-44	ended demotions	2027-01-02 17:09:25.734565+00	t	\\x7b454d05ca7be26acc33fa96d8222271d8bcaafee85223e965d06fc7ad94007b7b3ca699e06b99eb0f20e02edf8028c8	3940955
-45	process problems	2027-01-02 17:09:25.734565+00	t	\\xe946647fcbdcf6867eefb519b4392db53a51cb8a95e3ce75be909680fb0441524f00d8cfda95ff2f1146e92f5f7539ea	3686089
-46	alert state	2027-01-02 17:09:25.734565+00	t	\\x4e9f1d54d96a4734d854cf3e5b684e7e0726f8ac9da2a8f960a8a263324d100e3a18965d2519b600a4242df2289ef5a1	7427177
-47	client statistics	2027-01-02 17:09:25.734565+00	t	\\x0d1cf9b36b179d42cadba99d08d04223a9828a49d31271e3b6cedf4aeef98db8d3c15ca3d085f621d67e411a9d4ccd72	2974659
-48	notice requests	2027-01-02 17:09:25.734565+00	t	\\x2f12d316d71b0f2b1e97b6679c7ed8d25d6ec7c4807d88bf4860b9234230ac1305dc0a901eecbb76856227f508203ee2	1043758
-49	provider daily limit	2027-01-02 17:09:25.734565+00	t	\\x38c14521fe9b17541d303cb73afb664896e5e06ef89ea7684c53d0870e48850c0eeae3e2f579bef8d0465db82cd11634	5259171
-50	refused event posts	2027-01-02 17:09:25.734565+00	t	\\x6c35291f5345c47289daf7c9c616c43d0d84b4e3d23c59aa79cc916cd643ed4ed4fa31364cbd2460b578ca7ce47006a2	3428021
-51	refused emails	2027-01-02 17:09:25.734565+00	t	\\xe2a8ba313e9e7c2274b5e30f6e69d526f3b0e4910cc6be2eed4adbb44bfc3967516aa28c4d9c0d83e23afbb78ccf8bcf	7125482
-52	recent bounce entries	2027-01-02 17:09:25.734565+00	t	\\xa42bbe20ff25a387e7e5d8f0dd073ed06e004b9f3e03d14994bc8b76d59bb6c10f6c3986cacc5598e77885fd0861c248	4344725
-54	full test requests	2027-01-02 17:09:25.734565+00	t	\\x7fabb6fd5a93f0e764fca2af7b6e0358b91c0b352214ba4b47582519b177c450b3b18608e6f414d7c2caa2f2aa52adf5	2412070
-55	recent complaint entries	2027-01-02 17:09:25.734565+00	t	\\xdc5d61dfaa1dddc20251a7e3685f94233857d071b5f8aa975ecf4719a24b8d25e79298e36fc57c0c0e7915305f0300cd	5071502
-58	failing alert channels	2027-01-02 17:09:25.734565+00	t	\\xc0ecb9f08746a4de08ef45491c73cd9923367423b2ea1ee039972d9b989098dd6ecbd5ee0e21cbf05d90212b024cba32	5693020
-59	message metadata	2027-01-02 17:09:25.734565+00	t	\\x7329c90f1d2a77680225ae578e85991b541e5f5fdd8eb5a724239df8f9cc81691bea4d6b13d671077423a3e054cf6c4e	3424181
-60	final columns	2027-01-02 17:09:25.734565+00	t	\\xf956cf9fdcad14dd01bc18e344b19d0272d37b4bfcf836a576df9cca6a5f5839741cc7253593b5d35ad8dc9f62b15c25	5273431
-61	lasting quota	2027-01-02 17:09:25.734565+00	t	\\xad8fc27cc320887847c01f3db28d8e67ab6c235b2f49d6007ce98b0a32513002037e03667c8fa76c29894d73d2a3491e	1432857
-62	suspension ends	2027-01-02 17:09:25.734565+00	t	\\x45f749825dade17491a387e4f556849797c25cfe2ae924dfe140a28f238ac0debccd63cba5ff91a0842938677184ef61	7078243
-63	costly failures	2027-01-02 17:09:25.734565+00	t	\\x16941b30d91129862b2a6629fda8c6e3b73cda567bc034033b841baa17142cfd65e639d18f93a998c0ba6ddb727751fe	2512467
-66	message send at	2027-01-02 17:09:25.734565+00	t	\\x2297e5bd91af610f2c5e934b521062787348c6836b7c481b5c2d6482a1c00d8ccae20cc5f162f687e747d248448e9cda	1235364
-67	causes of warnings	2027-01-02 17:09:25.734565+00	t	\\x2125d0097ec76f02b5416b1459fcfe8d4bdd3f6ec7dfe3efaf0e8f6b85d00862b3c180603460b4654b2d2c761ef3fdc0	4936096
-68	webhook functions	2027-01-02 17:09:25.734565+00	t	\\x5a61db9af2e39e4ae300860914861c761d6a6ca799eea21cda0f103c82552c0b4c57e1174c50e6e75bfd47cd9cbe5b22	4209901
-69	webhooks by row	2027-01-02 17:09:25.734565+00	t	\\x7fb5144a9b23a9f98f9a310e1cb9ef9ffe5e64c6fc7d31f99801fb38545255a73dbf517ab2818a27901d34531f4cb662	1677939
-70	pending longest wait	2027-01-02 17:09:25.734565+00	t	\\xf8fc0457e0edb6d0b833f216e95741d5e9866cc91171d99c1a7e2c72a2538920f3fa6f264ce180bf8c96864042b2df42	4096246
-71	unmatched events	2027-01-02 17:09:25.734565+00	t	\\xfafabff4dd85fd17b04334282f82caeff24e68e667edf10dd5df9cd8faf087139691e743afd5227ce58c81e6811043a1	914779
-72	descriptions	2027-01-02 17:09:25.734565+00	t	\\x4971ae80bbd9676aac60c1268996fafdb6a057607a589ac5f82cc90421f2e7c1c7e03272f5c4dd2b39c3056b2a827de7	3645769
-73	settle functions	2027-01-02 17:09:25.734565+00	t	\\x5339898e3192404108b9a1e07c345914296cd4a5a9268b76ab0b6f658f686ba3a6630b8663467997aa89da3833b85612	3079169
-74	account findings	2027-01-02 17:09:25.734565+00	t	\\x61057194e3b7f3441ed7c322b4f900f92560ac1983a520289f1feecec2843ebc5f468065ed01c573069078e50aeb2ad2	6633274
-75	partly sent	2027-01-02 17:09:25.734565+00	t	\\x8f3de9b8eee1189f9aaeb32fefdcefd120462a21f0fc1dbb0da3facc5283630a02ae24675fb944883b25c2e3c65cfce9	4900952
-76	recipient reports	2027-01-02 17:09:25.734565+00	t	\\x92960bbf979795ffdfde673f1eb9cfbf9e53ececf5afb860334da0a1f03d5ad9e97b747dbda07b86822d849bf95f1f45	3294345
-77	takeovers	2027-01-02 17:09:25.734565+00	t	\\x12a5aa0fba0e1f86fae2e8845d8d59b03e187912dbc7b16b4ecba75c2cea19c9289e76b3f30efa93fdd610034f477ef1	2673996
-78	validated senders	2027-01-02 17:09:25.734565+00	t	\\x39bcf5c2b8961acbe704e822ecf2b6cd5bb29deb66edc4f7e3b886262e9dc9d1888b8039227a056d0e4725b23f2fb57a	1165118
-79	provider totals	2027-01-02 17:09:25.734565+00	t	\\x0f37ce731ad4e1b4a6a9a7631fcb5370ceb7f7a72dedaf768e490ad30616417da24f5570524d8be57c1f3e178d124b88	11175587
-80	plan limits	2027-01-02 17:09:25.734565+00	t	\\x93fcefb5e9f18ca184c86801a0938e1fc37c42aa266dcf7627ce74ddc9fec21a5d5abd28670bc934e6c511c6c2729554	12583438
-81	rehearsals	2027-01-02 17:09:25.734565+00	t	\\x0a427856392ad441bee5da63e8fe229be8b0e3ea53d35ca44fa36be0b151da0aae1a3b37e764f8808bca916d52c7d211	3798331
-82	copy families	2027-01-02 17:09:25.734565+00	t	\\x584aa18fb78eb11914e0668318d5ba2ba5c20d2cdac34d05053d0dbd6cf34b75e3851cd15f467555f492d5e5debee69b	7128679
+1	outbox	2027-01-02 17:52:24.244358+00	t	\\x24385eb7cc7647587f3f54a26d9a0bce9ccf0487efd6de330f642d81ec1be06cd4ffce2efb5dceb4fc211694d2d27a66	53475332
+2	counts and presence	2027-01-02 17:52:24.244358+00	t	\\xe7e5a6c3aa841566156d2629180297e28def16b30f7a21ce456f86d91a2ab418a1e781ce08921596356841723fc429ba	16484042
+3	provider state	2027-01-02 17:52:24.244358+00	t	\\xbf55b055c34a64b1979d3182387d227a2732c6a69a9b006defc5a56a5bc32b5549be18c4ff8070c8e3b01f815c7abe34	4592146
+4	decisions	2027-01-02 17:52:24.244358+00	t	\\x3dd09abf9c5c6c9af18a8044331ec7d1210f39e9c9f94af761e2a8245ee50b8193210317bb49bfc6b9e9fe1c7bfbcf97	840565
+5	failed by id	2027-01-02 17:52:24.244358+00	t	\\x629a4e5d1467617c7c2f5c0d7cb839c2aeee0cc74ba0ec0c0e410a01dc92c3ae715223d8e3b32de954f4967ca0aa515c	1279832
+6	deferrals	2027-01-02 17:52:24.244358+00	t	\\x47634343bf924dba1f52f0446a97d90714c96854765766180d5c7f4ae5e95e5a60bb2cf46b58d12c00a5e99e4d58fe08	2948410
+7	obstacles	2027-01-02 17:52:24.244358+00	t	\\xce21a1068d37b5670db32f2b6daf1cf1a7e10a348d4c27e698013182030d74a3f946920f909c9db82181c4e8e6553c21	1425793
+8	attempts	2027-01-02 17:52:24.244358+00	t	\\x010fdf0722525f6db160b5b394b56bdc1687f2dc126dbd601d07061e41dbf5b784e86f1b875d7e12927546ef729964fb	13325344
+9	client quota	2027-01-02 17:52:24.244358+00	t	\\x0e06963bc8751e7ab084d7130eabb963456fc90e2f2d492df3348dc74c2f8fa26bf1e74f8a047b8dab9aa4278213a2df	2389161
+10	provider causes	2027-01-02 17:52:24.244358+00	t	\\xaa8dcf27a6dd1e103fdec03c3d5864ac03c685b13867801f5d9d6ce2e35f95aa891204ed6fb4af283298eacd5fbcef55	990833
+11	waiting	2027-01-02 17:52:24.244358+00	t	\\x7d05ccc48f3d615deac1023663c96ee0fcca16ea3ea0f137ae125114cf65133610361c24fc6dea27ec86c2ecf12e1062	5242424
+12	delivery events	2027-01-02 17:52:24.244358+00	t	\\x6d52d4ef9599a7aabeb651eebd91d8367c67c6986b610c5011ae858a08ce026007554adc26fb5b6a498f89d868b2d9b9	42476139
+13	suppression check	2027-01-02 17:52:24.244358+00	t	\\xa3afcf22b41ab666fa9a85c6d0994e0a2fb45c64b39bbe1243c07c6fc396d6f10523f5961356bd5d1d85879398e7ffee	52774459
+14	webhooks	2027-01-02 17:52:24.244358+00	t	\\x48dcbbe0eefad1507b9a157f65a2bb7cada88063391a5b10e68aba01d84c0b6cb88106cbe39dc05e1275b71cc3e48b8b	42015319
+15	unreported	2027-01-02 17:52:24.244358+00	t	\\x91ba5de71f632db72bd36b257920e5a1d3b91e6aa065f8006a87506cfd36fa739d5b6a30fa6cb6563c8ad173d1089600	7976952
+16	message aliases	2027-01-02 17:52:24.244358+00	t	\\xf59785149ec0f291016df5020369d50c9f5812053d81e2a7174ad0ed4892b93c3afa2d0d0ab330fe65594170df453561	2025507
+17	intake position	2027-01-02 17:52:24.244358+00	t	\\x8b93c388b8c21632db8a7b0de64f1d80f563b4e7a21fce8686ef435038d11e7412284bb34da217984f84d5c9a6564016	1954100
+18	audit log	2027-01-02 17:52:24.244358+00	t	\\x07073efad59f300fba9858c8c4afccf5ae6ca458bddb050ebd1803c5727d9173bc53e6ea963ed9720f625bee09213179	15863763
+19	statistics	2027-01-02 17:52:24.244358+00	t	\\xf0e7115b6eec9ac63a89f60eca4ee790d3864d291558624f487c0c6dd3d33f5ef23289f053d2a95a1da76eb0f44bb639	17519208
+20	console sessions	2027-01-02 17:52:24.244358+00	t	\\x32c93ba17e6772fe508bb709e32691c472566432f5e5985f00ccfebc5eed0f680d8f250d102d181ecd03caef7259e774	9434469
+21	lane paused since	2027-01-02 17:52:24.244358+00	t	\\x5561e0f228150c65f40e4e73c336562bee8afe99bf6c0e9e953edc39903ff17ffd08926408e4aa4631d4a1dfcab6ad16	62596415
+22	submitted forms	2027-01-02 17:52:24.244358+00	t	\\xccc366aed39c3a46666a2de1f99abe3b6d1b0d2fc56298a90da06f8f424b753b15053717416d9de10715fc98aac1f42f	1628344
+23	suppression origin	2027-01-02 17:52:24.244358+00	t	\\x0a1d753f8c3debf7a6f60dc83722dbdca733d53c16ab59e390bacd97dc8207f7945b2620849e82310528a0dbac6b1db4	43831914
+24	intake failure	2027-01-02 17:52:24.244358+00	t	\\x259142c887181967737027e66e0e6eb1be4039b1f0b687192a3d4c774309eab14baea8616e45d148d4fa65acbd4fb12f	703487
+25	tally replica identity	2027-01-02 17:52:24.244358+00	t	\\xc7b311514e70eb2bf288e83303df3013500fa6216843436e4dd2e7dd995ac2661c6086545561525528839a08a39af61e	811765
+26	suppression second reason	2027-01-02 17:52:24.244358+00	t	\\x08ab2f200f298ebdd64287f4f56ac5632cb1e80f6b47a45653f07a5f75bd8e0c213c3b79f97eb652c87d3cc7096ab242	906735
+27	provider checks	2027-01-02 17:52:24.244358+00	t	\\x596942a54aa041460fa727d775aa90458ee90ae0f359e4ee0b434dc6293813bdf477f2064e8696dac180e90ec575b4f9	37964408
+28	status events	2027-01-02 17:52:24.244358+00	t	\\xcf5cfe1b3057e576e344e328920c88825fce96facc63efffaf643c4b67b69cf0b893db7c8c91053c2e1c359d3610f1e4	6794839
+29	reload failure	2027-01-02 17:52:24.244358+00	t	\\x51385572529a191713023ae675b95aca8190e1edf22b510da3b8e62e1a1f99a745ee4490e51d2a5f043c3171d55aa37e	567334
+30	sensitive messages	2027-01-02 17:52:24.244358+00	t	\\x7a31c4b43a2e6a46f8ac5262e6023fe172fe61edc5415753ed95cd20080383c4f08090bb725ccb8c2341a692789840b8	7559468
+31	recipient hashes	2027-01-02 17:52:24.244358+00	t	\\xee3cdff6bf98d776053cd353c50953005196a224850556e37838735cd37fb2b6ce565acd5920d70d92ab45fae636cee8	793130
+32	copy links	2027-01-02 17:52:24.244358+00	t	\\xdbe9754eade7483c4c8a5eee7ae03b2a2f6593526eb6955f654295d5ee2cec8bcc7ff493fb1c95f808db2a4c4d674283	2614234
+33	delivery statistics	2027-01-02 17:52:24.244358+00	t	\\x5ad876352fc9066e18e9cda219711d27fc0ded8453adfed3da0b66e42df841c627cb8aaa32a4e2d54a71a1541d6ab589	9003751
+34	packed content	2027-01-02 17:52:24.244358+00	t	\\x442614d0f8009d8becfbd9afb117e007c0826976cca7f9afbe101630b5886c12b5834acfc8ccc1b5191d65b415e8ef71	4056813
+35	idempotency limits	2027-01-02 17:52:24.244358+00	t	\\x33c96c8ce6319fa14f554bf1c8e877bbd3eeb3298c94b9aec060551e3ac9e0adf0ae252ce72b9f97377653ca6e60c2e1	3901013
+36	check backoff	2027-01-02 17:52:24.244358+00	t	\\x05cdf56f3cf5bc26b057dacfbf473eb0b8056b10c67c6c88090fa104f7f8825b51130ef548d397c2b1577dadf59e89ac	4980450
+37	content marks	2027-01-02 17:52:24.244358+00	t	\\x9d5abe79d3bb1c7bf7fcf8ed73d8ac2bb8d1622e14657ce1b9e7c5fb9263a102760a8e3a6c8e7c058bac2ac3ac7b3882	2219687
+38	accounts and sequences	2027-01-02 17:52:24.244358+00	t	\\xa9afa33b452136246af850c7e1a9b308bd8076f9b9dc8bbd0e5f6402ddfd2863a3a96c5e984cd13f10616dd3f0a074c2	3925686
+39	session keys	2027-01-02 17:52:24.244358+00	t	\\x2d59c0f87e28834d41ff4df192df6f25e9db5d81a48cec003f1aa4b208ddb920a8f3bba2e9b0c8c3799f1a1b3c8204c0	699298
+40	event causes	2027-01-02 17:52:24.244358+00	t	\\x0c33b586e5ee3b6f5b3e35eda1fbefdf15c32063b0d7f505e23a74d29367652d52523ccad59066436ca9170fcd961491	4253832
+41	demotions	2027-01-02 17:52:24.244358+00	t	\\xc1816dfbccbc44476f220725ee0b30d70a9d440405079dbc7c1338490cdb1eab212290373f2ff4d06ee98a2cd950a7aa	6366173
+42	copy recipients	2027-01-02 17:52:24.244358+00	t	\\xa91a5f4e5fd16ebea2db3ea9bbaf2903123f45eb4c72e22419c848b4c56d6b72a220a53d1b1a92be6e46cd9a3aad1e22	846550
+44	ended demotions	2027-01-02 17:52:24.244358+00	t	\\x7b454d05ca7be26acc33fa96d8222271d8bcaafee85223e965d06fc7ad94007b7b3ca699e06b99eb0f20e02edf8028c8	3040620
+45	process problems	2027-01-02 17:52:24.244358+00	t	\\xe946647fcbdcf6867eefb519b4392db53a51cb8a95e3ce75be909680fb0441524f00d8cfda95ff2f1146e92f5f7539ea	647686
+46	alert state	2027-01-02 17:52:24.244358+00	t	\\x4e9f1d54d96a4734d854cf3e5b684e7e0726f8ac9da2a8f960a8a263324d100e3a18965d2519b600a4242df2289ef5a1	6415580
+47	client statistics	2027-01-02 17:52:24.244358+00	t	\\x0d1cf9b36b179d42cadba99d08d04223a9828a49d31271e3b6cedf4aeef98db8d3c15ca3d085f621d67e411a9d4ccd72	3680983
+48	notice requests	2027-01-02 17:52:24.244358+00	t	\\x2f12d316d71b0f2b1e97b6679c7ed8d25d6ec7c4807d88bf4860b9234230ac1305dc0a901eecbb76856227f508203ee2	615696
+49	provider daily limit	2027-01-02 17:52:24.244358+00	t	\\x38c14521fe9b17541d303cb73afb664896e5e06ef89ea7684c53d0870e48850c0eeae3e2f579bef8d0465db82cd11634	10042311
+50	refused event posts	2027-01-02 17:52:24.244358+00	t	\\x6c35291f5345c47289daf7c9c616c43d0d84b4e3d23c59aa79cc916cd643ed4ed4fa31364cbd2460b578ca7ce47006a2	11826497
+51	refused emails	2027-01-02 17:52:24.244358+00	t	\\xe2a8ba313e9e7c2274b5e30f6e69d526f3b0e4910cc6be2eed4adbb44bfc3967516aa28c4d9c0d83e23afbb78ccf8bcf	5350620
+52	recent bounce entries	2027-01-02 17:52:24.244358+00	t	\\xa42bbe20ff25a387e7e5d8f0dd073ed06e004b9f3e03d14994bc8b76d59bb6c10f6c3986cacc5598e77885fd0861c248	1430804
+54	full test requests	2027-01-02 17:52:24.244358+00	t	\\x7fabb6fd5a93f0e764fca2af7b6e0358b91c0b352214ba4b47582519b177c450b3b18608e6f414d7c2caa2f2aa52adf5	4085379
+55	recent complaint entries	2027-01-02 17:52:24.244358+00	t	\\xdc5d61dfaa1dddc20251a7e3685f94233857d071b5f8aa975ecf4719a24b8d25e79298e36fc57c0c0e7915305f0300cd	1213270
+58	failing alert channels	2027-01-02 17:52:24.244358+00	t	\\xc0ecb9f08746a4de08ef45491c73cd9923367423b2ea1ee039972d9b989098dd6ecbd5ee0e21cbf05d90212b024cba32	4024878
+59	message metadata	2027-01-02 17:52:24.244358+00	t	\\x7329c90f1d2a77680225ae578e85991b541e5f5fdd8eb5a724239df8f9cc81691bea4d6b13d671077423a3e054cf6c4e	1631909
+60	final columns	2027-01-02 17:52:24.244358+00	t	\\xf956cf9fdcad14dd01bc18e344b19d0272d37b4bfcf836a576df9cca6a5f5839741cc7253593b5d35ad8dc9f62b15c25	654109
+61	lasting quota	2027-01-02 17:52:24.244358+00	t	\\xad8fc27cc320887847c01f3db28d8e67ab6c235b2f49d6007ce98b0a32513002037e03667c8fa76c29894d73d2a3491e	1098141
+62	suspension ends	2027-01-02 17:52:24.244358+00	t	\\x45f749825dade17491a387e4f556849797c25cfe2ae924dfe140a28f238ac0debccd63cba5ff91a0842938677184ef61	7701193
+63	costly failures	2027-01-02 17:52:24.244358+00	t	\\x16941b30d91129862b2a6629fda8c6e3b73cda567bc034033b841baa17142cfd65e639d18f93a998c0ba6ddb727751fe	1770955
+66	message send at	2027-01-02 17:52:24.244358+00	t	\\x2297e5bd91af610f2c5e934b521062787348c6836b7c481b5c2d6482a1c00d8ccae20cc5f162f687e747d248448e9cda	961060
+67	causes of warnings	2027-01-02 17:52:24.244358+00	t	\\x2125d0097ec76f02b5416b1459fcfe8d4bdd3f6ec7dfe3efaf0e8f6b85d00862b3c180603460b4654b2d2c761ef3fdc0	14090396
+68	webhook functions	2027-01-02 17:52:24.244358+00	t	\\x5a61db9af2e39e4ae300860914861c761d6a6ca799eea21cda0f103c82552c0b4c57e1174c50e6e75bfd47cd9cbe5b22	7268544
+69	webhooks by row	2027-01-02 17:52:24.244358+00	t	\\x7fb5144a9b23a9f98f9a310e1cb9ef9ffe5e64c6fc7d31f99801fb38545255a73dbf517ab2818a27901d34531f4cb662	5940212
+70	pending longest wait	2027-01-02 17:52:24.244358+00	t	\\xf8fc0457e0edb6d0b833f216e95741d5e9866cc91171d99c1a7e2c72a2538920f3fa6f264ce180bf8c96864042b2df42	1394970
+71	unmatched events	2027-01-02 17:52:24.244358+00	t	\\xfafabff4dd85fd17b04334282f82caeff24e68e667edf10dd5df9cd8faf087139691e743afd5227ce58c81e6811043a1	6057405
+72	descriptions	2027-01-02 17:52:24.244358+00	t	\\x4971ae80bbd9676aac60c1268996fafdb6a057607a589ac5f82cc90421f2e7c1c7e03272f5c4dd2b39c3056b2a827de7	7189737
+73	settle functions	2027-01-02 17:52:24.244358+00	t	\\x5339898e3192404108b9a1e07c345914296cd4a5a9268b76ab0b6f658f686ba3a6630b8663467997aa89da3833b85612	27775450
+74	account findings	2027-01-02 17:52:24.244358+00	t	\\x61057194e3b7f3441ed7c322b4f900f92560ac1983a520289f1feecec2843ebc5f468065ed01c573069078e50aeb2ad2	1308419
+75	partly sent	2027-01-02 17:52:24.244358+00	t	\\x8f3de9b8eee1189f9aaeb32fefdcefd120462a21f0fc1dbb0da3facc5283630a02ae24675fb944883b25c2e3c65cfce9	9419121
+76	recipient reports	2027-01-02 17:52:24.244358+00	t	\\x92960bbf979795ffdfde673f1eb9cfbf9e53ececf5afb860334da0a1f03d5ad9e97b747dbda07b86822d849bf95f1f45	6992194
+77	takeovers	2027-01-02 17:52:24.244358+00	t	\\x12a5aa0fba0e1f86fae2e8845d8d59b03e187912dbc7b16b4ecba75c2cea19c9289e76b3f30efa93fdd610034f477ef1	4909994
+78	validated senders	2027-01-02 17:52:24.244358+00	t	\\x39bcf5c2b8961acbe704e822ecf2b6cd5bb29deb66edc4f7e3b886262e9dc9d1888b8039227a056d0e4725b23f2fb57a	4696415
+79	provider totals	2027-01-02 17:52:24.244358+00	t	\\x0f37ce731ad4e1b4a6a9a7631fcb5370ceb7f7a72dedaf768e490ad30616417da24f5570524d8be57c1f3e178d124b88	31658200
+80	plan limits	2027-01-02 17:52:24.244358+00	t	\\x93fcefb5e9f18ca184c86801a0938e1fc37c42aa266dcf7627ce74ddc9fec21a5d5abd28670bc934e6c511c6c2729554	13868662
+81	rehearsals	2027-01-02 17:52:24.244358+00	t	\\x0a427856392ad441bee5da63e8fe229be8b0e3ea53d35ca44fa36be0b151da0aae1a3b37e764f8808bca916d52c7d211	5766465
+82	copy families	2027-01-02 17:52:24.244358+00	t	\\x584aa18fb78eb11914e0668318d5ba2ba5c20d2cdac34d05053d0dbd6cf34b75e3851cd15f467555f492d5e5debee69b	6549939
+83	function descriptions	2027-01-02 17:52:24.244358+00	t	\\x590ca9de102c7f51081bb671f67845c5d87e5344e13759849a49ddcb2e848cff4e47f8904fb6f00629fd0988f637fcd6	3876182
 \.
 
 
@@ -7298,12 +7502,12 @@ COPY postrider.alert_state (singleton, holder, lease_until, ledger) FROM stdin;
 --
 
 COPY postrider.audit_log (key, id, at, client, source, action, target, address, terms, messages, result) FROM stdin;
-01a2d760-b275-7467-9b88-d6363a04d95c	1	2027-01-02 17:09:28.313351+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	bob@example.com	\N	{01a2d760-b102-7d24-ab43-a7bc9227aa3d,01a2d760-b258-7c1b-aef1-776dd7d166bc}	copy accepted
-01a2d760-b482-72c0-bd2c-337cd27e98c5	2	2027-01-02 17:09:28.834525+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	unknown-2@example.com	\N	{01a2d760-b377-70ad-a589-6ccb04e96319,01a2d760-b470-7954-9190-fe4c9a039ba8}	copy accepted, first message canceled
-01a2d760-b5d1-779e-9c2e-f765f93ab7a3	3	2027-01-02 17:09:29.178126+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	eve@example.com	\N	{01a2d760-b377-70ad-a589-6ccb04e96319,01a2d760-b5bb-789e-b6cf-3ba07e83fabf}	copy accepted
-01a2d760-b72d-761e-adc3-2c006ec01328	4	2027-01-02 17:09:29.51958+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	help@example.com	\N	{01a2d760-b685-7c2b-8f34-bd124a079e3d,01a2d760-b718-7095-9e56-09891b82e1e5}	copy accepted
-01a2d760-b8e8-7482-af3e-2b7f788395f6	5	2027-01-02 17:09:29.963062+00	operations	grpc	TEST_PROVIDER	provider validating: check	\N	\N	{}	no step failed
-01a2d760-cd07-76d7-ba4f-520de8ddca41	6	2027-01-02 17:09:35.112539+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	ada@example.com	\N	{01a2d760-b377-70ad-a589-6ccb04e96319,01a2d760-ccee-785b-b517-176cab555fbb}	copy accepted
+01a2d788-1c65-7404-a24d-2c4ad0c52393	1	2027-01-02 17:52:31.334862+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	bob@example.com	\N	{01a2d788-1882-7f0d-8638-3827846ed0e7,01a2d788-1c3a-754b-8b72-dc544feb1de5}	copy accepted
+01a2d788-210e-7684-a5fa-b56083a45369	2	2027-01-02 17:52:32.53178+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	unknown-2@example.com	\N	{01a2d788-1e59-74e0-854c-8c3c6ac1b1cc,01a2d788-20b0-7a7e-a078-a5df111e101b}	copy accepted, first message canceled
+01a2d788-2427-75db-a2d6-fadf34a52ed3	3	2027-01-02 17:52:33.319515+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	eve@example.com	\N	{01a2d788-1e59-74e0-854c-8c3c6ac1b1cc,01a2d788-238b-7a9b-aa5f-34870a1d9ccd}	copy accepted
+01a2d788-276f-706a-a0da-be7dbc5df0d5	4	2027-01-02 17:52:34.1595+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	help@example.com	\N	{01a2d788-25f2-7bd8-b7ca-831712661396,01a2d788-273a-7437-aa17-f5c49d5b6c5a}	copy accepted
+01a2d788-2cca-75a4-921e-3493e46c1eb1	5	2027-01-02 17:52:35.530756+00	operations	grpc	TEST_PROVIDER	provider validating: check	\N	\N	{}	no step failed
+01a2d788-683e-77ba-8f09-3d05b4ee1908	6	2027-01-02 17:52:50.753861+00	operations	grpc	RESEND_MESSAGE	1 message, to another address	ada@example.com	\N	{01a2d788-1e59-74e0-854c-8c3c6ac1b1cc,01a2d788-680f-7756-9cc5-cd4a3d70d63d}	copy accepted
 \.
 
 
@@ -7322,8 +7526,8 @@ COPY postrider.blocked_recipient (message_id, recipient_index, domain, bounced_a
 COPY postrider.chain_rehearsal (chain, setup, emails) FROM stdin;
 default	c28509e133ef159fbbba2af2b3f05188c7386f070f3a47552d8d3943a0253431	["ready"]
 repairing	68feb5207a4191ee5cbc071fc63f1f31e539aa07719652dc0fe498054d11bfe5	["repaired", "ready"]
-reserve	cdc10418e1d81da48bddc8fc752d26e01044bd7c422bafc11270b4b6d35985ee	[{"no_backup": {"reason": "has a plan limit below their number of recipients", "sender": null, "message": "01a2d760-bf75-7937-bcd9-9de4db2270bd", "sent_at": 1798909771, "provider": "leaving"}}]
-validating	1057c6e67430233f83db94f7c13f3255128fcadfc7a7de1b9804193ec63f0a36	["ready", {"no_backup": {"reason": "has not validated their sender", "sender": ["example.com", 943903607], "message": "01a2d760-c1cb-7fd5-acf1-81dd086b7879", "sent_at": 1798909772, "provider": "validating"}}, {"no_backup": {"reason": "has not validated their sender", "sender": ["example.com", 943903607], "message": "01a2d760-c22c-7a96-bba5-edf93b5cbe03", "sent_at": 1798909772, "provider": "validating"}}]
+reserve	cdc10418e1d81da48bddc8fc752d26e01044bd7c422bafc11270b4b6d35985ee	[{"no_backup": {"reason": "has a plan limit below their number of recipients", "sender": null, "message": "01a2d788-41cf-7477-96e6-072ee64a7042", "sent_at": 1798912361, "provider": "leaving"}}]
+validating	1057c6e67430233f83db94f7c13f3255128fcadfc7a7de1b9804193ec63f0a36	["ready", {"no_backup": {"reason": "has not validated their sender", "sender": ["example.com", 1243029548], "message": "01a2d788-4871-7867-8b4c-c2eb38005c24", "sent_at": 1798912362, "provider": "validating"}}, {"no_backup": {"reason": "has not validated their sender", "sender": ["example.com", 1243029548], "message": "01a2d788-49be-747b-af53-911aaa3ddc33", "sent_at": 1798912363, "provider": "validating"}}]
 \.
 
 
@@ -7332,9 +7536,9 @@ validating	1057c6e67430233f83db94f7c13f3255128fcadfc7a7de1b9804193ec63f0a36	["re
 --
 
 COPY postrider.client_credential (fingerprint, client, listed_at) FROM stdin;
--8770100066119843845	shop	2027-01-02 17:09:34.878269+00
--5990709920937624378	support	2027-01-02 17:09:34.878269+00
-1892604771571233709	operations	2027-01-02 17:09:34.878269+00
+-8770100066119843845	shop	2027-01-02 17:52:50.055274+00
+-5990709920937624378	support	2027-01-02 17:52:50.055274+00
+1892604771571233709	operations	2027-01-02 17:52:50.055274+00
 \.
 
 
@@ -7367,11 +7571,11 @@ COPY postrider.content_mark (id, created_at) FROM stdin;
 --
 
 COPY postrider.copy_link (client, idempotency_key, first_id, recipients, is_exclusive) FROM stdin;
-shop	copy:2a0b1824ccf294868a28d50c916fc0d8	01a2d760-b102-7d24-ab43-a7bc9227aa3d	{0}	f
-shop	copy:85ae7f12a395aabfdd45f100468784e4	01a2d760-b377-70ad-a589-6ccb04e96319	{0}	f
-shop	copy:c27ec21db60a58d64ea7cc74b9cbbbf4	01a2d760-b377-70ad-a589-6ccb04e96319	{0}	f
-shop	copy:5cce7629b52ff61e1d9ce4e24f56cf83	01a2d760-b685-7c2b-8f34-bd124a079e3d	{}	f
-shop	copy:e71d67c30c7417c66a84c204f19b797d	01a2d760-b377-70ad-a589-6ccb04e96319	{0}	f
+shop	copy:557ba86276b3672cce79b172655b2d19	01a2d788-1882-7f0d-8638-3827846ed0e7	{0}	f
+shop	copy:13e174aa97b26376db95813c27cfcb90	01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	{0}	f
+shop	copy:12ca0e2b05446262f3f5c76923e8c377	01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	{0}	f
+shop	copy:a315472790c14970a1b8ee9cd45bf325	01a2d788-25f2-7bd8-b7ca-831712661396	{}	f
+shop	copy:e92a079b0cbc4b8055ed57041b4fc596	01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	{0}	f
 \.
 
 
@@ -7380,7 +7584,7 @@ shop	copy:e71d67c30c7417c66a84c204f19b797d	01a2d760-b377-70ad-a589-6ccb04e96319	
 --
 
 COPY postrider.delivery_event (message_id, fingerprint, "position", occurred_at, received_at, kind, bounce_reason, permanent, recipient_index, client, recipient, provider, code, detail, cause) FROM stdin;
-01a2d760-b7a4-7561-bb93-05b75c4d7dc4	-1315805135987703321	1798909767935296	2027-01-02 17:09:29.831952+00	2027-01-02 17:09:29.832796+00	DELIVERED	\N	\N	0	shop	denied-2@example.com	gateway			\N
+01a2d788-290f-7769-9ea7-62ea53de475b	-5551574281011009270	1798912349819818	2027-01-02 17:52:34.995387+00	2027-01-02 17:52:34.999283+00	DELIVERED	\N	\N	0	shop	denied-2@example.com	gateway			\N
 \.
 
 
@@ -7405,9 +7609,9 @@ COPY postrider.demotion_check (provider, event_position, memory, checked_at) FRO
 --
 
 COPY postrider.dispatcher (id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version, problems, daily_limits, plan_limits) FROM stdin;
-01a2d760-ae1f-7311-99a7-666d47b2ab27	2027-01-02 17:09:27.562415+00	2027-01-02 17:09:00.166345+00	0.11.0	{api,dispatch,maintain}	{default,mail,repairing,reserve,validating}	{brevo,gateway,halted,leaving,relay,validating}	\N	\N	4	\N	{"halted": 15, "leaving": 1}	{"halted": {"day": 15}, "leaving": {"day": 1}}
-01a2d760-bb2c-7586-a4d3-2266945b316d	2027-01-02 17:09:30.715259+00	2027-01-02 17:09:03.934038+00	0.11.0	{api,dispatch,maintain}	{default,mail,repairing,reserve,validating}	{brevo,gateway,halted,leaving,relay,validating}	\N	\N	4	\N	{"halted": 15, "leaving": 1}	{"halted": {"day": 15}, "leaving": {"day": 1}}
-01a2d760-c9ec-773b-8468-65d8ee652fff	2027-01-02 17:09:34.54018+00	2027-01-02 17:09:05.276876+00	0.11.0	{api}	{}	{}	\N	\N	4	\N	\N	{}
+01a2d788-0d05-74db-9336-cc8c2f444b3e	2027-01-02 17:52:28.748023+00	2027-01-02 17:52:06.211412+00	0.12.0	{api,dispatch,maintain}	{default,mail,repairing,reserve,validating}	{brevo,gateway,halted,leaving,relay,validating}	\N	\N	4	\N	{"halted": 15, "leaving": 1}	{"halted": {"day": 15}, "leaving": {"day": 1}}
+01a2d788-33ac-75f4-b966-d72f308901f8	2027-01-02 17:52:38.071272+00	2027-01-02 17:52:15.615234+00	0.12.0	{api,dispatch,maintain}	{default,mail,repairing,reserve,validating}	{brevo,gateway,halted,leaving,relay,validating}	\N	\N	4	\N	{"halted": 15, "leaving": 1}	{"halted": {"day": 15}, "leaving": {"day": 1}}
+01a2d788-5afd-71dc-8e30-3e4acf53b5e3	2027-01-02 17:52:49.284582+00	2027-01-02 17:52:21.120861+00	0.12.0	{api}	{}	{}	\N	\N	4	\N	\N	{}
 \.
 
 
@@ -7432,23 +7636,23 @@ COPY postrider.event_20270101 (message_id, ordinal, at, kind, round, class, scop
 --
 
 COPY postrider.event_20270102 (message_id, ordinal, at, kind, round, class, scope, duration_us, provider, code, detail, provider_message_id, offered, verdicts, status, finished_at, rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id, skipped) FROM stdin;
-01a2d760-b102-7d24-ab43-a7bc9227aa3d	1798909767935178	2027-01-02 17:09:28.089468+00	ATTEMPT	1	UNFIT_HERE	RECIPIENT_AT_PROVIDER	21476	relay	554 5.7.1	<denied-1@example.com>: Recipient address rejected: Access denied	\N	\N	[{"code": "554 5.7.1", "class": "UNFIT_HERE", "scope": "RECIPIENT_AT_PROVIDER", "detail": "<denied-1@example.com>: Recipient address rejected: Access denied", "recipient": 0}, {"code": "554 5.7.1", "class": "UNFIT_HERE", "scope": "RECIPIENT_AT_PROVIDER", "detail": "<denied-2@example.com>: Recipient address rejected: Access denied", "recipient": 1}]	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
-01a2d760-b258-7c1b-aef1-776dd7d166bc	1798909767935179	2027-01-02 17:09:28.410645+00	ATTEMPT	1	ACCEPTED	RECIPIENT	33157	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:28.459661+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-b377-70ad-a589-6ccb04e96319	1798909767935180	2027-01-02 17:09:28.581391+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	35354	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
-01a2d760-b377-70ad-a589-6ccb04e96319	1798909767935181	2027-01-02 17:09:28.908548+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:09:28.908548+00	1	1	2027-01-02 17:09:28.581391+00	RECIPIENT_REJECTED	relay	550 5.1.1	\N	\N
-01a2d760-b470-7954-9190-fe4c9a039ba8	1798909767935182	2027-01-02 17:09:28.902134+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	30516	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
-01a2d760-b470-7954-9190-fe4c9a039ba8	1798909767935183	2027-01-02 17:09:29.27405+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:09:29.27405+00	1	1	2027-01-02 17:09:28.902134+00	RECIPIENT_REJECTED	relay	550 5.1.1	\N	\N
-01a2d760-b5bb-789e-b6cf-3ba07e83fabf	1798909767935184	2027-01-02 17:09:29.265669+00	ATTEMPT	1	ACCEPTED	RECIPIENT	23764	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:29.293373+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-b685-7c2b-8f34-bd124a079e3d	1798909767935185	2027-01-02 17:09:29.353674+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	33879	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
-01a2d760-b718-7095-9e56-09891b82e1e5	1798909767935186	2027-01-02 17:09:29.557103+00	ATTEMPT	1	ACCEPTED	RECIPIENT	17633	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:29.590226+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-b7a4-7561-bb93-05b75c4d7dc4	1798909767935187	2027-01-02 17:09:29.708066+00	ATTEMPT	1	ACCEPTED	RECIPIENT	26575	gateway	200		gateway-failed for two, and replaced for one	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:29.764826+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-bd28-720f-988b-e9e8285d240a	1798909771088803	2027-01-02 17:09:31.245133+00	ATTEMPT	1	ACCEPTED	RECIPIENT	35133	leaving	200		leaving-its backup would repair it	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:31.322389+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-beb2-776c-8a46-7b8977ec63de	1798909771088804	2027-01-02 17:09:31.481728+00	ATTEMPT	1	ACCEPTED	RECIPIENT	50571	brevo	201	[repaired: file renamed; inline image attached]	<6@brevo.example.com>	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:31.543947+00	1	1	\N	\N	\N	\N	\N	[{"until": "2027-01-02T23:59:59.999998247Z", "reason": "at its daily limit", "provider": "leaving"}]
-01a2d760-bf75-7937-bcd9-9de4db2270bd	1798909771088805	2027-01-02 17:09:31.754102+00	ATTEMPT	1	ACCEPTED	RECIPIENT	30418	halted	200		halted-leaves only the reserve	{0,1,2,3,4,5,6,7,8,9,10,11}	\N	SUCCESS_SENT	2027-01-02 17:09:31.821855+00	1	1	\N	\N	\N	\N	\N	[{"reason": "12 recipients, and messages_per_day allows 1", "provider": "leaving"}]
-01a2d760-c10d-7aa6-8d65-9291ead1a8ca	1798909771088806	2027-01-02 17:09:32.18044+00	ATTEMPT	1	ACCEPTED	RECIPIENT	16815	gateway	200		gateway-has a backup	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:32.203048+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-c1cb-7fd5-acf1-81dd086b7879	1798909771088807	2027-01-02 17:09:32.252412+00	ATTEMPT	1	ACCEPTED	RECIPIENT	5936	gateway	200		gateway-has no backup 0	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:32.266835+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-c22c-7a96-bba5-edf93b5cbe03	1798909771088808	2027-01-02 17:09:32.341952+00	ATTEMPT	1	ACCEPTED	RECIPIENT	16097	gateway	200		gateway-has no backup 1	{0}	\N	SUCCESS_SENT	2027-01-02 17:09:32.368186+00	1	1	\N	\N	\N	\N	\N	\N
-01a2d760-ccee-785b-b517-176cab555fbb	1798909774766986	2027-01-02 17:09:35.208869+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:09:35.208869+00	0	0	\N	\N	\N	\N	\N	\N
+01a2d788-1882-7f0d-8638-3827846ed0e7	1798912349819649	2027-01-02 17:52:30.865898+00	ATTEMPT	1	UNFIT_HERE	RECIPIENT_AT_PROVIDER	175891	relay	554 5.7.1	<denied-1@example.com>: Recipient address rejected: Access denied	\N	\N	[{"code": "554 5.7.1", "class": "UNFIT_HERE", "scope": "RECIPIENT_AT_PROVIDER", "detail": "<denied-1@example.com>: Recipient address rejected: Access denied", "recipient": 0}, {"code": "554 5.7.1", "class": "UNFIT_HERE", "scope": "RECIPIENT_AT_PROVIDER", "detail": "<denied-2@example.com>: Recipient address rejected: Access denied", "recipient": 1}]	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+01a2d788-1c3a-754b-8b72-dc544feb1de5	1798912349819650	2027-01-02 17:52:31.532894+00	ATTEMPT	1	ACCEPTED	RECIPIENT	80043	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:31.67983+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	1798912349819651	2027-01-02 17:52:31.901015+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	28633	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	1798912349819652	2027-01-02 17:52:32.752108+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:52:32.752108+00	1	1	2027-01-02 17:52:31.901015+00	RECIPIENT_REJECTED	relay	550 5.1.1	\N	\N
+01a2d788-20b0-7a7e-a078-a5df111e101b	1798912349819653	2027-01-02 17:52:32.796779+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	114420	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+01a2d788-20b0-7a7e-a078-a5df111e101b	1798912349819654	2027-01-02 17:52:33.548902+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:52:33.548902+00	1	1	2027-01-02 17:52:32.796779+00	RECIPIENT_REJECTED	relay	550 5.1.1	\N	\N
+01a2d788-238b-7a9b-aa5f-34870a1d9ccd	1798912349819655	2027-01-02 17:52:33.581609+00	ATTEMPT	1	ACCEPTED	RECIPIENT	73059	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:33.684723+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-25f2-7bd8-b7ca-831712661396	1798912349819656	2027-01-02 17:52:33.815926+00	ATTEMPT	1	RECIPIENT_REJECTED	RECIPIENT	34381	relay	550 5.1.1	no such user	\N	{0}	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N
+01a2d788-273a-7437-aa17-f5c49d5b6c5a	1798912349819657	2027-01-02 17:52:34.310813+00	ATTEMPT	1	ACCEPTED	RECIPIENT	100735	relay	250 2.0.0	kept as relay-1	\N	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:34.453765+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-290f-7769-9ea7-62ea53de475b	1798912349819658	2027-01-02 17:52:34.776258+00	ATTEMPT	1	ACCEPTED	RECIPIENT	103176	gateway	200		gateway-failed for two, and replaced for one	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:34.908203+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-3af9-7170-879d-d4c769fdac62	1798912359203203	2027-01-02 17:52:39.972429+00	ATTEMPT	1	ACCEPTED	RECIPIENT	116326	leaving	200	[warning: an attached PDF is not a PDF file]	leaving-its backup would repair it	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:40.219329+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-3fd9-7baa-869c-b93514a51311	1798912359203204	2027-01-02 17:52:40.534056+00	ATTEMPT	1	ACCEPTED	RECIPIENT	82443	brevo	201	[warning: an attached PDF is not a PDF file] [repaired: file renamed; inline image attached]	<6@brevo.example.com>	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:40.645551+00	1	1	\N	\N	\N	\N	\N	[{"until": "2027-01-02T23:59:59.999996792Z", "reason": "at its daily limit", "provider": "leaving"}]
+01a2d788-41cf-7477-96e6-072ee64a7042	1798912359203205	2027-01-02 17:52:41.344185+00	ATTEMPT	1	ACCEPTED	RECIPIENT	99844	halted	200		halted-leaves only the reserve	{0,1,2,3,4,5,6,7,8,9,10,11}	\N	SUCCESS_SENT	2027-01-02 17:52:41.482175+00	1	1	\N	\N	\N	\N	\N	[{"reason": "12 recipients, and messages_per_day allows 1", "provider": "leaving"}]
+01a2d788-46cb-7232-aaba-e29fe25baae2	1798912359203206	2027-01-02 17:52:42.44009+00	ATTEMPT	1	ACCEPTED	RECIPIENT	45025	gateway	200		gateway-has a backup	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:42.518501+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-4871-7867-8b4c-c2eb38005c24	1798912359203207	2027-01-02 17:52:42.665265+00	ATTEMPT	1	ACCEPTED	RECIPIENT	12025	gateway	200		gateway-has no backup 0	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:42.692791+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-49be-747b-af53-911aaa3ddc33	1798912359203208	2027-01-02 17:52:42.977543+00	ATTEMPT	1	ACCEPTED	RECIPIENT	41184	gateway	200		gateway-has no backup 1	{0}	\N	SUCCESS_SENT	2027-01-02 17:52:43.057125+00	1	1	\N	\N	\N	\N	\N	\N
+01a2d788-680f-7756-9cc5-cd4a3d70d63d	1798912369773480	2027-01-02 17:52:51.037093+00	CANCELED	\N	\N	\N	\N	\N	\N	\N	\N	\N	\N	CANCELED	2027-01-02 17:52:51.037093+00	0	0	\N	\N	\N	\N	\N	\N
 \.
 
 
@@ -7521,12 +7725,12 @@ COPY postrider.failing_alert_channel (channel, since, error) FROM stdin;
 --
 
 COPY postrider.idempotency (client, key, message_id, fingerprint, expires_at, redacted_fingerprint) FROM stdin;
-shop	invoice-7	01a2d760-b102-7d24-ab43-a7bc9227aa3d	\\x0135864c932ef302417c40f5818376a0ff6414689338f0b846b0db00a281878f52	\N	\N
-shop	copy:2a0b1824ccf294868a28d50c916fc0d8	01a2d760-b258-7c1b-aef1-776dd7d166bc	\\x01a68e7b6d0ecdccae7290b3eec600cf3ff3709a9f74549fdde0478876541fd3f6	\N	\N
-shop	copy:85ae7f12a395aabfdd45f100468784e4	01a2d760-b470-7954-9190-fe4c9a039ba8	\\x01d1edf21483c9dbbd9258f1660c038f6a0b730531e15bb9af057667da96eec39c	\N	\N
-shop	copy:c27ec21db60a58d64ea7cc74b9cbbbf4	01a2d760-b5bb-789e-b6cf-3ba07e83fabf	\\x014a68490ac3be7182e302fdd399b2b3d07725ee7fcf6da9b3ae457fbf9e3950c4	\N	\N
-shop	copy:5cce7629b52ff61e1d9ce4e24f56cf83	01a2d760-b718-7095-9e56-09891b82e1e5	\\x012a728775f8800fdb06b5d2216723a0f25ec0bf1a326642334c1fd2a5697c60bf	\N	\N
-shop	copy:e71d67c30c7417c66a84c204f19b797d	01a2d760-ccee-785b-b517-176cab555fbb	\\x016cac5d22cbd66c47edb5278a09a6840181e747fd58e71b6b633439e740e18f78	\N	\N
+shop	invoice-7	01a2d788-1882-7f0d-8638-3827846ed0e7	\\x0135864c932ef302417c40f5818376a0ff6414689338f0b846b0db00a281878f52	\N	\N
+shop	copy:557ba86276b3672cce79b172655b2d19	01a2d788-1c3a-754b-8b72-dc544feb1de5	\\x01a68e7b6d0ecdccae7290b3eec600cf3ff3709a9f74549fdde0478876541fd3f6	\N	\N
+shop	copy:13e174aa97b26376db95813c27cfcb90	01a2d788-20b0-7a7e-a078-a5df111e101b	\\x01d1edf21483c9dbbd9258f1660c038f6a0b730531e15bb9af057667da96eec39c	\N	\N
+shop	copy:12ca0e2b05446262f3f5c76923e8c377	01a2d788-238b-7a9b-aa5f-34870a1d9ccd	\\x014a68490ac3be7182e302fdd399b2b3d07725ee7fcf6da9b3ae457fbf9e3950c4	\N	\N
+shop	copy:a315472790c14970a1b8ee9cd45bf325	01a2d788-273a-7437-aa17-f5c49d5b6c5a	\\x012a728775f8800fdb06b5d2216723a0f25ec0bf1a326642334c1fd2a5697c60bf	\N	\N
+shop	copy:e92a079b0cbc4b8055ed57041b4fc596	01a2d788-680f-7756-9cc5-cd4a3d70d63d	\\x016cac5d22cbd66c47edb5278a09a6840181e747fd58e71b6b633439e740e18f78	\N	\N
 \.
 
 
@@ -7565,25 +7769,25 @@ COPY postrider.message_20270101 (id, client, accepted_at, chain, priority, unkno
 --
 
 COPY postrider.message_20270102 (id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type, correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content, metadata, send_at) FROM stdin;
-01a2d760-b102-7d24-ab43-a7bc9227aa3d	shop	2027-01-02 17:09:27.938963+00	mail	NORMAL	RESEND	shop@example.com	{denied-1@example.com,denied-2@example.com}	{mail}	\N	4eec0e4b489be59f183966bfa5eacaa1	00-4eec0e4b489be59f183966bfa5eacaa1-aaa4212ab9f88d89-01		invoice-7	125	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a1464656e6965642d31406578616d706c652e636f6d12160a1464656e6965642d32406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e655a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b258-7c1b-aef1-776dd7d166bc	shop	2027-01-02 17:09:28.280543+00	mail	NORMAL	RESEND	shop@example.com	{bob@example.com}	{mail}	\N	4eec0e4b489be59f183966bfa5eacaa1			copy:2a0b1824ccf294868a28d50c916fc0d8	96	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f626f62406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e655a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b377-70ad-a589-6ccb04e96319	shop	2027-01-02 17:09:28.567942+00	mail	NORMAL	RESEND	shop@example.com	{unknown-1@example.com}	{mail}	\N	c0e5ab76536c1393ead55ebf5e6784d2	00-c0e5ab76536c1393ead55ebf5e6784d2-06c904d5160c21de-01		\N	81	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d31406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b470-7954-9190-fe4c9a039ba8	shop	2027-01-02 17:09:28.816993+00	mail	NORMAL	RESEND	shop@example.com	{unknown-2@example.com}	{mail}	\N	c0e5ab76536c1393ead55ebf5e6784d2			copy:85ae7f12a395aabfdd45f100468784e4	81	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d32406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b5bb-789e-b6cf-3ba07e83fabf	shop	2027-01-02 17:09:29.147455+00	mail	NORMAL	RESEND	shop@example.com	{eve@example.com}	{mail}	\N	c0e5ab76536c1393ead55ebf5e6784d2			copy:c27ec21db60a58d64ea7cc74b9cbbbf4	75	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f657665406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b685-7c2b-8f34-bd124a079e3d	shop	2027-01-02 17:09:29.349768+00	mail	NORMAL	RESEND	shop@example.com	{unknown-3@example.com}	{mail}	\N	847be717ce8cf77b74830b444bbf1b28	00-847be717ce8cf77b74830b444bbf1b28-748e0bbe182a5ab2-01		\N	83	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d33406578616d706c652e636f6d321168617320616e20657874726120636f70795a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b718-7095-9e56-09891b82e1e5	shop	2027-01-02 17:09:29.496061+00	mail	NORMAL	RESEND	shop@example.com	{help@example.com}	{mail}	\N	847be717ce8cf77b74830b444bbf1b28			copy:5cce7629b52ff61e1d9ce4e24f56cf83	78	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012120a1068656c70406578616d706c652e636f6d321168617320616e20657874726120636f70795a046d61696c3a0548656c6c6f	\\x	\N
-01a2d760-b7a4-7561-bb93-05b75c4d7dc4	shop	2027-01-02 17:09:29.636144+00	default	NORMAL	RESEND	shop@example.com	{denied-2@example.com}	{}	\N	f3aa6c0b17809dedb96336f33f308510	00-f3aa6c0b17809dedb96336f33f308510-9dce89582d036e53-01		\N	95	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a1464656e6965642d32406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e653a0548656c6c6f	\\x	\N
-01a2d760-bd28-720f-988b-e9e8285d240a	shop	2027-01-02 17:09:31.048911+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	825cb118d589f15be59b20c10c27f826	00-825cb118d589f15be59b20c10c27f826-16d1e861aeb48ef2-01		\N	219	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d321a697473206261636b757020776f756c64207265706169722069745a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f69636520374a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
-01a2d760-beb2-776c-8a46-7b8977ec63de	shop	2027-01-02 17:09:31.442228+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	c78caa425cbc22d6a47e74c192cbe273	00-c78caa425cbc22d6a47e74c192cbe273-e48c50bd480f0473-01		\N	216	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d3217726570616972656420666f7220746865206261636b75705a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f69636520374a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
-01a2d760-bf75-7937-bcd9-9de4db2270bd	shop	2027-01-02 17:09:31.637648+00	reserve	NORMAL	RESEND	shop@example.com	{reader-0@example.com,reader-1@example.com,reader-2@example.com,reader-3@example.com,reader-4@example.com,reader-5@example.com,reader-6@example.com,reader-7@example.com,reader-8@example.com,reader-9@example.com,reader-10@example.com,reader-11@example.com}	{reserve}	\N	58034fe43ba3eb639d5c3fdd3d656197	00-58034fe43ba3eb639d5c3fdd3d656197-b27e9334d8a4ded8-01		\N	357	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a147265616465722d30406578616d706c652e636f6d12160a147265616465722d31406578616d706c652e636f6d12160a147265616465722d32406578616d706c652e636f6d12160a147265616465722d33406578616d706c652e636f6d12160a147265616465722d34406578616d706c652e636f6d12160a147265616465722d35406578616d706c652e636f6d12160a147265616465722d36406578616d706c652e636f6d12160a147265616465722d37406578616d706c652e636f6d12160a147265616465722d38406578616d706c652e636f6d12160a147265616465722d39406578616d706c652e636f6d12170a157265616465722d3130406578616d706c652e636f6d12170a157265616465722d3131406578616d706c652e636f6d32176c6561766573206f6e6c792074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
-01a2d760-c0c0-70c2-b95c-f1fb4705d785	shop	2027-01-02 17:09:31.968182+00	reserve	NORMAL	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	14ad7864b6fc7a1c863b339e3726654e	00-14ad7864b6fc7a1c863b339e3726654e-f2c1752f59e3baf9-01		\N	83	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d321477616974732061742074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
-01a2d760-c10d-7aa6-8d65-9291ead1a8ca	shop	2027-01-02 17:09:32.045202+00	validating	NORMAL	RESEND	shop@example.com	{ada@example.com}	{validating}	\N	2c3d7da78ce78f0d14502ba485f67f8f	00-2c3d7da78ce78f0d14502ba485f67f8f-1b73200c44045c51-01		\N	78	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d320c6861732061206261636b75705a0a76616c69646174696e673a0548656c6c6f	\\x	\N
-01a2d760-c1cb-7fd5-acf1-81dd086b7879	shop	2027-01-02 17:09:32.235715+00	validating	NORMAL	RESEND	news@example.com	{ada@example.com}	{validating}	\N	d136978700035bf509f67f7d64917ca9	00-d136978700035bf509f67f7d64917ca9-c068700f50afd0f5-01		\N	75	1	\\x0a120a106e657773406578616d706c652e636f6d12110a0f616461406578616d706c652e636f6d320f686173206e6f206261636b757020305a0a76616c69646174696e673a0548656c6c6f	\\x	\N
-01a2d760-c22c-7a96-bba5-edf93b5cbe03	shop	2027-01-02 17:09:32.332017+00	validating	NORMAL	RESEND	news@example.com	{ada@example.com}	{validating}	\N	90274ee13f5d276308653673026c8299	00-90274ee13f5d276308653673026c8299-8904fa0c43831b7f-01		\N	75	1	\\x0a120a106e657773406578616d706c652e636f6d12110a0f616461406578616d706c652e636f6d320f686173206e6f206261636b757020315a0a76616c69646174696e673a0548656c6c6f	\\x	\N
-01a2d760-cc37-766d-af4b-5f0ffc0ceb62	shop	2027-01-02 17:09:34.903467+00	reserve	NORMAL	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	9ff5ae1082b8c1f5ba221abac86f1c4b	00-9ff5ae1082b8c1f5ba221abac86f1c4b-5c66d3cefd8dce51-01		\N	88	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32196e65772c2077616974732061742074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
-01a2d760-cc6d-71e9-b226-72fc4139de70	shop	2027-01-02 17:09:34.957966+00	reserve	HIGH	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	8b5dea5dc9af8687e2dede281a4a1701	00-8b5dea5dc9af8687e2dede281a4a1701-1d518a73f49420db-01		\N	87	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32186e65772c206d6179207573652074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
-01a2d760-cc85-76fd-9228-2cb5a681a711	shop	2027-01-02 17:09:34.981852+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	fc0b1ae537323b7b69376bc93aa5e110	00-fc0b1ae537323b7b69376bc93aa5e110-5f4e6c072a370607-01		\N	211	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32126e65772c206e6565647320726570616972735a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f69636520374a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
-01a2d760-ccee-785b-b517-176cab555fbb	shop	2027-01-02 17:09:35.086497+00	mail	NORMAL	RESEND	shop@example.com	{ada@example.com}	{mail}	\N	c0e5ab76536c1393ead55ebf5e6784d2			copy:e71d67c30c7417c66a84c204f19b797d	75	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-1882-7f0d-8638-3827846ed0e7	shop	2027-01-02 17:52:30.338024+00	mail	NORMAL	RESEND	shop@example.com	{denied-1@example.com,denied-2@example.com}	{mail}	\N	b0e65e84f57761ab028f0149a6db15e5	00-b0e65e84f57761ab028f0149a6db15e5-fa8389c1f52c1217-01		invoice-7	125	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a1464656e6965642d31406578616d706c652e636f6d12160a1464656e6965642d32406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-1c3a-754b-8b72-dc544feb1de5	shop	2027-01-02 17:52:31.290315+00	mail	NORMAL	RESEND	shop@example.com	{bob@example.com}	{mail}	\N	b0e65e84f57761ab028f0149a6db15e5			copy:557ba86276b3672cce79b172655b2d19	96	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f626f62406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	shop	2027-01-02 17:52:31.833919+00	mail	NORMAL	RESEND	shop@example.com	{unknown-1@example.com}	{mail}	\N	41d46161fc8404e8bbfd5d7674ebc79f	00-41d46161fc8404e8bbfd5d7674ebc79f-04ea53b64843edae-01		\N	81	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d31406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-20b0-7a7e-a078-a5df111e101b	shop	2027-01-02 17:52:32.432719+00	mail	NORMAL	RESEND	shop@example.com	{unknown-2@example.com}	{mail}	\N	41d46161fc8404e8bbfd5d7674ebc79f			copy:13e174aa97b26376db95813c27cfcb90	81	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d32406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-238b-7a9b-aa5f-34870a1d9ccd	shop	2027-01-02 17:52:33.16349+00	mail	NORMAL	RESEND	shop@example.com	{eve@example.com}	{mail}	\N	41d46161fc8404e8bbfd5d7674ebc79f			copy:12ca0e2b05446262f3f5c76923e8c377	75	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f657665406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-25f2-7bd8-b7ca-831712661396	shop	2027-01-02 17:52:33.778894+00	mail	NORMAL	RESEND	shop@example.com	{unknown-3@example.com}	{mail}	\N	95e31debe2f86581aa9255c4c10da3fb	00-95e31debe2f86581aa9255c4c10da3fb-6a620110b6746d6e-01		\N	83	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012170a15756e6b6e6f776e2d33406578616d706c652e636f6d321168617320616e20657874726120636f70795a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-273a-7437-aa17-f5c49d5b6c5a	shop	2027-01-02 17:52:34.106501+00	mail	NORMAL	RESEND	shop@example.com	{help@example.com}	{mail}	\N	95e31debe2f86581aa9255c4c10da3fb			copy:a315472790c14970a1b8ee9cd45bf325	78	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012120a1068656c70406578616d706c652e636f6d321168617320616e20657874726120636f70795a046d61696c3a0548656c6c6f	\\x	\N
+01a2d788-290f-7769-9ea7-62ea53de475b	shop	2027-01-02 17:52:34.575337+00	default	NORMAL	RESEND	shop@example.com	{denied-2@example.com}	{}	\N	525e8ee361f87f9ed29a076e3f7c8a13	00-525e8ee361f87f9ed29a076e3f7c8a13-9aaf02705bd5ee53-01		\N	95	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a1464656e6965642d32406578616d706c652e636f6d32246661696c656420666f722074776f2c20616e64207265706c6163656420666f72206f6e653a0548656c6c6f	\\x	\N
+01a2d788-3af9-7170-879d-d4c769fdac62	shop	2027-01-02 17:52:39.161858+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	1bab504aefc3f1188852e0cbcb9e6ed1	00-1bab504aefc3f1188852e0cbcb9e6ed1-821c702e414bf558-01		\N	255	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d321a697473206261636b757020776f756c64207265706169722069745a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f6963652037d20121616e20617474616368656420504446206973206e6f742061205044462066696c654a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
+01a2d788-3fd9-7baa-869c-b93514a51311	shop	2027-01-02 17:52:40.409087+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	5aeaf46d2f06cab9a5d382567a5fa8a3	00-5aeaf46d2f06cab9a5d382567a5fa8a3-b6b9b8363530d591-01		\N	252	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d3217726570616972656420666f7220746865206261636b75705a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f6963652037d20121616e20617474616368656420504446206973206e6f742061205044462066696c654a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
+01a2d788-41cf-7477-96e6-072ee64a7042	shop	2027-01-02 17:52:40.911543+00	reserve	NORMAL	RESEND	shop@example.com	{reader-0@example.com,reader-1@example.com,reader-2@example.com,reader-3@example.com,reader-4@example.com,reader-5@example.com,reader-6@example.com,reader-7@example.com,reader-8@example.com,reader-9@example.com,reader-10@example.com,reader-11@example.com}	{reserve}	\N	57d9844b55db137dd65b4bc5a721ae38	00-57d9844b55db137dd65b4bc5a721ae38-f6e4067c31d57756-01		\N	357	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012160a147265616465722d30406578616d706c652e636f6d12160a147265616465722d31406578616d706c652e636f6d12160a147265616465722d32406578616d706c652e636f6d12160a147265616465722d33406578616d706c652e636f6d12160a147265616465722d34406578616d706c652e636f6d12160a147265616465722d35406578616d706c652e636f6d12160a147265616465722d36406578616d706c652e636f6d12160a147265616465722d37406578616d706c652e636f6d12160a147265616465722d38406578616d706c652e636f6d12160a147265616465722d39406578616d706c652e636f6d12170a157265616465722d3130406578616d706c652e636f6d12170a157265616465722d3131406578616d706c652e636f6d32176c6561766573206f6e6c792074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
+01a2d788-4577-7675-8083-9a0b41509740	shop	2027-01-02 17:52:41.847312+00	reserve	NORMAL	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	69d9c3e6a372defe1d72eddf7221409f	00-69d9c3e6a372defe1d72eddf7221409f-8d79633b6cf1457d-01		\N	83	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d321477616974732061742074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
+01a2d788-46cb-7232-aaba-e29fe25baae2	shop	2027-01-02 17:52:42.18759+00	validating	NORMAL	RESEND	shop@example.com	{ada@example.com}	{validating}	\N	278b8504accc1e351bca2546c0ff0f2b	00-278b8504accc1e351bca2546c0ff0f2b-0f0209b18fbaf887-01		\N	78	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d320c6861732061206261636b75705a0a76616c69646174696e673a0548656c6c6f	\\x	\N
+01a2d788-4871-7867-8b4c-c2eb38005c24	shop	2027-01-02 17:52:42.609347+00	validating	NORMAL	RESEND	news@example.com	{ada@example.com}	{validating}	\N	3d6961f6f18d214e2df5c588f9baf7e3	00-3d6961f6f18d214e2df5c588f9baf7e3-fb7f18bbe17d8183-01		\N	75	1	\\x0a120a106e657773406578616d706c652e636f6d12110a0f616461406578616d706c652e636f6d320f686173206e6f206261636b757020305a0a76616c69646174696e673a0548656c6c6f	\\x	\N
+01a2d788-49be-747b-af53-911aaa3ddc33	shop	2027-01-02 17:52:42.942916+00	validating	NORMAL	RESEND	news@example.com	{ada@example.com}	{validating}	\N	d4552d32ff8ad4c55489270e7d8f432b	00-d4552d32ff8ad4c55489270e7d8f432b-42f5bc37a04ee55c-01		\N	75	1	\\x0a120a106e657773406578616d706c652e636f6d12110a0f616461406578616d706c652e636f6d320f686173206e6f206261636b757020315a0a76616c69646174696e673a0548656c6c6f	\\x	\N
+01a2d788-65cd-79ad-92bf-e12db0bd07bb	shop	2027-01-02 17:52:50.125742+00	reserve	NORMAL	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	f9691a18275672a492c3f47c450bd470	00-f9691a18275672a492c3f47c450bd470-8cd4965687acb7a4-01		\N	88	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32196e65772c2077616974732061742074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
+01a2d788-666c-7619-87ee-f19a85b425b3	shop	2027-01-02 17:52:50.284508+00	reserve	HIGH	RESEND	shop@example.com	{ada@example.com}	{reserve}	\N	98bb6b158d214e49bda3af5bf33686fc	00-98bb6b158d214e49bda3af5bf33686fc-1b391dd0daf2c257-01		\N	87	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32186e65772c206d6179207573652074686520726573657276655a07726573657276653a0548656c6c6f	\\x	\N
+01a2d788-66ca-73a0-8070-3fbc7367a43e	shop	2027-01-02 17:52:50.378669+00	repairing	NORMAL	RESEND	shop@example.com	{ada@example.com}	{repairing}	\N	e48f6b911f6548e451257a4fc1fc085d	00-e48f6b911f6548e451257a4fc1fc085d-b0bb7a0a72ab1022-01		\N	247	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d32126e65772c206e6565647320726570616972735a09726570616972696e67ca01086c6f676f2e706e67ca0109496e766f6963652037d20121616e20617474616368656420504446206973206e6f742061205044462066696c654a270a086c6f676f2e706e671209696d6167652f706e671a0a736f6d6520627974657322046c6f676f4a280a09496e766f6963652037120f6170706c69636174696f6e2f7064661a0a736f6d652062797465733a0548656c6c6f42143c696d67207372633d226369643a6c6f676f223e	\\x	\N
+01a2d788-680f-7756-9cc5-cd4a3d70d63d	shop	2027-01-02 17:52:50.70383+00	mail	NORMAL	RESEND	shop@example.com	{ada@example.com}	{mail}	\N	41d46161fc8404e8bbfd5d7674ebc79f			copy:e92a079b0cbc4b8055ed57041b4fc596	75	1	\\x0a180a1073686f70406578616d706c652e636f6d120453686f7012110a0f616461406578616d706c652e636f6d320f636f727265637465642074776963655a046d61696c3a0548656c6c6f	\\x	\N
 \.
 
 
@@ -7672,12 +7876,12 @@ COPY postrider.partly_sent (message_id, class, client, provider, recipients, fin
 --
 
 COPY postrider.pending (id, due_at, failed_at, expire_at, give_up_at, unknown_since, begun_at, last_attempt_at, token, lane, status, rounds, attempts, last_class, hold, ask_first, accepted_before, cancel_requested, open_recipients, provider, last_provider, last_code, provider_message_id, size_bytes, skipped, deferred_by, deferrals, obstacle, waits_again, not_before, postponed_until, account, longest_wait_ms) FROM stdin;
-01a2d760-b102-7d24-ab43-a7bc9227aa3d	\N	2027-01-02 17:09:28.11592+00	\N	2027-01-05 17:09:27.938963+00	\N	\N	2027-01-02 17:09:28.089468+00	\N	1	FAILED_NOT_RETRYABLE	1	1	UNFIT_HERE	f	f	f	f	{0,1}	\N	relay	554 5.7.1	\N	125	\N	\N	\N	\N	f	2027-01-02 17:09:28.11592+00	\N	\N	259200000
-01a2d760-b685-7c2b-8f34-bd124a079e3d	\N	2027-01-02 17:09:29.406753+00	\N	2027-01-05 17:09:29.349768+00	\N	\N	2027-01-02 17:09:29.353674+00	\N	1	FAILED_NOT_RETRYABLE	1	1	RECIPIENT_REJECTED	f	f	f	f	{}	\N	relay	550 5.1.1	\N	83	\N	\N	\N	\N	f	2027-01-02 17:09:29.406753+00	\N	\N	259200000
-01a2d760-c0c0-70c2-b95c-f1fb4705d785	2027-01-02 18:09:32.000902+00	\N	\N	2027-01-05 17:09:31.968182+00	\N	\N	\N	\N	4	NOT_YET_SENT	0	0	\N	f	f	f	f	{0}	\N	\N	\N	\N	83	[{"until": "2027-01-02T23:59:59.999996868Z", "reason": "at its daily limit", "provider": "leaving"}, {"until": "2027-01-02T23:59:59.999997753Z", "reason": "at its daily limit for emails that can wait", "provider": "halted"}]	\N	\N	{"chain":"reserve","daily_demand":[1,false]}	f	2027-01-02 17:09:32.024526+00	\N	\N	259200000
-01a2d760-cc37-766d-af4b-5f0ffc0ceb62	2027-01-02 17:09:34.903467+00	\N	\N	2027-01-05 17:09:34.903467+00	\N	\N	\N	\N	4	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	88	\N	\N	\N	\N	f	\N	\N	\N	259200000
-01a2d760-cc6d-71e9-b226-72fc4139de70	2027-01-02 17:09:34.957966+00	\N	\N	2027-01-05 17:09:34.957966+00	\N	\N	\N	\N	6	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	87	\N	\N	\N	\N	f	\N	\N	\N	259200000
-01a2d760-cc85-76fd-9228-2cb5a681a711	2027-01-02 17:09:34.981852+00	\N	\N	2027-01-05 17:09:34.981852+00	\N	\N	\N	\N	3	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	211	\N	\N	\N	\N	f	\N	\N	\N	259200000
+01a2d788-1882-7f0d-8638-3827846ed0e7	\N	2027-01-02 17:52:31.080685+00	\N	2027-01-05 17:52:30.338024+00	\N	\N	2027-01-02 17:52:30.865898+00	\N	1	FAILED_NOT_RETRYABLE	1	1	UNFIT_HERE	f	f	f	f	{0,1}	\N	relay	554 5.7.1	\N	125	\N	\N	\N	\N	f	2027-01-02 17:52:31.080685+00	\N	\N	259200000
+01a2d788-25f2-7bd8-b7ca-831712661396	\N	2027-01-02 17:52:33.918959+00	\N	2027-01-05 17:52:33.778894+00	\N	\N	2027-01-02 17:52:33.815926+00	\N	1	FAILED_NOT_RETRYABLE	1	1	RECIPIENT_REJECTED	f	f	f	f	{}	\N	relay	550 5.1.1	\N	83	\N	\N	\N	\N	f	2027-01-02 17:52:33.918959+00	\N	\N	259200000
+01a2d788-4577-7675-8083-9a0b41509740	2027-01-02 18:52:41.877772+00	\N	\N	2027-01-05 17:52:41.847312+00	\N	\N	\N	\N	4	NOT_YET_SENT	0	0	\N	f	f	f	f	{0}	\N	\N	\N	\N	83	[{"until": "2027-01-02T23:59:59.999997496Z", "reason": "at its daily limit", "provider": "leaving"}, {"until": "2027-01-02T23:59:59.99999801Z", "reason": "at its daily limit for emails that can wait", "provider": "halted"}]	\N	\N	{"chain":"reserve","daily_demand":[1,false]}	f	2027-01-02 17:52:41.932784+00	\N	\N	259200000
+01a2d788-65cd-79ad-92bf-e12db0bd07bb	2027-01-02 17:52:50.125742+00	\N	\N	2027-01-05 17:52:50.125742+00	\N	\N	\N	\N	4	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	88	\N	\N	\N	\N	f	\N	\N	\N	259200000
+01a2d788-666c-7619-87ee-f19a85b425b3	2027-01-02 17:52:50.284508+00	\N	\N	2027-01-05 17:52:50.284508+00	\N	\N	\N	\N	6	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	87	\N	\N	\N	\N	f	\N	\N	\N	259200000
+01a2d788-66ca-73a0-8070-3fbc7367a43e	2027-01-02 17:52:50.378669+00	\N	\N	2027-01-05 17:52:50.378669+00	\N	\N	\N	\N	3	NOT_YET_SENT	0	0	\N	f	f	f	f	\N	\N	\N	\N	\N	247	\N	\N	\N	\N	f	\N	\N	\N	259200000
 \.
 
 
@@ -7686,12 +7890,12 @@ COPY postrider.pending (id, due_at, failed_at, expire_at, give_up_at, unknown_si
 --
 
 COPY postrider.provider_check (provider, chains, account, account_changed_at, check_claimed_at, email_claimed_at, checked_at, result, failed_step, cause, reply, passed_at, failed_at, first_passed_at, cleared_at, sandbox_at, next_check_at, refused_logins, first_login_refused_at, last_login_refused_at, is_failure_costly, lacking_domains, finding_at, finding_cause, senders) FROM stdin;
-brevo	{repairing}	\\x32a38adeb56341db7aa3021266a2467b48423366fcb56eced4f26505928022a3	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
-gateway	{default,validating}	\\xcb8f783fa8e902f82c867f118877c12769d2db14984cd847f39b0f57c28882de	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
-halted	{reserve}	\\x9362ef91c9bf16c7f56de1a25f97aec37d18cd22561ebd79e991bca1904a180d	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
-leaving	{repairing,reserve}	\\x65f6ce585b579344da6df5267127ecf4864ef6c15ea612d41209be65dd148cfd	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
-relay	{default,mail}	\\x9c2f840649cd7889cf96f58c8fd9b6d822b26e37b346dc4bdd81ce700903b553	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
-validating	{validating}	\\x34be8d4d64d5a70404bd44eaf8f3c001288072344a989bbfa344fe70800aa9e8	\N	\N	\N	2027-01-02 17:09:29.965924+00	PASSED				2027-01-02 17:09:29.965924+00	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	{shop@example.com}
+brevo	{repairing}	\\xa557a45dca753a47c2e20c478ffcfbc4e92075fe34fa657da49937f8d70cb74c	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
+gateway	{default,validating}	\\x14d93cbe6a70397c6f907eaf4a4185c380492e0ddd7be63b050596b0de0617ce	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
+halted	{reserve}	\\x3f7f5d2b9b573a553e30f2b1cf087f926bdbbefaca637854028f4ac243c62d8f	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
+leaving	{repairing,reserve}	\\x4b151876080294889335125a64175a5728191475bf65dc0df92775b80ba1d767	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
+relay	{default,mail}	\\x64229515119ef473ee3f1cedb9895d7b323a18bbb2b21de94978e9887d2188ce	\N	\N	\N	\N	\N				\N	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	\N
+validating	{validating}	\\x672af5b8ffd503f1df83e3398e2f2777a08e509a3ca08d255bff9543c0f4571e	\N	\N	\N	2027-01-02 17:52:35.547799+00	PASSED				2027-01-02 17:52:35.547799+00	\N	\N	\N	\N	\N	0	\N	\N	f	{}	\N	\N	{shop@example.com}
 \.
 
 
@@ -7710,12 +7914,12 @@ halted	2027-01-02	12	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,12,0,0,0,0,0,0}
 --
 
 COPY postrider.provider_state (provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains, version, changed_at, causes, causes_version, put_back_at_version, mode_since, unavailable_since, demotions, put_back_at) FROM stdin;
-brevo	brevo	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
-gateway	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
-halted	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
-leaving	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
-relay	smtp	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
-validating	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:09:27.562415+00	{}	0	0	2027-01-02 17:09:27.562415+00	\N	[]	\N
+brevo	brevo	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
+gateway	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
+halted	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
+leaving	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
+relay	smtp	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
+validating	http	on	\N	0	\N	\N	\N	{}	1	2027-01-02 17:52:28.748023+00	{}	0	0	2027-01-02 17:52:28.748023+00	\N	[]	\N
 \.
 
 
@@ -7732,11 +7936,11 @@ COPY postrider.provider_test_request (id, provider, requested_at, sender, recipi
 --
 
 COPY postrider.provider_traffic (provider, accepted_at, failed_at, failure_kind, failure_cause, failed_messages, last_event_at, suspended_at, post_refused_at, account_status_at, reactivated_at, failing_since, is_failure_costly, unmatched_event_at, refused_all_at) FROM stdin;
-relay	2027-01-02 17:09:29.557103+00	\N	\N	\N	{01a2d760-b102-7d24-ab43-a7bc9227aa3d}	\N	\N	\N	\N	\N	\N	f	\N	\N
-brevo	2027-01-02 17:09:31.481729+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
-gateway	2027-01-02 17:09:32.341953+00	\N	\N	\N	{}	2027-01-02 17:09:29.879327+00	\N	\N	\N	\N	\N	f	\N	\N
-halted	2027-01-02 17:09:31.754103+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
-leaving	2027-01-02 17:09:31.245133+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
+relay	2027-01-02 17:52:34.310814+00	\N	\N	\N	{01a2d788-1882-7f0d-8638-3827846ed0e7}	\N	\N	\N	\N	\N	\N	f	\N	\N
+brevo	2027-01-02 17:52:40.534056+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
+halted	2027-01-02 17:52:41.344185+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
+leaving	2027-01-02 17:52:39.97243+00	\N	\N	\N	{}	\N	\N	\N	\N	\N	\N	f	\N	\N
+gateway	2027-01-02 17:52:42.977544+00	\N	\N	\N	{}	2027-01-02 17:52:35.055749+00	\N	\N	\N	\N	\N	f	\N	\N
 \.
 
 
@@ -7753,7 +7957,7 @@ COPY postrider.refused_email (id, refused_at, client, protocol, reason, detail, 
 --
 
 COPY postrider.report_check (provider, sent_until, event_position, messages, checked_at) FROM stdin;
-gateway	2027-01-02 17:09:27.955079+00	1798909767935296	0	2027-01-02 17:09:33.240186+00
+gateway	2027-01-02 17:52:29.87209+00	1798912349819818	0	2027-01-02 17:52:44.351303+00
 \.
 
 
@@ -7778,7 +7982,7 @@ COPY postrider.sensitive_message (id, size_bytes) FROM stdin;
 --
 
 COPY postrider.statistics_accepted (minute, messages) FROM stdin;
-29981829	19
+29981872	19
 \.
 
 
@@ -7787,9 +7991,9 @@ COPY postrider.statistics_accepted (minute, messages) FROM stdin;
 --
 
 COPY postrider.statistics_client (step, minute, client, reason, accepted, bounced, refused) FROM stdin;
-1	29981829	shop		19	0	0
-5	29981825	shop		19	0	0
-20	29981820	shop		19	0	0
+1	29981872	shop		19	0	0
+5	29981870	shop		19	0	0
+20	29981860	shop		19	0	0
 \.
 
 
@@ -7800,9 +8004,9 @@ COPY postrider.statistics_client (step, minute, client, reason, accepted, bounce
 COPY postrider.statistics_delivery (minute, provider, sent, delivered, bounced, complained) FROM stdin;
 29981820	relay	3	0	0	0
 29981820	brevo	1	0	0	0
-29981820	gateway	4	1	0	0
 29981820	halted	12	0	0	0
 29981820	leaving	1	0	0	0
+29981820	gateway	4	1	0	0
 \.
 
 
@@ -7811,21 +8015,21 @@ COPY postrider.statistics_delivery (minute, provider, sent, delivered, bounced, 
 --
 
 COPY postrider.statistics_provider (step, minute, provider, sent, failures, latency) FROM stdin;
-1	29981829	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,1,0,4}
-5	29981825	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,1,0,4}
-20	29981820	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,1,0,4}
-1	29981829	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-1	29981829	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,2,0,0,1}
-1	29981829	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-1	29981829	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-5	29981825	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-5	29981825	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,2,0,0,1}
-5	29981825	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-5	29981825	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-20	29981820	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-20	29981820	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,2,0,0,1}
-20	29981820	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
-20	29981820	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+1	29981872	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,0,0,0,0,2,1,1,0,0,1}
+5	29981870	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,0,0,0,0,2,1,1,0,0,1}
+20	29981860	relay	3	4	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,1,0,0,0,0,2,1,1,0,0,1}
+1	29981872	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+1	29981872	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+1	29981872	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+5	29981870	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+5	29981870	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+5	29981870	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+20	29981860	brevo	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+20	29981860	halted	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+20	29981860	leaving	1	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1}
+1	29981872	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,0,1,1,0,0,0,0,1}
+5	29981870	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,0,1,1,0,0,0,0,1}
+20	29981860	gateway	4	0	{0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,1,0,0,0,0,0,0,1,1,0,0,0,0,1}
 \.
 
 
@@ -7836,9 +8040,9 @@ COPY postrider.statistics_provider (step, minute, provider, sent, failures, late
 COPY postrider.statistics_provider_day (provider, day, sent, taken_over, failed_attempts, delivered, bounced) FROM stdin;
 relay	2027-01-02	3	0	4	0	0
 brevo	2027-01-02	1	1	0	0	0
-gateway	2027-01-02	4	0	0	1	0
 halted	2027-01-02	12	12	0	0	0
 leaving	2027-01-02	1	0	0	0	0
+gateway	2027-01-02	4	0	0	1	0
 \.
 
 
@@ -7847,7 +8051,7 @@ leaving	2027-01-02	1	0	0	0	0
 --
 
 COPY postrider.statistics_status (minute, counted_at, waiting, retrying, failed) FROM stdin;
-29981829	2027-01-02 17:09:35.25939+00	4	0	2
+29981872	2027-01-02 17:52:51.15946+00	4	0	2
 \.
 
 
@@ -7856,9 +8060,9 @@ COPY postrider.statistics_status (minute, counted_at, waiting, retrying, failed)
 --
 
 COPY postrider.statistics_writer (id, batch, minute) FROM stdin;
-01a2d760-b018-73f7-a906-8b459d5121da	0	29981829
-01a2d760-bc5a-763c-acbf-35c681247e34	0	29981829
-01a2d760-cb5d-734e-a728-737c62828a4f	0	29981829
+01a2d788-154a-7488-ada3-31ab97ec15b0	1	29981872
+01a2d788-38cb-76cc-a8c5-3e166ba37a0a	1	29981872
+01a2d788-63bd-713c-bb55-249cefccb80a	0	29981872
 \.
 
 
@@ -7891,9 +8095,9 @@ COPY postrider.status_subscription (client, kind, since, expires_at) FROM stdin;
 --
 
 COPY postrider.suppression (address, client, reason, created_at, provider, message_id, code, detail, added_at, import_id, second_reason, second_added_at, second_import_id) FROM stdin;
-unknown-1@example.com		BOUNCE	2027-01-02 17:09:28.581391+00	relay	01a2d760-b377-70ad-a589-6ccb04e96319	550 5.1.1	no such user	2027-01-02 17:09:28.650432+00	\N	\N	\N	\N
-unknown-2@example.com		BOUNCE	2027-01-02 17:09:28.902134+00	relay	01a2d760-b470-7954-9190-fe4c9a039ba8	550 5.1.1	no such user	2027-01-02 17:09:28.953233+00	\N	\N	\N	\N
-unknown-3@example.com		BOUNCE	2027-01-02 17:09:29.353674+00	relay	01a2d760-b685-7c2b-8f34-bd124a079e3d	550 5.1.1	no such user	2027-01-02 17:09:29.39905+00	\N	\N	\N	\N
+unknown-1@example.com		BOUNCE	2027-01-02 17:52:31.901015+00	relay	01a2d788-1e59-74e0-854c-8c3c6ac1b1cc	550 5.1.1	no such user	2027-01-02 17:52:32.007306+00	\N	\N	\N	\N
+unknown-2@example.com		BOUNCE	2027-01-02 17:52:32.796779+00	relay	01a2d788-20b0-7a7e-a078-a5df111e101b	550 5.1.1	no such user	2027-01-02 17:52:32.960334+00	\N	\N	\N	\N
+unknown-3@example.com		BOUNCE	2027-01-02 17:52:33.815926+00	relay	01a2d788-25f2-7bd8-b7ca-831712661396	550 5.1.1	no such user	2027-01-02 17:52:33.906435+00	\N	\N	\N	\N
 \.
 
 
@@ -7902,79 +8106,79 @@ unknown-3@example.com		BOUNCE	2027-01-02 17:09:29.353674+00	relay	01a2d760-b685-
 --
 
 COPY postrider.tally (day, status, n, xact, is_opening) FROM stdin;
-2027-01-02	NOT_YET_SENT	1	830	f
-2027-01-02	NOT_YET_SENT	-1	832	f
-2027-01-02	IN_PROCESS	1	832	f
-2027-01-02	FAILED_NOT_RETRYABLE	1	834	f
-2027-01-02	IN_PROCESS	-1	834	f
-2027-01-02	NOT_YET_SENT	1	836	f
-2027-01-02	NOT_YET_SENT	-1	837	f
-2027-01-02	IN_PROCESS	1	837	f
-2027-01-02	IN_PROCESS	-1	840	f
-2027-01-02	SUCCESS_SENT	1	840	f
-2027-01-02	IN_PROCESS	1	841	f
-2027-01-02	FAILED_NOT_RETRYABLE	1	843	f
-2027-01-02	IN_PROCESS	-1	843	f
-2027-01-02	NOT_YET_SENT	1	845	f
-2027-01-02	NOT_YET_SENT	-1	846	f
-2027-01-02	IN_PROCESS	1	846	f
-2027-01-02	CANCELED	1	847	f
-2027-01-02	FAILED_NOT_RETRYABLE	-1	847	f
-2027-01-02	FAILED_NOT_RETRYABLE	1	851	f
-2027-01-02	IN_PROCESS	-1	851	f
-2027-01-02	NOT_YET_SENT	1	854	f
-2027-01-02	NOT_YET_SENT	-1	855	f
-2027-01-02	IN_PROCESS	1	855	f
-2027-01-02	CANCELED	1	856	f
-2027-01-02	FAILED_NOT_RETRYABLE	-1	856	f
-2027-01-02	IN_PROCESS	-1	858	f
-2027-01-02	SUCCESS_SENT	1	858	f
-2027-01-02	IN_PROCESS	1	860	f
-2027-01-02	FAILED_NOT_RETRYABLE	1	862	f
-2027-01-02	IN_PROCESS	-1	862	f
-2027-01-02	NOT_YET_SENT	1	864	f
-2027-01-02	NOT_YET_SENT	-1	865	f
-2027-01-02	IN_PROCESS	1	865	f
-2027-01-02	IN_PROCESS	-1	868	f
-2027-01-02	SUCCESS_SENT	1	868	f
-2027-01-02	NOT_YET_SENT	1	870	f
-2027-01-02	NOT_YET_SENT	-1	871	f
-2027-01-02	IN_PROCESS	1	871	f
+2027-01-02	NOT_YET_SENT	1	833	f
+2027-01-02	NOT_YET_SENT	-1	834	f
+2027-01-02	IN_PROCESS	1	834	f
+2027-01-02	FAILED_NOT_RETRYABLE	1	835	f
+2027-01-02	IN_PROCESS	-1	835	f
+2027-01-02	NOT_YET_SENT	1	838	f
+2027-01-02	NOT_YET_SENT	-1	839	f
+2027-01-02	IN_PROCESS	1	839	f
+2027-01-02	IN_PROCESS	-1	842	f
+2027-01-02	SUCCESS_SENT	1	842	f
+2027-01-02	IN_PROCESS	1	843	f
+2027-01-02	FAILED_NOT_RETRYABLE	1	845	f
+2027-01-02	IN_PROCESS	-1	845	f
+2027-01-02	NOT_YET_SENT	1	848	f
+2027-01-02	NOT_YET_SENT	-1	850	f
+2027-01-02	IN_PROCESS	1	850	f
+2027-01-02	CANCELED	1	851	f
+2027-01-02	FAILED_NOT_RETRYABLE	-1	851	f
+2027-01-02	FAILED_NOT_RETRYABLE	1	855	f
+2027-01-02	IN_PROCESS	-1	855	f
+2027-01-02	NOT_YET_SENT	1	857	f
+2027-01-02	NOT_YET_SENT	-1	859	f
+2027-01-02	IN_PROCESS	1	859	f
+2027-01-02	CANCELED	1	860	f
+2027-01-02	FAILED_NOT_RETRYABLE	-1	860	f
+2027-01-02	IN_PROCESS	-1	863	f
+2027-01-02	SUCCESS_SENT	1	863	f
+2027-01-02	IN_PROCESS	1	864	f
+2027-01-02	FAILED_NOT_RETRYABLE	1	866	f
+2027-01-02	IN_PROCESS	-1	866	f
+2027-01-02	NOT_YET_SENT	1	868	f
+2027-01-02	NOT_YET_SENT	-1	869	f
+2027-01-02	IN_PROCESS	1	869	f
 2027-01-02	IN_PROCESS	-1	872	f
 2027-01-02	SUCCESS_SENT	1	872	f
-2027-01-02	NOT_YET_SENT	1	892	f
-2027-01-02	NOT_YET_SENT	-1	893	f
-2027-01-02	IN_PROCESS	1	893	f
-2027-01-02	IN_PROCESS	-1	895	f
-2027-01-02	SUCCESS_SENT	1	895	f
-2027-01-02	IN_PROCESS	1	896	f
-2027-01-02	IN_PROCESS	-1	897	f
-2027-01-02	SUCCESS_SENT	1	897	f
-2027-01-02	NOT_YET_SENT	1	899	f
-2027-01-02	NOT_YET_SENT	-1	900	f
-2027-01-02	IN_PROCESS	1	900	f
-2027-01-02	IN_PROCESS	-1	902	f
-2027-01-02	SUCCESS_SENT	1	902	f
-2027-01-02	IN_PROCESS	1	903	f
-2027-01-02	NOT_YET_SENT	1	905	f
-2027-01-02	IN_PROCESS	-1	905	f
+2027-01-02	NOT_YET_SENT	1	874	f
+2027-01-02	NOT_YET_SENT	-1	876	f
+2027-01-02	IN_PROCESS	1	876	f
+2027-01-02	IN_PROCESS	-1	877	f
+2027-01-02	SUCCESS_SENT	1	877	f
+2027-01-02	NOT_YET_SENT	1	898	f
+2027-01-02	NOT_YET_SENT	-1	899	f
+2027-01-02	IN_PROCESS	1	899	f
+2027-01-02	IN_PROCESS	-1	901	f
+2027-01-02	SUCCESS_SENT	1	901	f
+2027-01-02	IN_PROCESS	1	902	f
+2027-01-02	IN_PROCESS	-1	903	f
+2027-01-02	SUCCESS_SENT	1	903	f
 2027-01-02	NOT_YET_SENT	1	906	f
 2027-01-02	NOT_YET_SENT	-1	907	f
 2027-01-02	IN_PROCESS	1	907	f
 2027-01-02	IN_PROCESS	-1	909	f
 2027-01-02	SUCCESS_SENT	1	909	f
-2027-01-02	IN_PROCESS	1	910	f
-2027-01-02	IN_PROCESS	-1	911	f
-2027-01-02	SUCCESS_SENT	1	911	f
-2027-01-02	IN_PROCESS	1	912	f
-2027-01-02	IN_PROCESS	-1	913	f
-2027-01-02	SUCCESS_SENT	1	913	f
-2027-01-02	NOT_YET_SENT	1	923	f
-2027-01-02	NOT_YET_SENT	1	926	f
-2027-01-02	NOT_YET_SENT	1	928	f
-2027-01-02	NOT_YET_SENT	1	931	f
-2027-01-02	CANCELED	1	935	f
-2027-01-02	NOT_YET_SENT	-1	935	f
+2027-01-02	IN_PROCESS	1	911	f
+2027-01-02	NOT_YET_SENT	1	912	f
+2027-01-02	IN_PROCESS	-1	912	f
+2027-01-02	NOT_YET_SENT	1	915	f
+2027-01-02	NOT_YET_SENT	-1	916	f
+2027-01-02	IN_PROCESS	1	916	f
+2027-01-02	IN_PROCESS	-1	917	f
+2027-01-02	SUCCESS_SENT	1	917	f
+2027-01-02	IN_PROCESS	1	918	f
+2027-01-02	IN_PROCESS	-1	919	f
+2027-01-02	SUCCESS_SENT	1	919	f
+2027-01-02	IN_PROCESS	1	920	f
+2027-01-02	IN_PROCESS	-1	921	f
+2027-01-02	SUCCESS_SENT	1	921	f
+2027-01-02	NOT_YET_SENT	1	932	f
+2027-01-02	NOT_YET_SENT	1	935	f
+2027-01-02	NOT_YET_SENT	1	937	f
+2027-01-02	NOT_YET_SENT	1	940	f
+2027-01-02	CANCELED	1	944	f
+2027-01-02	NOT_YET_SENT	-1	944	f
 \.
 
 
@@ -8015,7 +8219,7 @@ COPY postrider.webhook_queue ("position", queued_at, due_at, last_attempt_at, le
 --
 
 COPY postrider_intake.installation (only_row, reader, secret) FROM stdin;
-t	table	\\x26a62b2ec7964ddcbeb42eb9e8c2bbafd2890b37d54a4790b7916e74fdf0e0b2
+t	table	\\x9cdd1ffea9524811965d4dbf5ec5a9a48d297cb7e13f45549476ba1d884b9a33
 \.
 
 
@@ -8038,14 +8242,14 @@ SELECT pg_catalog.setval('postrider.audit_log_id_seq', 6, true);
 -- Name: delivery_event_position_seq; Type: SEQUENCE SET; Schema: postrider; Owner: -
 --
 
-SELECT pg_catalog.setval('postrider.delivery_event_position_seq', 1798909774767043, true);
+SELECT pg_catalog.setval('postrider.delivery_event_position_seq', 1798912369773538, true);
 
 
 --
 -- Name: event_ordinal; Type: SEQUENCE SET; Schema: postrider; Owner: -
 --
 
-SELECT pg_catalog.setval('postrider.event_ordinal', 1798909774766986, true);
+SELECT pg_catalog.setval('postrider.event_ordinal', 1798912369773480, true);
 
 
 --
