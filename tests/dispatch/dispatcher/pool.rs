@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use postrider_config::KeyHash;
 use postrider_devtools::sandbox::http::Fault;
-use postrider_proto::v1::{GetStatusRequest, Status, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{BatchGetStatusRequest, Status, email_service_client::EmailServiceClient};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, until},
@@ -70,7 +70,7 @@ async fn an_idle_process_releases_connections_and_quota() {
     let taken = "select taken from client_quota";
     assert!(app.database.scalar::<i64>(taken).await >= 500);
     until("all are sent", || async { gateway.inbox().count() == 100 }).await;
-    // Each call that waits for the lock needs a connection of its own.
+    // Each call that waits for the lock needs a connection of its own. Calls of `GetStatus` would share one.
     let mut lock = app.database.sql.begin().await.unwrap();
     sqlx::raw_sql("lock table message").execute(&mut *lock).await.unwrap();
     let unlock = async {
@@ -78,8 +78,8 @@ async fn an_idle_process_releases_connections_and_quota() {
         lock.rollback().await.unwrap();
     };
     let read = |id: &String| {
-        let request = with_key(GetStatusRequest { message_id: id.clone() });
-        async { connect().await.get_status(request).await.unwrap() }
+        let request = with_key(BatchGetStatusRequest { message_ids: vec![id.clone()] });
+        async { connect().await.batch_get_status(request).await.unwrap() }
     };
     tokio::join!(join_all(ids[..8].iter().map(read)), unlock);
 
