@@ -414,15 +414,19 @@ impl FailoverRound {
         let refuses_with_another = attempt.has_class(OutcomeClass::RecipientRejected)
             && verdicts.iter().any(|(_, verdict)| verdict.refused_with_another());
         let earlier = self.attempts_at(&provider).count();
+        let has_attempts_left = earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED;
         let is_throttled = attempt.has_class(OutcomeClass::Throttled)
-            && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED
+            && has_attempts_left
             && provider.health.read(|health| health.throttle().is_brief(&attempt.outcome, Instant::now()));
-        let after_throttle = if self.waits_out_throttle(&provider, &attempt) { Turn::Open } else { Turn::Busy };
+        let waits = self.waits_out_throttle(&provider, &attempt);
+        let after_throttle = if waits { Turn::Open } else { Turn::Busy };
         let progress = &mut self.providers[position];
         progress.turn = match attempt.outcome.signal {
             _ if refuses_with_another => Turn::Open,
             ProviderSignal::Cooldown { retry_after: Some(_) } if is_throttled => Turn::Open,
             ProviderSignal::Cooldown { .. } if is_throttled => after_throttle,
+            // Each refusal lowers the limit by about one connection, so a burst can meet several before it fits.
+            ProviderSignal::ConnectionLimit { others: 1.. } if waits && has_attempts_left => Turn::Open,
             ProviderSignal::ConnectionLimit { .. } if earlier < MAX_ATTEMPTS_AT_CONNECTION_LIMIT => after_throttle,
             _ => Turn::Over,
         };

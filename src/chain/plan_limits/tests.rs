@@ -243,6 +243,19 @@ async fn an_unmarked_email_waits_out_a_brief_throttle_only_before_a_backup_with_
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_unmarked_email_waits_out_nine_refused_connections_while_others_are_open() {
+    for (refusals, sent_by) in [(4, "first"), (9, "first"), (10, "backup")] {
+        let first = (MockProvider::new("first"), settings());
+        let backup = (MockProvider::new("backup"), per_day(100));
+        let limited = Limited { test: TestChain::with_settings([first, backup]), log: Arc::default() };
+        let refusal = |_| answer(OutcomeClass::Throttled, ProviderSignal::ConnectionLimit { others: 3 });
+        limited.test.mock("first").will((0..refusals).map(refusal));
+        let expected = format!("{}{sent_by}:ACCEPTED", "first:THROTTLED ".repeat(refusals));
+        assert_eq!(summary(&limited.send(1, Priority::Normal).await), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_unmarked_email_is_repaired_before_it_takes_the_reserve() {
     let first = MockProvider::new("first").with(|capabilities| capabilities.inline_images = false);
     let test = TestChain::with_settings([(first, settings()), (MockProvider::new("backup"), per_day(10))]);
