@@ -1,7 +1,8 @@
 //! What a provider's admission and health need to know about the message of a call.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use postrider_email::message::{ClientId, EmailAddress, Message, MessageId, Priority};
-use postrider_shared_health::sender_hash;
 
 /// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
@@ -80,7 +81,7 @@ pub(crate) struct OwnedSender {
 
 impl<'a> Sender<'a> {
     pub(crate) fn new(address: &'a EmailAddress) -> Self {
-        Self { domain: address.domain(), hash: Some(sender_hash(&address.as_str().to_ascii_lowercase())) }
+        Self { domain: address.domain(), hash: Some(short_hash(&address.as_str().to_ascii_lowercase())) }
     }
 
     pub(crate) fn whole_domain(domain: &'a str) -> Self {
@@ -89,7 +90,7 @@ impl<'a> Sender<'a> {
 
     /// Whether it is this address, which is in lowercase.
     pub(crate) fn is(self, address: &str) -> bool {
-        self.hash == Some(sender_hash(address))
+        self.hash == Some(short_hash(address))
     }
 
     pub(crate) fn into_owned(self) -> OwnedSender {
@@ -100,5 +101,25 @@ impl<'a> Sender<'a> {
 impl OwnedSender {
     pub(crate) fn as_sender(&self) -> Sender<'_> {
         Sender { domain: &self.domain, hash: self.hash }
+    }
+}
+
+/// Block reasons store this hash, so it must stay that of version 0.11.0, although rehearsals store another one.
+/// Processes that disagree on it keep unblocking each other's messages.
+fn short_hash(address: &str) -> u32 {
+    let mut hasher = DefaultHasher::new();
+    address.hash(&mut hasher);
+    hasher.finish() as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// This also fails if Rust changes its default hasher, which is SipHash-1-3 with a key of zeros.
+    #[test]
+    fn a_sender_has_the_hash_that_released_versions_store() {
+        let address = EmailAddress::parse("Shop@example.com").unwrap();
+        assert_eq!(Sender::new(&address).hash, Some(107_902_249));
     }
 }
