@@ -133,6 +133,7 @@ fn replace_invalid_ids(files: &mut [DraftAttachment], html: &mut String, repairs
     }
     html_urls::refer_to_ids(html, |url| {
         let (_, id) = url.split_once(':').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("cid"))?;
+        let id = id.trim_start();
         let index = *invalid.get(id).or_else(|| invalid.get(&*percent_decode_str(id).decode_utf8_lossy()))?;
         files[index].content_id = format!("image{index}@postrider");
         repairs.insert(Repair::ContentId);

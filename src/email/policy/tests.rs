@@ -351,6 +351,15 @@ fn a_content_id_that_nothing_uses_is_removed() {
 }
 
 #[test]
+fn an_invalid_content_id_is_replaced_with_or_without_a_space_before_it() {
+    for html in ["<img src='cid:my logo'>", "<img src='cid: my logo'>"] {
+        let input = Draft { html: html.into(), attachments: vec![image("my logo")], ..draft() };
+        let email = repaired(input, "content ID replaced");
+        assert_eq!(email.html.as_deref(), Some("<img src='cid:image0@postrider'>"));
+    }
+}
+
+#[test]
 fn html_beyond_the_size_limit_is_not_searched_for_content_ids() {
     let html = "<img src='cid:a b'>";
     for (max_bytes, expected) in [(html.len(), ["image0@postrider", ""]), (html.len() - 1, ["", "logo"])] {
