@@ -33,11 +33,12 @@ use super::{
     undelivered::PassedOver,
 };
 
-/// How many attempts a round makes at a provider that keeps refusing because of too many connections. The provider is
-/// not down in that case: it still takes messages over the connections that are open.
-const MAX_ATTEMPTS_AT_CONNECTION_LIMIT: usize = 3;
+/// How often a round retries at a provider that keeps refusing because of too many connections. The provider is not
+/// down in that case: it still takes messages over the connections that are open.
+const MAX_RETRIES_AT_CONNECTION_LIMIT: usize = 3;
 
-/// How many attempts a round makes at a provider that throttles briefly.
+/// How many attempts a round makes at a provider that throttles briefly. For a message that waits out throttles, a
+/// refused connection is such a throttle too, as long as other connections are open.
 const MAX_ATTEMPTS_WHILE_THROTTLED: usize = 10;
 
 /// How often an email that queues, or waits at its last provider, looks at the others.
@@ -427,7 +428,7 @@ impl FailoverRound {
             ProviderSignal::Cooldown { .. } if is_throttled => after_throttle,
             // Each refusal lowers the limit by about one connection, so a burst can meet several before it fits.
             ProviderSignal::ConnectionLimit { others: 1.. } if waits && has_attempts_left => Turn::Open,
-            ProviderSignal::ConnectionLimit { .. } if earlier < MAX_ATTEMPTS_AT_CONNECTION_LIMIT => after_throttle,
+            ProviderSignal::ConnectionLimit { .. } if earlier < MAX_RETRIES_AT_CONNECTION_LIMIT => after_throttle,
             _ => Turn::Over,
         };
         progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.is_provider_failure());

@@ -244,9 +244,9 @@ fn headline(entry: &HistoryEntry) -> (Severity, String) {
         HistoryKind::Attempt => (severity, outcome),
         HistoryKind::LateOutcome => (severity, format!("{outcome} (late outcome)")),
         HistoryKind::Reclaim if entry.class == Some(OutcomeClass::OutcomeUnknown) => {
-            (severity, format!("{outcome}; taken over from a dispatcher whose lease had expired"))
+            (severity, format!("{outcome}; reclaimed from a dispatcher whose lease had expired"))
         }
-        HistoryKind::Reclaim => (severity, "Taken over from a dispatcher whose lease had expired".to_owned()),
+        HistoryKind::Reclaim => (severity, "Reclaimed from a dispatcher whose lease had expired".to_owned()),
         HistoryKind::Retried => (Severity::Neutral, "Retried by an operator".to_owned()),
         HistoryKind::GaveUp => (Severity::Bad, "Given up".to_owned()),
         kind => (Severity::Neutral, format::label(kind.as_str())),

@@ -88,7 +88,7 @@ impl StageTimeouts {
         }
         self.silence.lock().stage = stage;
         // Before the content, a frozen process gets no extra time to read a reply. Giving up is safer than going on,
-        // since another process may have taken over the message.
+        // since another process may have reclaimed the message.
         let output = timeout_at(self.until(stage), future).await?;
         self.silence.lock().since = Instant::now();
         Ok(output)

@@ -81,7 +81,7 @@ static SETTLES: LazyLock<Histogram<u64>> =
     LazyLock::new(|| size_histogram("postrider.dispatch.settle.size", "Outcomes that are written together."));
 
 static LEASES_LOST: LazyLock<Counter<u64>> = LazyLock::new(|| {
-    let description = "Messages that another process took over while they were being sent.";
+    let description = "Messages that another process reclaimed while they were being sent.";
     counter("postrider.dispatch.leases_lost", description, "{lease}")
 });
 
@@ -110,7 +110,7 @@ pub fn count_settle(outcomes: usize) {
     SETTLES.record(outcomes as u64, &[]);
 }
 
-/// Counts a message that another process took over while this one was sending it.
+/// Counts a message that another process reclaimed while this one was sending it.
 pub fn count_lease_lost() {
     LEASES_LOST.add(1, &[]);
 }
