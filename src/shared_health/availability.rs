@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use postrider_email::delivery::HealthCause;
 use time::OffsetDateTime;
 
 use super::{
@@ -136,7 +137,11 @@ impl Evidence {
         let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
         let other_end = health.unavailable(OffsetDateTime::UNIX_EPOCH).map(|(_, until)| until);
         let is_sender_latest = health.domains.values().any(|until| other_end.is_none_or(|end| *until > end));
-        let is_about_sender = problem.origin == ProblemOrigin::Emails && is_refusal && is_sender_latest;
+        // A refusal that may come from a receiver starts no cooldown at first, so it leaves no domain in `health`.
+        let blames_sender =
+            problem.cause == Some(HealthCause::SENDER_NOT_VERIFIED) && health.misconfigured_until.is_none();
+        let is_about_sender =
+            problem.origin == ProblemOrigin::Emails && is_refusal && (is_sender_latest || blames_sender);
         (!is_about_sender).then(|| self.accepted_at.unwrap_or(OffsetDateTime::UNIX_EPOCH))
     }
 }

@@ -60,7 +60,8 @@ impl ProviderLabel {
             _ if provider.fails_for_all_senders => Self::Failing,
             (_, Rank::Demoted(_)) if !is_half_open => Self::Demoted,
             _ if is_half_open || provider.is_misconfigured => Self::Probing,
-            _ if !provider.refused_domains.is_empty() => Self::PartlyAvailable,
+            // Any problem that is left is about a sender.
+            _ if !provider.refused_domains.is_empty() || provider.assessment.problem.is_some() => Self::PartlyAvailable,
             _ if !provider.demotions.is_empty() => Self::PartlyDemoted,
             _ if provider.assessment.condition == Condition::Working => Self::Available,
             _ => Self::Untested,

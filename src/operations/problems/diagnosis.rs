@@ -53,13 +53,15 @@ impl Diagnosis {
                 "refuses the sender address of its settings",
                 format!("Correct `providers.{name}.from`, or verify that address at the provider."),
             ),
-            ProviderLabel::PartlyAvailable => Self::new(
-                format!(
-                    "refuses a sender address at {}",
-                    some_names(provider.refused_domains.iter().map(String::as_str))
-                ),
-                "Verify the address or its domain at the provider.",
-            ),
+            ProviderLabel::PartlyAvailable => {
+                let cause = match provider.refused_domains.as_slice() {
+                    [] => "refuses a sender address".to_owned(),
+                    domains => {
+                        format!("refuses a sender address at {}", some_names(domains.iter().map(String::as_str)))
+                    }
+                };
+                Self::new(cause, "Verify the address or its domain at the provider.")
+            }
             ProviderLabel::InCooldown if cause == Some(&HealthCause::CONNECTING_TOO_OFTEN) => Self::new(
                 "limits how often we may connect",
                 format!(

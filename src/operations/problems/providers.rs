@@ -80,7 +80,8 @@ pub(super) fn impaired(snapshot: &Snapshot) -> Vec<Problem> {
 /// the end of an outage would go untold.
 fn refuses_only_lacking_domains(ProviderView { provider, label, .. }: &ProviderView) -> bool {
     let is_lacking = |domain| provider.evidence.lacking_domains.contains(domain);
-    *label == ProviderLabel::PartlyAvailable && provider.refused_domains.iter().all(is_lacking)
+    let refused = &provider.refused_domains;
+    *label == ProviderLabel::PartlyAvailable && !refused.is_empty() && refused.iter().all(is_lacking)
 }
 
 /// Removes the reports of [refused processes](Problem::refused_process) if the provider serves no other process either.

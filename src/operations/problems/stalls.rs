@@ -12,7 +12,10 @@ use postrider_store::{Backlog, Statistics};
 use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, providers, rejections};
-use crate::routes::ChainRoute;
+use crate::{
+    operator::{ProviderLabel, ProviderView},
+    routes::ChainRoute,
+};
 
 /// For this long, an email must have waited and none must have been accepted.
 const MIN_STALL: Duration = Duration::seconds(30);
@@ -40,7 +43,8 @@ struct Progress {
     stalled_calls: u64,
     /// Whether a provider is available, is not slow, and has had no failed attempt lately.
     has_working_provider: bool,
-    /// Whether a provider is available, and has at most declined the emails since the last accepted one.
+    /// Whether a provider is available, and has at most declined the emails since the last accepted one. If it has
+    /// accepted that email itself, it may also have refused a sender. Otherwise that may be the only sender.
     has_declining_provider: bool,
     /// How many more emails have come in than gone out since then, in all chains.
     growth: u64,
@@ -99,7 +103,12 @@ impl Progress {
             recent.all(|minute| minute.failures == 0)
         });
         let since = accepted_at.map_or(oldest.since, |at| at.max(oldest.since));
-        let has_declining_provider = available.any(|provider| provider.failed_email.is_none_or(|(_, at)| at < since));
+        let refuses_only_a_sender = |ProviderView { provider, label, .. }: &ProviderView| {
+            let has_accepted_last = accepted_at.is_some() && provider.accepted_at == accepted_at;
+            *label == ProviderLabel::PartlyAvailable && has_accepted_last && slow_problem(&provider.name).is_none()
+        };
+        let has_declining_provider = available.any(|provider| provider.failed_email.is_none_or(|(_, at)| at < since))
+            || chain.views().any(refuses_only_a_sender);
         let stalled_calls = providers.clone().filter_map(|provider| slow_problem(&provider.name));
         Some(Self {
             waiting: lanes.iter().map(|lane| lane.waiting).sum(),

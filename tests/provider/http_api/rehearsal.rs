@@ -35,9 +35,7 @@ use tokio::net::TcpListener;
 
 use super::mappings::{azure, cloudflare, smtp2go};
 
-/// The refused sender comes right after emails that a relay accepts. A backup that has refused a sender and accepted
-/// nothing for 10 s can be shown as failing, and the large emails may take that long.
-const EMAILS: [&str; 7] = ["logo", "invoice", "invitation", "no-subject", "12-mb", "60-recipients", "second-sender"];
+const EMAILS: [&str; 7] = ["logo", "invoice", "invitation", "no-subject", "60-recipients", "second-sender", "12-mb"];
 const WAYS: [&str; 2] = ["grpc", "smtp"];
 
 /// The default `message_size_limit` of Postfix.
@@ -353,6 +351,8 @@ async fn assert_result(app: &TestApp, cell: &Cell, kind: &str) -> Option<String>
         "{waiting:?}"
     );
     let names_cause = || async {
+        // A backup that refuses a sender is known to take the others only for a few seconds after it has done so.
+        app.wait_for(&Cell { email: "logo", way: "grpc" }.send(app).await, Status::SuccessSent).await;
         let list = OperatorServiceClient::new(app.channel()).list_problems(ListProblemsRequest {}).await;
         let list = list.unwrap().into_inner();
         list.headline.starts_with("Some email is not going out")

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use postrider_devtools::sandbox::{
     Inbox,
     http::{HttpOptions, HttpServer},
+    smtp::{SmtpOptions, SmtpServer},
 };
 use postrider_email::delivery::ProviderName;
 use postrider_proto::v1::{
@@ -14,7 +15,7 @@ use postrider_proto::v1::{
 use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{
     app::TestApp,
-    caller::{emails, until},
+    caller::{email_to, emails, until},
     postgres::Database,
     problems::problems,
     program::{postrider, run},
@@ -114,10 +115,6 @@ impl Site {
         }
     }
 
-    async fn list(&self) -> ListProblemsResponse {
-        OperatorServiceClient::new(self.app.channel()).list_problems(ListProblemsRequest {}).await.unwrap().into_inner()
-    }
-
     /// Sends one email, and returns the provider that has sent it. One that has to wait is canceled.
     async fn send(&self, priority: Priority) -> Option<&'static str> {
         let request = SendEmailRequest { priority: priority.into(), ..email_about("ada@example.net", "Hello") };
@@ -153,7 +150,7 @@ impl Site {
 
     /// Checks all displays against real emails. Returns their senders, and the picture of the chain.
     async fn check(&self, count: usize) -> (Senders, String) {
-        let (list, overview) = (self.list().await, self.visitor.get("").await.text());
+        let (list, overview) = (list_now(&self.app).await, self.visitor.get("").await.text());
         let case = format!("{:?}: {overview}", self.states);
         let mut command = postrider(["problems"]);
         command.env("POSTRIDER_ADDRESS", self.app.url()).env("COLUMNS", "200");
@@ -251,11 +248,11 @@ async fn a_backup_that_has_failed_a_test_email_is_named_before_a_provider_in_coo
     site.gateways[0].set_fault("status:429:600".parse().unwrap()).unwrap();
     site.gateways[1].set_fault("defer:ops@example.net".parse().unwrap()).unwrap();
     assert_eq!(site.send(Priority::Normal).await, Some("beta"));
-    until("the cooldown is shared", || async { named(&site.list().await.headline)[1].contains("beta") }).await;
+    until("the cooldown is shared", || async { named(&list_now(&site.app).await.headline)[1].contains("beta") }).await;
 
     let test = "provider=beta&from=shop@example.com&to=ops@example.net";
     site.visitor.post("test-provider", test).await.assert(200, "beta");
-    let list = site.list().await;
+    let list = list_now(&site.app).await;
     let mut failing = list.problems.iter().filter(|problem| problem.code == "PROVIDER_FAILING");
     assert!(failing.any(|problem| problem.subject["provider"] == "beta"), "{list:#?}");
     assert_eq!(named(&list.headline)[1], BTreeSet::from(["beta"]), "{list:#?}");
@@ -307,20 +304,7 @@ async fn check_declining_backup(status: u16, few: usize) {
     until("a problem says why", || async { problems(&site.app).await.iter().any(|one| has_reason(&one.detail)) }).await;
     let counted = "statistics_provider where provider = 'beta' and failures > 0";
     until("the attempts are counted", || async { site.app.database.count(counted).await > 0 }).await;
-    let has_dispatcher = |list: &ListProblemsResponse| !list.problems.iter().any(|one| one.summary.contains("role"));
-    let list_later = async || {
-        for _ in 0..100 {
-            // The last heartbeat must not seem old. The next one undoes this.
-            site.app.database.execute("update dispatcher set seen_at = now() + interval '40 seconds'").await;
-            site.app.set_clock_ahead(Duration::seconds(40));
-            let list = site.list().await;
-            if has_dispatcher(&list) {
-                return list;
-            }
-        }
-        panic!("the dispatcher seems to have stopped")
-    };
-    let list = list_later().await;
+    let list = list_later(&site.app).await;
     assert_eq!(list.headline, "Some email is not going out, and the rest goes through beta.", "{status}: {list:#?}");
     assert!(list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning), "{list:#?}");
 
@@ -328,9 +312,75 @@ async fn check_declining_backup(status: u16, few: usize) {
     site.app.send_all(emails("other", 1)).await;
     let declined = "event where provider = 'beta' and class = 'UNFIT_HERE'";
     until("all are declined", || async { site.app.database.count(declined).await > few as i64 }).await;
-    until("it is an outage", || async { list_later().await.headline == "No email is going out." }).await;
-    let list = list_later().await;
+    until("it is an outage", || async { list_later(&site.app).await.headline == "No email is going out." }).await;
+    let list = list_later(&site.app).await;
     assert_eq!(list.problems[0].severity(), ProblemSeverity::Critical, "{status}: {list:#?}");
     assert!(!list.problems.iter().any(|problem| problem.detail.contains("go through")), "{status}: {list:#?}");
     site.app.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_backup_that_has_taken_over_and_refuses_a_sender_is_an_outage_only_from_five_emails() {
+    // Postfix refuses a sender only after RCPT, where the refusal starts no cooldown at first.
+    for fault in ["refuse-sender:*@*", "status:mail:550 5.7.1 Sender address is not verified"] {
+        let (app, [_alpha, beta]) = start_with_first_relay_down().await;
+        app.wait_for(&app.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
+        beta.set_fault(fault.parse().unwrap()).unwrap();
+        send_refused(&app).await;
+        let list = list_later(&app).await;
+        assert_eq!(list.headline, "Email may not be going out through beta.", "{fault}: {list:#?}");
+        assert!(list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning), "{list:#?}");
+        let names_cause = |summary: &str| summary.starts_with("Provider beta refuses a sender address");
+        assert!(list.problems.iter().any(|problem| names_cause(&problem.summary)), "{fault}: {list:#?}");
+
+        app.set_clock_ahead(Duration::ZERO);
+        app.send_all(emails("invoice", 4)).await;
+        until("it is an outage", || async { list_later(&app).await.headline == "No email is going out." }).await;
+        app.finish().await;
+    }
+}
+
+#[tokio::test]
+async fn a_backup_that_refuses_the_sender_of_its_first_email_is_an_outage() {
+    let (app, [_alpha, beta]) = start_with_first_relay_down().await;
+    beta.set_fault("refuse-sender:*@*".parse().unwrap()).unwrap();
+    send_refused(&app).await;
+    let list = list_later(&app).await;
+    assert_eq!(list.headline, "No email is going out.", "{list:#?}");
+    assert_eq!(list.problems[0].severity(), ProblemSeverity::Critical, "{list:#?}");
+    app.finish().await;
+}
+
+async fn start_with_first_relay_down() -> (TestApp, [SmtpServer; 2]) {
+    let alpha = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+    let beta = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+    alpha.set_fault("status:mail:451 4.3.0 Local error".parse().unwrap()).unwrap();
+    let setup = Setup::new().smtp("alpha", alpha.address()).smtp("beta", beta.address()).set("retry.pause", "1h");
+    (TestApp::start(&setup).await, [alpha, beta])
+}
+
+/// Sends an email, and waits until its failures at both providers are stored.
+async fn send_refused(app: &TestApp) {
+    app.send(email_to("bob@example.net")).await;
+    let failed = "provider_traffic where failed_at > all (select coalesce(accepted_at, 'epoch') from provider_traffic)";
+    until("both providers have failed", || async { app.database.count(failed).await == 2 }).await;
+}
+
+async fn list_now(app: &TestApp) -> ListProblemsResponse {
+    OperatorServiceClient::new(app.channel()).list_problems(ListProblemsRequest {}).await.unwrap().into_inner()
+}
+
+/// The problems after 40 seconds without a further attempt.
+async fn list_later(app: &TestApp) -> ListProblemsResponse {
+    for _ in 0..100 {
+        // The last heartbeat must not seem old. The next one undoes this.
+        app.database.execute("update dispatcher set seen_at = now() + interval '40 seconds'").await;
+        app.set_clock_ahead(Duration::seconds(40));
+        let list = list_now(app).await;
+        if !list.problems.iter().any(|problem| problem.summary.contains("role")) {
+            return list;
+        }
+    }
+    panic!("the dispatcher seems to have stopped")
 }
