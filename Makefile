@@ -21,8 +21,6 @@ SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
 CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
-# At most 16 tests run at a time, since they share the connections of one database server.
-threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 
 # Too slow for test-peers.
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
@@ -52,9 +50,9 @@ demo: postgres program
 	"$${CARGO_TARGET_DIR:-target}/debug/postrider" demo
 
 test test-peers: export TMPDIR ?= $(shell .ci/tmpdir)
+# Many tests mostly wait. At most 16 run at a time, since they share the connections of one database server.
+test test-peers: export RUST_TEST_THREADS ?= $(shell echo $$(($(CORES) * 3 < 16 ? $(CORES) * 3 : 16)))
 
-# Many of these tests mostly wait.
-test: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 3)
 # The tests start thousands of PostgreSQL backends. A heap in huge pages saves many of their page faults.
 test: export GLIBC_TUNABLES ?= glibc.malloc.hugetlb=1:glibc.malloc.top_pad=0x800000:glibc.malloc.mmap_threshold=0x2000000
 # An unpacked PostgreSQL comes with openssl.
@@ -63,7 +61,6 @@ test: postgres
 	@.ci/packages openssl=openssl
 	.ci/test
 
-test-peers: export RUST_TEST_THREADS ?= $(call threads,$(CORES) * 2)
 test-peers: postgres
 	@.ci/peers
 	.ci/test -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
