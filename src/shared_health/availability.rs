@@ -137,7 +137,8 @@ impl Evidence {
         let is_refusal = matches!(self.failed_email, Some((FailureKind::Refusal, _)));
         let other_end = health.unavailable(OffsetDateTime::UNIX_EPOCH).map(|(_, until)| until);
         let is_sender_latest = health.domains.values().any(|until| other_end.is_none_or(|end| *until > end));
-        // A refusal that may come from a receiver starts no cooldown at first, so it leaves no domain in `health`.
+        // An unconfirmed refusal starts no cooldown, so `health` has no domain for it. An account that is misconfigured
+        // with this cause sends for nobody.
         let blames_sender =
             problem.cause == Some(HealthCause::SENDER_NOT_VERIFIED) && health.misconfigured_until.is_none();
         let is_about_sender =

@@ -60,7 +60,7 @@ impl ProviderLabel {
             _ if provider.fails_for_all_senders => Self::Failing,
             (_, Rank::Demoted(_)) if !is_half_open => Self::Demoted,
             _ if is_half_open || provider.is_misconfigured => Self::Probing,
-            // Any problem that is left is about a sender.
+            // A problem that does not count for all senders is the refusal of one.
             _ if !provider.refused_domains.is_empty() || provider.assessment.problem.is_some() => Self::PartlyAvailable,
             _ if !provider.demotions.is_empty() => Self::PartlyDemoted,
             _ if provider.assessment.condition == Condition::Working => Self::Available,

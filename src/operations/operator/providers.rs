@@ -223,6 +223,7 @@ mod tests {
     use time::{Duration, macros::datetime};
 
     use super::*;
+    use crate::operator::ProviderLabel;
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
@@ -305,6 +306,22 @@ mod tests {
             let record = ProviderRecord { evidence, ..ProviderRecord::default() };
             let availability = ProviderSummary::new(&state(ProviderMode::On, health), record, NOW).availability;
             assert_eq!((availability.reason(), availability.known_end()), (expected.as_ref(), None), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_refusal_without_a_cooldown_counts_for_all_senders_unless_it_blames_one() {
+        let misconfigured = SharedHealth { misconfigured_until: Some(NOW - Duration::MINUTE), ..Default::default() };
+        for (cause, health, expected) in [
+            (HealthCause::SENDER_NOT_VERIFIED, SharedHealth::default(), ProviderLabel::PartlyAvailable),
+            (HealthCause::SENDER_NOT_VERIFIED, misconfigured, ProviderLabel::Unavailable),
+            (HealthCause::ACCOUNT_BLOCKED, SharedHealth::default(), ProviderLabel::Failing),
+        ] {
+            let failure = Failure { cause: Some(cause), ..Failure::new(NOW - Duration::minutes(2), false) };
+            let evidence = Evidence { failed_email: Some((FailureKind::Refusal, failure)), ..Evidence::default() };
+            let record = ProviderRecord { evidence, ..ProviderRecord::default() };
+            let summary = ProviderSummary::new(&state(ProviderMode::On, health), record, NOW);
+            assert_eq!(ProviderLabel::new(&summary), expected);
         }
     }
 

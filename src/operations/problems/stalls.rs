@@ -13,7 +13,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, providers, rejections};
 use crate::{
-    operator::{ProviderLabel, ProviderView},
+    operator::{ProviderLabel, ProviderSummary, ProviderView},
     routes::ChainRoute,
 };
 
@@ -43,8 +43,8 @@ struct Progress {
     stalled_calls: u64,
     /// Whether a provider is available, is not slow, and has had no failed attempt lately.
     has_working_provider: bool,
-    /// Whether a provider is available, and has at most declined the emails since the last accepted one. If it has
-    /// accepted that email itself, it may also have refused a sender. Otherwise that may be the only sender.
+    /// Whether a provider is available, and has at most declined the emails since the last accepted one. At a provider
+    /// that has [taken over](has_taken_over), the refusal of a sender counts as declining.
     has_declining_provider: bool,
     /// How many more emails have come in than gone out since then, in all chains.
     growth: u64,
@@ -104,8 +104,8 @@ impl Progress {
         });
         let since = accepted_at.map_or(oldest.since, |at| at.max(oldest.since));
         let refuses_only_a_sender = |ProviderView { provider, label, .. }: &ProviderView| {
-            let has_accepted_last = accepted_at.is_some() && provider.accepted_at == accepted_at;
-            *label == ProviderLabel::PartlyAvailable && has_accepted_last && slow_problem(&provider.name).is_none()
+            let is_slow = slow_problem(&provider.name).is_some();
+            *label == ProviderLabel::PartlyAvailable && !is_slow && has_taken_over(provider, chain)
         };
         let has_declining_provider = available.any(|provider| provider.failed_email.is_none_or(|(_, at)| at < since))
             || chain.views().any(refuses_only_a_sender);
@@ -164,6 +164,15 @@ impl Progress {
             ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
         }
     }
+}
+
+/// Whether the provider has accepted an email in the current outage of another. If not, a sender that it refuses may be
+/// the only one.
+fn has_taken_over(provider: &ProviderSummary, chain: &ChainRoute<'_>) -> bool {
+    chain.turned_on().any(|other| {
+        let failing_since = other.evidence.failing_since;
+        other.accepted_at < failing_since && failing_since < provider.accepted_at
+    })
 }
 
 /// How many more emails have come in than gone out, in the minutes that began after `time`.

@@ -351,7 +351,7 @@ async fn assert_result(app: &TestApp, cell: &Cell, kind: &str) -> Option<String>
         "{waiting:?}"
     );
     let names_cause = || async {
-        // A backup that refuses a sender is known to take the others only for a few seconds after it has done so.
+        // A backup that refuses a sender is known to take other senders only for a few seconds after an accepted email.
         app.wait_for(&Cell { email: "logo", way: "grpc" }.send(app).await, Status::SuccessSent).await;
         let list = OperatorServiceClient::new(app.channel()).list_problems(ListProblemsRequest {}).await;
         let list = list.unwrap().into_inner();

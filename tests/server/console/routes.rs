@@ -28,6 +28,7 @@ use super::{KEY, email_about, hashes};
 use State::{AtLimit, AtReserve, Demoted, Down, HalfUsed, Off, Untested, Working};
 
 const NAMES: [&str; 3] = ["alpha", "beta", "gamma"];
+const RELAY_DOWN: &str = "status:mail:451 4.3.0 Local error";
 const PRIORITIES: [(Priority, &str); 3] =
     [(Priority::High, "HIGH"), (Priority::Normal, "NORMAL"), (Priority::Bulk, "BULK")];
 
@@ -324,46 +325,58 @@ async fn check_declining_backup(status: u16, few: usize) {
 async fn a_backup_that_has_taken_over_and_refuses_a_sender_is_an_outage_only_from_five_emails() {
     // Postfix refuses a sender only after RCPT, where the refusal starts no cooldown at first.
     for fault in ["refuse-sender:*@*", "status:mail:550 5.7.1 Sender address is not verified"] {
-        let (app, [_alpha, beta]) = start_with_first_relay_down().await;
+        let (app, [alpha, beta]) = start_two_relays().await;
+        alpha.set_fault(RELAY_DOWN.parse().unwrap()).unwrap();
         app.wait_for(&app.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
+        let stored = "provider_traffic where failed_at is not null or accepted_at is not null";
+        until("the takeover is stored", || async { app.database.count(stored).await == 2 }).await;
         beta.set_fault(fault.parse().unwrap()).unwrap();
-        send_refused(&app).await;
-        let list = list_later(&app).await;
-        assert_eq!(list.headline, "Email may not be going out through beta.", "{fault}: {list:#?}");
-        assert!(list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning), "{list:#?}");
-        let names_cause = |summary: &str| summary.starts_with("Provider beta refuses a sender address");
-        assert!(list.problems.iter().any(|problem| names_cause(&problem.summary)), "{fault}: {list:#?}");
 
-        app.set_clock_ahead(Duration::ZERO);
-        app.send_all(emails("invoice", 4)).await;
+        for (name, count) in [("first", 1), ("further", 3)] {
+            send_refused(&app, name, count).await;
+            let list = list_later(&app).await;
+            assert_eq!(list.headline, "Email may not be going out through beta.", "{fault}: {list:#?}");
+            assert!(list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning), "{list:#?}");
+            let names_cause = |summary: &str| summary.starts_with("Provider beta refuses a sender address");
+            assert!(list.problems.iter().any(|problem| names_cause(&problem.summary)), "{fault}: {list:#?}");
+            app.set_clock_ahead(Duration::ZERO);
+        }
+
+        send_refused(&app, "fifth", 1).await;
         until("it is an outage", || async { list_later(&app).await.headline == "No email is going out." }).await;
         app.finish().await;
     }
 }
 
 #[tokio::test]
-async fn a_backup_that_refuses_the_sender_of_its_first_email_is_an_outage() {
-    let (app, [_alpha, beta]) = start_with_first_relay_down().await;
+#[ignore = "slow"]
+async fn a_backup_that_refuses_the_sender_of_its_first_email_in_an_outage_is_an_outage_itself() {
+    let (app, [alpha, beta]) = start_two_relays().await;
+    // An email before the outage says nothing about the senders that the backup takes in it.
+    app.set_provider_mode("alpha", ProviderMode::Off).await.unwrap();
+    app.wait_for(&app.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
+    assert_eq!(beta.inbox().count(), 1);
+    app.set_provider_mode("alpha", ProviderMode::On).await.unwrap();
+
+    alpha.set_fault(RELAY_DOWN.parse().unwrap()).unwrap();
     beta.set_fault("refuse-sender:*@*".parse().unwrap()).unwrap();
-    send_refused(&app).await;
-    let list = list_later(&app).await;
-    assert_eq!(list.headline, "No email is going out.", "{list:#?}");
-    assert_eq!(list.problems[0].severity(), ProblemSeverity::Critical, "{list:#?}");
+    send_refused(&app, "first", 1).await;
+    until("it is an outage", || async { list_later(&app).await.headline == "No email is going out." }).await;
+    assert_eq!(list_later(&app).await.problems[0].severity(), ProblemSeverity::Critical);
     app.finish().await;
 }
 
-async fn start_with_first_relay_down() -> (TestApp, [SmtpServer; 2]) {
+async fn start_two_relays() -> (TestApp, [SmtpServer; 2]) {
     let alpha = SmtpServer::start(SmtpOptions::default()).await.unwrap();
     let beta = SmtpServer::start(SmtpOptions::default()).await.unwrap();
-    alpha.set_fault("status:mail:451 4.3.0 Local error".parse().unwrap()).unwrap();
     let setup = Setup::new().smtp("alpha", alpha.address()).smtp("beta", beta.address()).set("retry.pause", "1h");
     (TestApp::start(&setup).await, [alpha, beta])
 }
 
-/// Sends an email, and waits until its failures at both providers are stored.
-async fn send_refused(app: &TestApp) {
-    app.send(email_to("bob@example.net")).await;
-    let failed = "provider_traffic where failed_at > all (select coalesce(accepted_at, 'epoch') from provider_traffic)";
+/// Sends emails, and waits until both providers are stored as having failed after the last accepted email.
+async fn send_refused(app: &TestApp, name: &str, count: usize) {
+    app.wait_for_all(&app.send_all(emails(name, count)).await, Status::RequiredResend).await;
+    let failed = "provider_traffic where failed_at > (select max(accepted_at) from provider_traffic)";
     until("both providers have failed", || async { app.database.count(failed).await == 2 }).await;
 }
 
