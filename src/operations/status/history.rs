@@ -7,11 +7,7 @@ use postrider_email::{
     },
     message::{EmailAddress, RecipientIndex},
 };
-use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
-
-/// This many entries at each end of a history are always shown. A message that probes a provider through an outage of
-/// days has thousands, which would not fit into an answer.
-const WHOLE_ENDS: usize = 100;
+use postrider_store::{HISTORY_ENDS, HistoryEntry, HistoryKind, MessageStatus};
 
 /// One item in the history of a message.
 pub enum HistoryItem {
@@ -41,11 +37,12 @@ impl Recipient<'_> {
 }
 
 /// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left
-/// out.
+/// out, since the thousands of a long outage would not fit into an answer.
 pub fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {
     let mut delivery_events = delivery_events.into_iter().peekable();
     let mut history = Vec::new();
-    let middle = WHOLE_ENDS..entries.len().saturating_sub(WHOLE_ENDS);
+    let ends = usize::from(HISTORY_ENDS);
+    let middle = ends..entries.len().saturating_sub(ends);
     for (index, entry) in entries.into_iter().enumerate() {
         let has_result = entry.verdicts.iter().any(|(_, verdict)| verdict.class.is_final());
         if middle.contains(&index) && entry.kind == HistoryKind::Attempt && !has_result {

@@ -55,6 +55,7 @@ pub use manage::{
     acceptance::Acceptance,
     backlog::{Backlog, BacklogCache, FailedGroup, LaneBacklog, OldestWaiting, UnsentGroup, WrongAddresses},
     erase::{ERASED_ADDRESS, ErasureMode},
+    history::HISTORY_ENDS,
     list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary},
     requeue::RetryOptions,
 };

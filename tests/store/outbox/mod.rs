@@ -14,6 +14,7 @@ mod erase;
 mod intake;
 mod lease;
 mod load;
+mod long_histories;
 mod membership;
 mod mime_email;
 mod overview;

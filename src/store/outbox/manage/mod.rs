@@ -4,25 +4,24 @@ pub(super) mod acceptance;
 pub(super) mod backlog;
 mod cancel;
 pub(super) mod erase;
+pub(super) mod history;
 pub(super) mod list;
 pub(super) mod polls;
 pub(super) mod requeue;
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc};
 
 use postrider_email::{
-    delivery::{ProviderName, Status, Verdict},
-    message::{ClientId, EmailAddress, MessageId, RecipientIndex},
+    delivery::{ProviderName, Status},
+    message::{ClientId, EmailAddress, MessageId},
 };
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{
-    Metadata, Outbox,
-    dispatch::history::{self, VerdictColumns, parse_class, parse_scope},
-};
+use self::history::{EntryRow, HISTORY_ENDS, older_entries};
+use super::{Metadata, Outbox, dispatch::history::skips_from_json};
 use crate::{
-    ContentFault, HistoryEntry, HistoryKind, MessageStatus, StoreError,
+    ContentFault, MessageStatus, StoreError,
     cluster::HEARTBEAT_TIMEOUT,
     database::Runner,
     day::id_range,
@@ -40,6 +39,15 @@ struct StatusRequest {
     client: Option<ClientId>,
     /// The message is left out if it still has this version.
     known_version: Option<StatusVersion>,
+}
+
+/// A message that has more entries than the status statement returns.
+struct LongHistory {
+    /// The index of its request.
+    index: usize,
+    id: Uuid,
+    /// The ordinal of the newest entry that is missing.
+    max_ordinal: i64,
 }
 
 /// A message with one entry of its history. The message's own columns are the same in each row.
@@ -63,7 +71,6 @@ struct StatusRow {
     provider: Option<String>,
     correlation_id: String,
     document_type: Option<String>,
-    recipient_count: i32,
     /// `None` for a single recipient, and if an older version has removed the content.
     to_count: Option<i16>,
     /// Set only in the first row of each message.
@@ -76,6 +83,7 @@ struct StatusRow {
     copy_of: Option<Uuid>,
     /// Set only in the first row of each message. An element is `None` if its copy was not stored, or is gone.
     copies: Option<Vec<Option<Uuid>>>,
+    ordinal: Option<i64>,
     kind: Option<String>,
     at: Option<OffsetDateTime>,
     round: Option<i32>,
@@ -99,8 +107,8 @@ struct StatusRow {
 
 impl Outbox {
     /// Returns the status and history of messages from one consistent snapshot, in the order of `ids`. Leaves out
-    /// unknown messages, and those of other clients if `client` is given. Runs one SQL statement, and a second one if
-    /// there are delivery events.
+    /// unknown messages, and those of other clients if `client` is given. Runs one SQL statement, another if a history
+    /// is long, and another if there are delivery events.
     pub async fn status(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<Vec<MessageStatus>, StoreError> {
         let snapshots = self.statuses(ids, client).await?;
         snapshots.into_iter().map(|snapshot| snapshot.status).collect()
@@ -143,16 +151,59 @@ impl Outbox {
     ) -> Result<Vec<Option<StatusSnapshot>>, StoreError> {
         let last_position = rows.iter().filter_map(|row| row.last_position).max();
         let mut snapshots: Vec<Option<StatusSnapshot>> = (0..requests).map(|_| None).collect();
-        for row in rows {
-            match &mut snapshots[usize::try_from(row.request_number - 1).map_err(unreadable)?] {
-                Some(snapshot) => snapshot.add(row.history_entry(), |status, event| status.events.extend(event)),
-                empty => *empty = Some(row.into_snapshot()?),
+        let mut long_histories = Vec::new();
+        let mut entry_counts = vec![0; requests];
+        for mut row in rows {
+            let index = usize::try_from(row.request_number - 1).map_err(unreadable)?;
+            let entry = row.take_entry();
+            entry_counts[index] += 1;
+            // The status statement reads one entry more than is needed, to show where the older part ends.
+            if let Some(max_ordinal) = row.ordinal.filter(|_| entry_counts[index] > HISTORY_ENDS) {
+                long_histories.push(LongHistory { index, id: row.id, max_ordinal });
+                continue;
             }
+            let snapshot = match &mut snapshots[index] {
+                Some(snapshot) => snapshot,
+                empty => empty.insert(row.into_snapshot()?),
+            };
+            if let Some(entry) = entry {
+                snapshot.add_entry(entry);
+            }
+        }
+        if !long_histories.is_empty() {
+            Box::pin(self.add_older_entries(&mut snapshots, &long_histories)).await?;
+        }
+        // Both statements return the newest entry first.
+        for status in snapshots.iter_mut().flatten().flat_map(|snapshot| &mut snapshot.status) {
+            status.events.reverse();
         }
         if let Some(last_position) = last_position {
             self.add_delivery_events(&mut snapshots, last_position).await?;
         }
         Ok(snapshots)
+    }
+
+    /// Adds the older part of long histories. It fits the snapshot, because a history grows only at its end.
+    async fn add_older_entries(
+        &self,
+        snapshots: &mut [Option<StatusSnapshot>],
+        histories: &[LongHistory],
+    ) -> Result<(), StoreError> {
+        let pool = &self.database.general_pool;
+        let requests: Vec<(Uuid, i64)> = histories.iter().map(|history| (history.id, history.max_ordinal)).collect();
+        let mut rows = pool.with_retries("query", || older_entries(pool, &requests)).await?.into_iter().peekable();
+        for (history, request_number) in histories.iter().zip(1..) {
+            let snapshot = &mut snapshots[history.index];
+            let is_own = |row: &EntryRow| row.request_number == request_number;
+            // Retention has removed the message since it was read. Half of its history would give a wrong result.
+            if !rows.peek().is_some_and(is_own) {
+                *snapshot = None;
+            }
+            while let Some((row, snapshot)) = rows.next_if(is_own).zip(snapshot.as_mut()) {
+                snapshot.add_entry(row);
+            }
+        }
+        Ok(())
     }
 
     /// Adds the delivery events up to `last_position`. Later ones were committed after the messages were read.
@@ -190,7 +241,8 @@ async fn status_rows(pool: &Runner, requests: &[StatusRequest]) -> sqlx::Result<
         min_id,
         max_id,
         &known_versions as _,
-        interval(HEARTBEAT_TIMEOUT)
+        interval(HEARTBEAT_TIMEOUT),
+        i64::from(HISTORY_ENDS) + 1
     )
     .fetch_all(pool)
     .await
@@ -207,6 +259,11 @@ pub struct StatusSnapshot {
 }
 
 impl StatusSnapshot {
+    fn add_entry(&mut self, row: EntryRow) {
+        let recipient_count = self.status.as_ref().map_or(0, |status| status.recipients.len());
+        self.add(row.into_entry(recipient_count), |status, entry| status.events.push(entry));
+    }
+
     /// Adds an event to the status. An unreadable event turns the whole status into an error.
     fn add<T>(&mut self, event: Result<T, StoreError>, add: impl FnOnce(&mut MessageStatus, T)) {
         match (&mut self.status, event) {
@@ -221,10 +278,10 @@ impl StatusRow {
     fn into_snapshot(self) -> Result<StatusSnapshot, StoreError> {
         let id = MessageId::from_uuid(self.id).map_err(unreadable)?;
         let version = StatusVersion(self.version.as_str().into());
-        Ok(StatusSnapshot { id, version, status: self.history_entry().and_then(|event| self.into_status(id, event)) })
+        Ok(StatusSnapshot { id, version, status: self.into_status(id) })
     }
 
-    fn into_status(self, id: MessageId, event: Option<HistoryEntry>) -> Result<MessageStatus, StoreError> {
+    fn into_status(self, id: MessageId) -> Result<MessageStatus, StoreError> {
         let status = self.status.ok_or_else(|| unreadable("the message has no row in pending and no final status"))?;
         let has_removed_copy = self.copies.iter().flatten().any(Option::is_none);
         let copy_ids = self.copies.into_iter().flatten().flatten();
@@ -244,7 +301,7 @@ impl StatusRow {
             is_paused: self.is_paused,
             lacks_dispatcher: self.lacks_dispatcher,
             content_fault: self.obstacle.as_deref().and_then(ContentFault::parse),
-            skipped: history::skips_from_json(self.skipped)?,
+            skipped: skips_from_json(self.skipped)?,
             bound_to: self.bound_to.as_deref().map(ProviderName::new),
             forbids_retry: self.forbids_retry,
             provider: self.provider.as_deref().map(ProviderName::new),
@@ -258,40 +315,29 @@ impl StatusRow {
             copy_of: self.copy_of.map(read_id).transpose()?,
             copies,
             has_removed_copy,
-            events: event.into_iter().collect(),
+            events: Vec::new(),
             delivery_events: Vec::new(),
         })
     }
 
-    /// The entry of the history; `None` for a message that has none yet.
-    fn history_entry(&self) -> Result<Option<HistoryEntry>, StoreError> {
-        let (Some(kind), Some(at)) = (&self.kind, self.at) else { return Ok(None) };
-        Ok(Some(HistoryEntry {
-            kind: HistoryKind::parse(kind).ok_or_else(|| unreadable(format_args!("unknown event {kind}")))?,
-            at,
-            duration: self.duration_us.map(|us| Duration::from_micros(u64::try_from(us).unwrap_or(0))),
-            round: self.round.and_then(|round| u32::try_from(round).ok()),
-            provider: history::read_provider(self.event_provider.as_deref()),
-            class: self.class.as_deref().map(parse_class).transpose()?,
-            scope: self.scope.as_deref().map(parse_scope).transpose()?,
-            code: self.code.clone(),
-            detail: self.detail.clone(),
-            provider_message_id: self.provider_message_id.clone(),
-            verdicts: self.verdicts()?,
-            skipped: history::skips_from_json(self.event_skipped.clone())?,
-        }))
-    }
-
-    fn verdicts(&self) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
-        let columns = VerdictColumns {
-            class: self.class.as_deref(),
-            scope: self.scope.as_deref(),
-            code: self.code.as_deref(),
-            detail: self.detail.as_deref(),
-            offered: self.offered.as_deref(),
-            verdicts: self.verdicts.as_ref(),
-        };
-        columns.read(usize::try_from(self.recipient_count).unwrap_or(0))
+    /// Moves the entry of the history out of the row; `None` for a message that has none yet.
+    fn take_entry(&mut self) -> Option<EntryRow> {
+        Some(EntryRow {
+            request_number: self.request_number,
+            kind: self.kind.take()?,
+            at: self.at?,
+            round: self.round,
+            provider: self.event_provider.take(),
+            class: self.class.take(),
+            scope: self.scope.take(),
+            code: self.code.take(),
+            detail: self.detail.take(),
+            provider_message_id: self.provider_message_id.take(),
+            duration_us: self.duration_us,
+            offered: self.offered.take(),
+            verdicts: self.verdicts.take(),
+            skipped: self.event_skipped.take(),
+        })
     }
 }
 

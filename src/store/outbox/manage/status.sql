@@ -1,4 +1,5 @@
--- Reads messages with their history: one row for each entry, or a single row for a message without entries.
+-- Reads messages with the end of their history: one row for each entry, newest first, or a single row for a message
+-- without entries. `older_history.sql` reads the rest of a long history.
 --
 -- Only the partitions between the first and the last id are opened, because these bounds are known when the statement
 -- is planned. So it never waits for a change of another day's tables. `polls.rs` also runs it with `Runner::for_day`.
@@ -11,6 +12,7 @@
 --  $3, $4  the lowest and the highest id
 --  $5      for each message, the version that the caller knows, or null
 --  $6      how long a process counts as running after its last heartbeat
+--  $7      how many entries are read at most
 select
     wanted.row_index as "request_number!",
     message.id as "id!", latest_version.version as "version!", message.client as "client!",
@@ -42,7 +44,7 @@ select
         as "obstacle?",
     pending.provider as "provider?", message.correlation_id as "correlation_id!",
     message.document_type as "document_type?",
-    cardinality(message.recipients) as "recipient_count!", message.to_count as "to_count?",
+    message.to_count as "to_count?",
     case when history.row_index is null or history.row_index = 1 then message.recipients end as recipients,
     case when history.row_index is null or history.row_index = 1 then message.tags end as tags,
     case when history.row_index is null or history.row_index = 1 then message.metadata end as metadata,
@@ -62,6 +64,7 @@ select
         from copy_link
         where copy_link.first_id = wanted.id
     ) end as "copies?: Vec<Option<Uuid>>",
+    history.ordinal as "ordinal?",
     history.kind::text as "kind?",
     history.at as "at?", history.round as "round?",
     history.provider as "event_provider?",
@@ -136,7 +139,7 @@ cross join lateral (
 ) as latest_version
 left join lateral (
     select
-        row_number() over (order by ordinal) as row_index,
+        row_number() over (order by ordinal desc) as row_index,
         ordinal, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered,
         verdicts, skipped
     from event
@@ -145,6 +148,8 @@ left join lateral (
         and event.message_id <= $4
         -- The history of an unchanged message is not read.
         and latest_version.version is distinct from wanted.known_version
+    order by ordinal desc
+    limit $7
 ) as history on true
 where latest_version.version is distinct from wanted.known_version
-order by wanted.row_index, history.ordinal
+order by wanted.row_index, history.ordinal desc

@@ -1,0 +1,98 @@
+//! Reads the history of a message. One that probes a provider through an outage collects thousands of failed attempts,
+//! so only these entries are read:
+//!
+//! - the first and the last [`HISTORY_ENDS`];
+//! - each one that is not an attempt, or that has a final verdict;
+//! - the first and the last of each set of similar attempts. Attempts are similar if they have the same provider, code
+//!   and skipped providers, and the same class for each recipient.
+//!
+//! So a reader finds the first and the latest attempt or skip of each provider, and the latest verdict of each
+//! recipient. It can tell whether an outcome occurred never, once or more often, but it cannot count attempts.
+//!
+//! `status.sql` reads the end of a history. The rest has a statement of its own, so that a poll of an ordinary message
+//! does not pay for planning it.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::{
+    HistoryEntry, HistoryKind, StoreError,
+    database::Runner,
+    day::id_range,
+    error::unreadable,
+    outbox::dispatch::history::{VerdictColumns, parse_class, parse_scope, read_provider, skips_from_json},
+};
+
+/// This many entries at each end of a history are always read and shown.
+pub const HISTORY_ENDS: u8 = 100;
+
+/// The planner expects a few entries for each message. It would sort them to group them, which is slower than hashing.
+const BY_HASH: &str = "set local enable_seqscan = off; set local enable_sort = off;";
+
+/// An entry of a history, as it is stored.
+pub(super) struct EntryRow {
+    /// Which request the row answers, counted from 1.
+    pub(super) request_number: i64,
+    pub(super) kind: String,
+    pub(super) at: OffsetDateTime,
+    pub(super) round: Option<i32>,
+    pub(super) provider: Option<String>,
+    pub(super) class: Option<String>,
+    pub(super) scope: Option<String>,
+    pub(super) code: Option<String>,
+    pub(super) detail: Option<String>,
+    pub(super) provider_message_id: Option<String>,
+    pub(super) duration_us: Option<i64>,
+    pub(super) offered: Option<Vec<i16>>,
+    pub(super) verdicts: Option<serde_json::Value>,
+    pub(super) skipped: Option<serde_json::Value>,
+}
+
+impl EntryRow {
+    pub(super) fn into_entry(self, recipient_count: usize) -> Result<HistoryEntry, StoreError> {
+        let verdicts = VerdictColumns {
+            class: self.class.as_deref(),
+            scope: self.scope.as_deref(),
+            code: self.code.as_deref(),
+            detail: self.detail.as_deref(),
+            offered: self.offered.as_deref(),
+            verdicts: self.verdicts.as_ref(),
+        };
+        let kind = &self.kind;
+        Ok(HistoryEntry {
+            kind: HistoryKind::parse(kind).ok_or_else(|| unreadable(format_args!("unknown event {kind}")))?,
+            at: self.at,
+            duration: self.duration_us.map(|us| Duration::from_micros(u64::try_from(us).unwrap_or(0))),
+            round: self.round.and_then(|round| u32::try_from(round).ok()),
+            provider: read_provider(self.provider.as_deref()),
+            class: self.class.as_deref().map(parse_class).transpose()?,
+            scope: self.scope.as_deref().map(parse_scope).transpose()?,
+            verdicts: verdicts.read(recipient_count)?,
+            code: self.code,
+            detail: self.detail,
+            provider_message_id: self.provider_message_id,
+            skipped: skips_from_json(self.skipped)?,
+        })
+    }
+}
+
+/// Takes messages, each with the ordinal of an entry. Returns that entry and the needed ones before it, newest first.
+pub(super) async fn older_entries(pool: &Runner, requests: &[(Uuid, i64)]) -> sqlx::Result<Vec<EntryRow>> {
+    let (ids, max_ordinals): (Vec<Uuid>, Vec<i64>) = requests.iter().copied().unzip();
+    let (min_id, max_id) = id_range(&ids);
+    let mut tx = pool.begin(BY_HASH).await?;
+    let statement = sqlx::query_file_as!(
+        EntryRow,
+        "outbox/manage/older_history.sql",
+        &ids,
+        &max_ordinals,
+        min_id,
+        max_id,
+        i64::from(HISTORY_ENDS)
+    );
+    let rows = statement.fetch_all(&mut tx).await?;
+    tx.commit().await?;
+    Ok(rows)
+}
