@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use postrider_email::{
-    delivery::{BlockReason, DemotionWait, LimitDemand},
+    delivery::{BlockReason, DemotionWait, LimitDemand, Skip},
     message::Priority,
 };
 use postrider_shared_health::UnavailableReason;
@@ -31,16 +31,19 @@ pub enum BlockState {
 
 impl Chain {
     /// Names the reason why this message is blocked. `blocked_by` are the indexes of the candidates that could send it.
+    /// The providers that are `set_aside` are not among the candidates.
     pub(crate) fn block_reason(
         &self,
         offer: &Offer,
         recipients: usize,
         candidates: &[Candidate],
         blocked_by: &[usize],
+        set_aside: &[Skip],
         demoted: &DemotedProviders,
     ) -> BlockReason {
         let others = candidates.iter().enumerate().filter(|(index, _)| !blocked_by.contains(index));
         let mut incapable: Vec<_> = others.map(|(_, candidate)| candidate.name.clone()).collect();
+        incapable.extend(set_aside.iter().map(|skip| skip.provider.clone()));
         incapable.sort();
 
         let call = CallContext { recipients: recipients as u64, ..CallContext::for_message(&offer.message) };

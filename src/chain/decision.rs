@@ -2,7 +2,8 @@
 //!
 //! Everything here is pure. [`answer`] says whether one provider takes an email, for a round and for blocked messages
 //! alike. [`next_step`] makes the step from those answers, the email and its attempts. `failover.rs` carries it out.
-//! The table in `decision/tests.rs` shows the rules by example.
+//! The table in `decision/tests.rs` shows the rules by example. A provider that is [set aside](crate::set_aside) is no
+//! candidate.
 
 use std::time::Duration;
 
@@ -246,10 +247,7 @@ fn is_way_out(candidate: &Candidate, situation: &Situation<'_>) -> bool {
         matches!(unavailable.reason, UnavailableReason::TurnedOff | UnavailableReason::Draining)
             || unavailable.until >= situation.now + situation.slow_after
     });
-    candidate.incapable.is_none()
-        && !situation.attempts_at(candidate).any(Attempt::is_declined)
-        && !is_out_for_long
-        && candidate.failing_for < situation.slow_after
+    candidate.incapable.is_none() && !is_out_for_long && candidate.failing_for < situation.slow_after
 }
 
 fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &Situation<'_>) -> bool {
@@ -451,11 +449,10 @@ pub(crate) fn passed_and_working<'a>(
 /// What an email waits for when its round is over.
 ///
 /// It is blocked if all providers that can send it are unavailable, or a demotion keeps it from them. That includes a
-/// provider that this round has found to be so. One that declined the email counts as unable to send it.
+/// provider that this round has found to be so.
 fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
     let reachable = candidates.iter().filter(|one| one.incapable.is_none() && !one.is_kept_from_email(candidates));
-    // Leave out an available provider that was already tried. Otherwise an email that it declined would be retried
-    // without delay.
+    // Leave out an available provider that was already tried. Otherwise the email would be retried without delay.
     let ready_at = reachable.filter_map(|candidate| match &candidate.availability.unavailable {
         Some(unavailable) => Some(unavailable.until),
         None if situation.attempts_at(candidate).next().is_some() => None,
@@ -463,10 +460,7 @@ fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
     });
     let ready_at = ready_at.min();
 
-    let is_capable = |candidate: &Candidate| {
-        candidate.incapable.is_none() && !situation.attempts_at(candidate).any(Attempt::is_declined)
-    };
-    let capable: Vec<usize> = (0..candidates.len()).filter(|&index| is_capable(&candidates[index])).collect();
+    let capable: Vec<usize> = (0..candidates.len()).filter(|&index| candidates[index].incapable.is_none()).collect();
     let is_blocked = situation.may_continue
         && candidates.iter().all(|candidate| situation.has_failed_only_through(candidate))
         && !capable.iter().any(|&index| is_available(&candidates[index], candidates, situation));
@@ -508,10 +502,10 @@ impl Situation<'_> {
         last.is_some_and(|attempt| !temporary.into_iter().any(|class| attempt.has_class(class)))
     }
 
-    /// Whether none of the provider's failures in this round can be the email's fault: it declined the email, is in a
-    /// cooldown, is misconfigured, or is down. The email then waits as if the provider had been skipped.
+    /// Whether none of the provider's failures in this round can be the email's fault: it is in a cooldown, is
+    /// misconfigured, or is down. The email then waits as if the provider had been skipped.
     fn has_failed_only_through(&self, candidate: &Candidate) -> bool {
-        self.attempts_at(candidate).filter(|attempt| !attempt.is_declined()).all(|attempt| {
+        self.attempts_at(candidate).all(|attempt| {
             let is_outage = candidate.is_down && attempt.outcome.signal != ProviderSignal::Neutral;
             let mut verdicts = attempt.outcome.verdicts.iter().map(|(_, verdict)| verdict);
             verdicts

@@ -2,6 +2,7 @@
 //! `decision.rs` makes, and records them. [`postrider_email::delivery::next`] decides what happens after the round.
 
 mod judgment;
+mod refusals;
 mod skips;
 mod trials;
 
@@ -15,7 +16,7 @@ use std::{
 
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use postrider_email::{
-    delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, SkipEnd},
+    delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
     message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
 };
 use postrider_monitoring::telemetry::{self, log};
@@ -70,6 +71,8 @@ struct FailoverRound {
     meant_for: Option<ProviderName>,
     demoted: DemotedProviders,
     passed_over: PassedOver,
+    /// The skips of the providers that are set aside in the current step.
+    set_aside: Vec<Skip>,
     /// The recipients to offer to the next provider. The round is over when there are none.
     offered: Vec<RecipientIndex>,
     round: Round,
@@ -90,7 +93,8 @@ struct Progress {
 }
 
 impl FailoverRound {
-    fn new(chain: Chain, offer: Offer) -> Self {
+    fn new(chain: Chain, mut offer: Offer) -> Self {
+        offer.earlier_refusals.retain(|skip| skip.until.time().is_some_and(|until| chain.clock.now() < until));
         let demoted = DemotedProviders::find(&chain, &offer);
         let mut order = chain.usual_order(&offer);
         let passed_over = chain.pass_over_undelivered(&mut order, &offer, &demoted);
@@ -111,6 +115,7 @@ impl FailoverRound {
             meant_for,
             demoted,
             passed_over,
+            set_aside: Vec::new(),
             round: Round::default(),
             conversion: ConversionCache::default(),
             mime: MimeCache::default(),
@@ -125,7 +130,9 @@ impl FailoverRound {
         self.offer_as_trial().await;
 
         while !self.round.still_open(&self.offer.open).is_empty() {
-            let candidates = self.candidates();
+            let mut candidates = self.all_candidates();
+            self.set_aside = self.take_set_aside(&mut candidates);
+            self.offer.attempt_log.record_set_aside(&self.set_aside);
             match decision::next_step(&candidates, &self.situation()) {
                 Step::Try(queue) => self.try_providers(&candidates, queue).await,
                 Step::ClaimTrial(index) => self.claim_trial(&candidates, index).await,
@@ -147,8 +154,15 @@ impl FailoverRound {
         self.round
     }
 
-    /// The providers as the message finds them at this moment, in order.
+    /// The providers that are not set aside, in order.
     fn candidates(&self) -> Vec<Candidate> {
+        let mut candidates = self.all_candidates();
+        self.take_set_aside(&mut candidates);
+        candidates
+    }
+
+    /// The providers as the message finds them at this moment, in order.
+    fn all_candidates(&self) -> Vec<Candidate> {
         let is_over = self.offered.is_empty();
         let recipients = if is_over { &self.round.still_open(&self.offer.open) } else { &self.offered };
         let mut candidates = Vec::with_capacity(self.providers.len());
@@ -228,6 +242,7 @@ impl FailoverRound {
         progress.is_some_and(|progress| progress.turn != Turn::Open || matches!(fit, Fit::AfterRepair(_)))
             && self.demoted.get(provider.name()).is_none()
             && self.attempts_at(provider).last().is_none_or(|attempt| attempt.has_class(OutcomeClass::Throttled))
+            && self.remembered_refusal(provider).is_none()
             && self.is_capable(provider)
     }
 
@@ -256,7 +271,7 @@ impl FailoverRound {
     /// A provider that comes before them would have got the message anyway, so the message still waits for that one.
     fn follows_refusals_of_content(&self, provider: &ManagedProvider) -> bool {
         let earlier = self.providers.iter().take_while(|earlier| earlier.provider.name() != provider.name());
-        earlier.filter(|earlier| self.attempts_at(&earlier.provider).any(Attempt::declines_content)).count() > 1
+        earlier.filter(|earlier| self.has_refused_content(&earlier.provider)).count() > 1
     }
 
     fn is_capable(&self, provider: &ManagedProvider) -> bool {
@@ -264,10 +279,12 @@ impl FailoverRound {
         self.incapable_reason(provider, fit, &self.offered).is_none()
     }
 
-    /// Whether a provider is able to send the message, and has not declined it in this round.
-    fn could_send(&self, candidate: &Candidate) -> bool {
-        let declines = |attempt: &Attempt| attempt.used_provider(&candidate.name) && attempt.is_declined();
-        candidate.incapable.is_none() && !self.round.attempts.iter().any(declines)
+    /// Whether another provider is able to send the message, and has not declined it in this round.
+    fn has_backup(&self, provider: &ManagedProvider, candidates: &[Candidate]) -> bool {
+        let capable = candidates.iter().filter(|other| other.incapable.is_none()).map(|other| &other.name);
+        let set_aside = self.set_aside.iter().map(|skip| &skip.provider);
+        let mut others = capable.chain(set_aside).filter(|other| *other != provider.name());
+        others.any(|other| !self.round.attempts.iter().any(|one| one.used_provider(other) && one.is_declined()))
     }
 
     /// Converts a MIME email for a provider, and returns whether the provider can send the result.
@@ -286,7 +303,7 @@ impl FailoverRound {
                 return;
             }
             let place = queue.needs_place.then(|| provider.admission.diverted.add_one());
-            let has_backup = candidates.iter().any(|other| other.name != *provider.name() && self.could_send(other));
+            let has_backup = self.has_backup(provider, candidates);
             let call =
                 CallContext { has_alternative: queue.has_alternative, has_backup, ..self.call_context(provider) };
             admissions.push(async move { (provider.admission.admit(call, queue.until).await, index, patience, place) });

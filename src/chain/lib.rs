@@ -1,6 +1,6 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
 //! `decision.rs` has the rules, and `managed_provider/layers.rs` shows all that a call passes on its way to an adapter.
-//! `health/mod.rs` has all that its result changes.
+//! `health/mod.rs` has all that its result changes. `set_aside.rs` keeps an email from a provider that has refused it.
 //!
 //! A chain is a list of *positions*, each with one provider or several that split the traffic by weight. *Admission*
 //! decides whether a call to a provider may start. "Our own limits" are the concurrency and rate limits that Postrider
@@ -26,6 +26,7 @@ mod plan_limits;
 mod rehearsal;
 mod reload;
 mod reservations;
+mod set_aside;
 mod undelivered;
 mod wait_rule;
 
@@ -162,6 +163,11 @@ impl Chain {
         missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
     }
 
+    /// When an operator last set one of its providers to `on`, or a reload changed one.
+    pub fn repaired_at(&self) -> Option<OffsetDateTime> {
+        self.providers().filter_map(|provider| provider.repaired_at()).max()
+    }
+
     fn provider(&self, name: &ProviderName) -> Option<&Arc<ManagedProvider>> {
         self.providers().find(|provider| provider.name() == name)
     }
@@ -205,6 +211,10 @@ pub struct Offer {
     /// Whether only `try_first` may be tried: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
+    /// The skips of the providers that the last round has set aside.
+    pub earlier_refusals: Vec<Skip>,
+    /// Whether other processes get their turn at a provider that refuses our account.
+    pub may_hand_over: bool,
     pub times: MessageTimes,
     pub demotion_policy: DemotionPolicy,
     /// When the round must end.
@@ -264,6 +274,9 @@ pub trait AttemptLog: Send + Sync {
 
     /// Called after each attempt, with all finished attempts of this round.
     fn after_attempt(&self, finished: &[Attempt]);
+
+    /// Called before each step, with the skips of the providers that are set aside.
+    fn record_set_aside(&self, _skips: &[Skip]) {}
 
     /// Called for each attempt in which a provider has accepted recipients in place of another.
     fn after_takeover(&self, _attempt: &Attempt) {}

@@ -407,6 +407,8 @@ pub(crate) fn offer_of(message: Message) -> Offer {
         try_first: None,
         try_last: None,
         only_first: false,
+        earlier_refusals: Vec::new(),
+        may_hand_over: false,
         demotion_policy: DEMOTION_POLICY,
         deadline: Instant::now() + Duration::from_secs(3600),
         attempt_log: Arc::new(MockAttemptLog::default()),

@@ -55,6 +55,7 @@ pub(crate) struct RoundProgress(Mutex<Steps>);
 struct Steps {
     finished: Vec<Attempt>,
     in_flight: Option<AttemptInFlight>,
+    set_aside: Vec<Skip>,
     /// Whether the next attempt is being counted for a plan limit, or has been.
     is_charged: bool,
     /// How many attempts are already in the history.
@@ -93,8 +94,12 @@ impl RoundProgress {
         steps.stopped = Some(StopReason::Draining);
         let mut attempts = std::mem::take(&mut steps.finished);
         let in_flight = steps.in_flight.take().filter(|attempt| !attempt.progress.is_unsent());
+        let set_aside = std::mem::take(&mut steps.set_aside);
         // Without a skip, a round in which the others have declined the email would count as its last.
-        let is_untried = |provider: &&ProviderName| !attempts.iter().any(|attempt| attempt.used_provider(provider));
+        let is_untried = |provider: &&ProviderName| {
+            !attempts.iter().any(|attempt| attempt.used_provider(provider))
+                && set_aside.iter().all(|skip| skip.provider != **provider)
+        };
         let untried = chain.provider_names().filter(is_untried).filter(|_| in_flight.is_none());
         let skip = |provider: &ProviderName| Skip {
             provider: provider.clone(),
@@ -102,8 +107,10 @@ impl RoundProgress {
             until: SkipEnd::Unknown,
             cause: None,
         };
-        let skipped = untried.map(skip).collect();
+        let untried: Vec<Skip> = untried.map(skip).collect();
         attempts.extend(in_flight.map(|attempt| attempt.into_interrupted(chain, now)));
+        let before_attempts = attempts.iter().flat_map(|attempt| attempt.skipped.clone());
+        let skipped = before_attempts.chain(untried).chain(set_aside).collect();
         Round { attempts, skipped, ..Round::default() }
     }
 }
@@ -163,6 +170,10 @@ impl AttemptLog for LeasedAttemptLog {
         let mut steps = self.progress.0.lock();
         steps.finished = finished.to_vec();
         steps.in_flight = None;
+    }
+
+    fn record_set_aside(&self, skips: &[Skip]) {
+        self.progress.0.lock().set_aside = skips.to_vec();
     }
 
     fn after_takeover(&self, attempt: &Attempt) {

@@ -57,7 +57,7 @@ impl BlockReasonTracker {
         self.0.lock().is_empty()
     }
 
-    /// The reasons that leave out a provider for good. Only another round shows whether that still holds.
+    /// The reasons that leave out a provider. Only another round shows whether that is still right.
     pub(crate) fn with_incapable_providers(&self) -> Vec<BlockReason> {
         self.0.lock().keys().filter(|reason| !reason.incapable.is_empty()).cloned().collect()
     }

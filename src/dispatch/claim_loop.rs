@@ -35,6 +35,8 @@ pub(crate) struct ClaimLoop<'a> {
     dispatcher: &'a Dispatcher,
     /// The chains as they were when the current step (one iteration of the loop) began.
     chains: Arc<Chains>,
+    /// The last [repair](Chain::repaired_at) after which this process has ended the waits of messages.
+    repaired_at: Option<OffsetDateTime>,
     sender: Arc<Sender>,
     outage: DatabaseOutage,
     /// When this process may reclaim messages again after an outage. The delay lets other processes renew their leases
@@ -67,6 +69,7 @@ impl<'a> ClaimLoop<'a> {
         Self {
             dispatcher,
             chains: Arc::default(),
+            repaired_at: None,
             content_wait: ContentWait::new(dispatcher.outbox.clone(), sender.settler.blocked_by_store.clone()),
             sender,
             outage,
@@ -114,6 +117,9 @@ impl<'a> ClaimLoop<'a> {
         self.read_notifications();
         // Check the chains again, because one of the notifications just read may have announced a reload.
         self.refresh_chains().await;
+        if self.last_repair() > self.repaired_at {
+            self.end_waits_after_repair().await;
+        }
         if self.poll_schedule.scan_at <= Instant::now() {
             self.scan_lanes().await?;
         }
@@ -162,15 +168,22 @@ impl<'a> ClaimLoop<'a> {
         let is_reload = !self.chains.is_empty();
         self.chains = chains;
         if is_reload {
-            self.end_waits_for_settings().await;
+            self.end_waits_after_repair().await;
         }
     }
 
-    /// Lets the messages that other settings may send try again. If this fails, each still ends its own wait.
-    async fn end_waits_for_settings(&self) {
+    fn last_repair(&self) -> Option<OffsetDateTime> {
+        self.chains.values().filter_map(Chain::repaired_at).max()
+    }
+
+    /// Lets the messages try again that a reload, or setting a provider to `on`, may send. If this fails, each still
+    /// ends its own wait.
+    async fn end_waits_after_repair(&mut self) {
+        self.repaired_at = self.last_repair();
+        self.poll_schedule.scan_within(Duration::ZERO);
         let reasons = self.block_reasons.with_incapable_providers();
-        if let Err(error) = self.dispatcher.outbox.end_waits_for_settings(&reasons).await {
-            log::warn!(%error, "waiting messages could not be made due after a reload; they keep their times");
+        if let Err(error) = self.dispatcher.outbox.end_waits_after_repair(&reasons).await {
+            log::warn!(%error, "waiting messages could not be made due after a reload or repair; they keep their times");
         }
     }
 

@@ -13,7 +13,7 @@ use std::{
 
 use parking_lot::Mutex;
 use postrider_email::{
-    delivery::{Attempt, Next, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round},
+    delivery::{Attempt, Next, OutcomeClass, ProviderName, ProviderSignal, Round},
     message::MessageId,
 };
 use postrider_monitoring::problem::{Problem, ProblemSource};
@@ -67,7 +67,7 @@ impl Refusals {
             let (Some(provider), at) = (&attempt.provider, attempt.started_at) else { continue };
             if attempt.outcome.is_acceptance() {
                 runs.remove(provider);
-            } else if refuses_us(attempt) || has_no_connection(attempt) {
+            } else if attempt.refuses_account() || has_no_connection(attempt) {
                 let first = RefusalRun {
                     messages: BTreeSet::new(),
                     since: at + attempt.duration,
@@ -87,16 +87,17 @@ impl Refusals {
         }
     }
 
+    pub(crate) fn has_handovers_left(&self, id: MessageId) -> bool {
+        self.handovers.lock().iter().filter(|earlier| **earlier == id).count() < MAX_HANDOVERS
+    }
+
     /// Decides whether the other processes are to try the message next. If so, makes it due soon.
     pub(crate) fn hand_over(&self, id: MessageId, round: &Round, next: &mut Next, now: OffsetDateTime) -> bool {
         let Next::Retry { due_at, block_reason: None, .. } = next else { return false };
-        if round.counts() || !round.attempts.iter().any(refuses_us) {
+        if round.counts() || !round.attempts.iter().any(Attempt::refuses_account) {
             return false;
         }
         let mut handovers = self.handovers.lock();
-        if handovers.iter().filter(|earlier| **earlier == id).count() >= MAX_HANDOVERS {
-            return false;
-        }
         handovers.truncate(MAX_REMEMBERED_HANDOVERS);
         handovers.push_front(id);
         *due_at = (now + HANDOVER_DELAY).min(*due_at);
@@ -119,11 +120,6 @@ impl ProblemSource for Refusals {
         });
         problems.collect()
     }
-}
-
-fn refuses_us(attempt: &Attempt) -> bool {
-    let mut verdicts = attempt.outcome.verdicts.iter().map(|(_, verdict)| verdict);
-    verdicts.any(|verdict| verdict.class == OutcomeClass::Misconfigured && verdict.scope == OutcomeScope::Account)
 }
 
 fn has_no_connection(attempt: &Attempt) -> bool {

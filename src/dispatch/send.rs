@@ -236,6 +236,7 @@ impl Sender {
         attempt_log: Arc<LeasedAttemptLog>,
     ) -> Offer {
         let due_since = self.due_since(claimed, &message);
+        let asks_all = self.retry.asks_all_providers_after(claimed.state.rounds);
         Offer {
             message,
             open,
@@ -244,11 +245,18 @@ impl Sender {
             try_first: claimed.try_first.then(|| claimed.provider.clone()),
             try_last: claimed.state.unknown_provider.clone(),
             only_first: claimed.state.is_bound(),
+            earlier_refusals: if asks_all { Vec::new() } else { claimed.set_aside.clone() },
+            may_hand_over: self.may_hand_over(claimed.lease.id),
             times: MessageTimes { due_since, expire_at: claimed.state.expire_at, wait_ends_at: claimed.wait_ends_at },
             demotion_policy: self.trials.policy(),
             deadline: Instant::now() + self.round_timeout.min(window),
             attempt_log,
         }
+    }
+
+    /// Whether other processes get the message next if a provider refuses this one.
+    fn may_hand_over(&self, id: MessageId) -> bool {
+        self.retry.has_quick_retries && self.notifier.others() > 0 && self.refusals.has_handovers_left(id)
     }
 
     /// Runs a round; `None` if it was stopped before a provider could have the message, which is then released.
@@ -310,8 +318,8 @@ impl Sender {
         let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
         let round_spent = delivery::uses_up_round(&state, &round, &self.retry, now);
         let mut next = self.avoid_reported_failure(claimed.lease.id, &round, next).await;
-        let may_hand_over = self.retry.has_quick_retries && self.notifier.others() > 0;
-        let is_handed_over = may_hand_over && self.refusals.hand_over(claimed.lease.id, &round, &mut next, now);
+        let is_handed_over =
+            self.may_hand_over(claimed.lease.id) && self.refusals.hand_over(claimed.lease.id, &round, &mut next, now);
         let mut settlement =
             Settlement { round_spent, ..Settlement::new(claimed.lease, state.rounds + 1, round, next) };
         recipients.add_rejection(&mut settlement);

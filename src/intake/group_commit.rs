@@ -411,6 +411,7 @@ fn to_claimed_message(
         state: DeliveryState::new(new.expire_at, new.give_up_at, new.message.unknown_outcome),
         size_bytes: size_bytes as u64,
         wait_ends_at: None,
+        set_aside: Vec::new(),
         wait: None,
     }
 }

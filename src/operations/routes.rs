@@ -104,6 +104,12 @@ impl<'a> ChainRoute<'a> {
         self.views().any(|view| view.provider.name == provider)
     }
 
+    /// Whether the provider has the first position, or may have it.
+    pub(crate) fn begins_with(&self, provider: &str) -> bool {
+        let mut first = self.members.iter().filter(|member| member.place.is_none_or(|place| place.position == 1));
+        first.any(|member| member.view.provider.name == provider)
+    }
+
     /// The same chain if these providers sent no email.
     pub fn assuming(&self, providers: &[impl AsRef<str>], assumption: Assumption) -> Self {
         let mut route = self.clone();

@@ -347,6 +347,7 @@ pub fn skip_text(Skip { provider, reason, until, cause }: &Skip) -> String {
         SkipReason::Unavailable(
             state @ (CircuitOpen | BeingProbed | AskedToWait | Throttled | QuotaUsedUp | TurnedOff | Draining),
         ) => state.describe_for(provider),
+        SkipReason::SetAside(_) => format!("provider {provider} {reason}"),
         _ => format!("provider {provider}: {reason}"),
     };
     let text = match *until {
@@ -354,7 +355,9 @@ pub fn skip_text(Skip { provider, reason, until, cause }: &Skip) -> String {
             let end = rfc3339::rounded_up(end);
             format!("provider {provider} is {reason}, so a better provider is awaited until {end}")
         }
-        SkipEnd::At(end) => format!("{clause} until {}", rfc3339::rounded_up(end)),
+        SkipEnd::At(end) | SkipEnd::AfterRefusal { until: end, .. } => {
+            format!("{clause} until {}", rfc3339::rounded_up(end))
+        }
         SkipEnd::Unknown | SkipEnd::Never => clause,
     };
     with_cause(text, cause.as_ref())

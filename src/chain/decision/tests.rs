@@ -64,7 +64,7 @@ const EXAMPLES: &[(&[&str], &str, &str)] = &[
     (&["failed", "failed"],                 "",          "wait"),
     (&["failed", "open over"],              "",          "wait, look again in 10 s"),
     (&["failed open", "off over"],          "",          "blocked by a and b, look again in 10 s"),
-    (&["declined", "open over"],            "",          "blocked by b, look again in 10 s"),
+    (&["incapable over", "open over"],      "",          "blocked by b, look again in 10 s"),
     (&["lost", "works"],                    "held back", "wait, look again in 0 s, another is available"),
 ];
 

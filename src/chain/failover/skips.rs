@@ -62,8 +62,8 @@ impl FailoverRound {
         });
     }
 
-    /// Records the providers that would have been tried before this one, but are failing, are demoted, need a repair, or
-    /// have not delivered to the address.
+    /// Records the providers that would have been tried before this one, but are set aside, are failing, are demoted,
+    /// need a repair, or have not delivered to the address.
     ///
     /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
     /// for a provider that may still decline it in this round.
@@ -75,6 +75,11 @@ impl FailoverRound {
                     self.skip(&provider, reason, SkipEnd::Never);
                 }
             }
+        }
+        for earlier in &self.providers[..next.position] {
+            let name = earlier.provider.name();
+            let skip = self.set_aside.iter().find(|skip| skip.provider == *name && !self.is_recorded(name));
+            self.round.skipped.extend(skip.map(|skip| Skip { until: SkipEnd::Never, ..skip.clone() }));
         }
         for earlier in candidates[index..].iter().filter(|other| other.position < next.position) {
             let health = &self.providers[earlier.position].provider.health;
@@ -90,9 +95,7 @@ impl FailoverRound {
                 None => SkipReason::AskedLast("failing".to_owned()),
             };
             self.providers[earlier.position].has_failed |= next.availability.rank < earlier.availability.rank;
-            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.used_provider(&earlier.name))
-                || self.round.skipped.iter().any(|skip| skip.provider == earlier.name);
-            if !is_recorded {
+            if !self.is_recorded(&earlier.name) {
                 self.round.skipped.push(Skip {
                     provider: earlier.name.clone(),
                     reason,
@@ -101,6 +104,12 @@ impl FailoverRound {
                 });
             }
         }
+    }
+
+    /// Whether the round has an attempt at the provider, or a skip of it.
+    fn is_recorded(&self, provider: &ProviderName) -> bool {
+        self.round.attempts.iter().any(|attempt| attempt.used_provider(provider))
+            || self.round.skipped.iter().any(|skip| skip.provider == *provider)
     }
 
     /// Records what the message waits for. The outbox keeps only the skips after the last attempt, so those that the
@@ -116,16 +125,12 @@ impl FailoverRound {
             let reason = self.demoted.get(&candidate.name).map(describe).unwrap_or_default();
             self.skip(&candidate.name, reason, until);
         }
-        if wait.blocked_by.is_empty() {
-            return;
+        if !wait.blocked_by.is_empty() {
+            let Self { chain, offer, offered, set_aside, demoted, .. } = &*self;
+            let reason = chain.block_reason(offer, offered.len(), candidates, &wait.blocked_by, set_aside, demoted);
+            self.round.block_reason = Some(reason);
         }
-
-        let reason =
-            self.chain.block_reason(&self.offer, self.offered.len(), candidates, &wait.blocked_by, &self.demoted);
-        self.round.block_reason = Some(reason);
-        let declined = self.round.attempts.iter().filter(|attempt| attempt.is_declined());
-        let declined: Vec<_> = declined.filter_map(|attempt| attempt.provider.clone()).collect();
-        if declined.is_empty() && withheld.is_empty() {
+        if self.set_aside.is_empty() && withheld.is_empty() {
             return;
         }
         for Candidate { name, position, availability, .. } in wait.blocked_by.iter().map(|&index| &candidates[index]) {
@@ -138,8 +143,6 @@ impl FailoverRound {
                 );
             }
         }
-        for provider in &declined {
-            self.skip(provider, "declined it", SkipEnd::Never);
-        }
+        self.round.skipped.append(&mut self.set_aside);
     }
 }

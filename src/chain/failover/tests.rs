@@ -12,7 +12,7 @@ use postrider_email::{
     message::{EmailAddress, Requirement},
 };
 use postrider_provider::{Capabilities, MissingCapability};
-use postrider_shared_health::{CircuitState, UnavailableReason};
+use postrider_shared_health::{CircuitState, ProviderMode, UnavailableReason};
 use time::OffsetDateTime;
 use tokio::time::{Instant, advance};
 use tower::ServiceExt;
@@ -591,7 +591,10 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     test.open_circuit("a").await;
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
-    assert_eq!(summary(&round), "b:UNFIT_HERE a(circuit is open) a(circuit is open) b(declined it)");
+    assert_eq!(
+        summary(&round),
+        "b:UNFIT_HERE a(circuit is open) a(circuit is open) b(declined it, so it is set aside)"
+    );
     assert!(!round.counts());
     let block_reason = round.block_reason.expect("the message waits for a");
     assert_eq!(block_reason.incapable, [ProviderName::new("b")]);
@@ -604,7 +607,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None })]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
-    assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
+    assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it, so it is set aside)");
     assert_eq!(
         (round.counts(), round.block_reason.map(|reason| reason.incapable)),
         (false, Some(vec![ProviderName::new("b")]))
@@ -625,6 +628,48 @@ async fn after_two_refusals_of_its_content_a_message_waits_only_for_a_provider_b
     assert_eq!(block_reason.incapable, ["b", "c", "d"].map(ProviderName::new));
 }
 
+/// The offer of the round after this one.
+fn after(round: &Round, offer: &Offer) -> Offer {
+    Offer { is_untried: false, earlier_refusals: round.set_aside().cloned().collect(), ..offer.clone() }
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_refusals_of_its_content_are_remembered_for_the_providers_after_them() {
+    let test = TestChain::with_names(["a", "b", "c", "d"]);
+    test.set_mode("a", ProviderMode::Off, 1);
+    let spam = Verdict::new(Declined, OutcomeScope::MessageAtProvider, "550 5.7.1", "looks like spam");
+    for provider in ["b", "c"] {
+        test.mock(provider).will([MockAnswer::Exactly(Outcome::uniform(&[RecipientIndex(0)], &spam, HEALTHY))]);
+    }
+    let email = offer(1);
+    let first = test.send(email.clone()).await;
+    let second = test.send(after(&first, &email)).await;
+    assert_eq!((second.attempts.len(), second.block_reason), (0, first.block_reason));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_provider_that_is_set_aside_is_asked_again_once_the_other_has_refused_too() {
+    let test = TestChain::with_names(["a", "b"]);
+    test.set_mode("a", ProviderMode::Off, 1);
+    test.mock("b").will([answer(Declined, HEALTHY)]);
+    let email = offer(1);
+    let first = test.send(email.clone()).await;
+
+    test.set_mode("a", ProviderMode::On, 2);
+    test.mock("a").will([answer(Declined, HEALTHY)]);
+    assert_eq!(summary(&test.send(after(&first, &email)).await), "a:UNFIT_HERE b:ACCEPTED");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_says_why_a_provider_that_is_set_aside_was_not_asked() {
+    let test = TestChain::with_names(["a", "b"]);
+    test.mock("a").will([answer(Declined, HEALTHY)]);
+    test.mock("b").will([down()]);
+    let email = offer(1);
+    let first = test.send(email.clone()).await;
+    assert_eq!(summary(&test.send(after(&first, &email)).await), "b:ACCEPTED a(declined it, so it is set aside)");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_round_with_a_failure_counts_even_if_a_provider_was_unavailable() {
     let test = TestChain::with_names(["a", "b", "c"]);
@@ -632,7 +677,7 @@ async fn a_round_with_a_failure_counts_even_if_a_provider_was_unavailable() {
     test.mock("b").will([answer(Declined, HEALTHY)]);
     test.mock("c").will([down()]);
     let round = test.send(offer(1)).await;
-    assert_eq!(summary(&round), "b:UNFIT_HERE c:UNAVAILABLE a(circuit is open)");
+    assert_eq!(summary(&round), "b:UNFIT_HERE c:UNAVAILABLE a(circuit is open) b(declined it, so it is set aside)");
     assert_eq!((round.counts(), round.block_reason), (true, None));
 }
 

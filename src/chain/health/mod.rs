@@ -50,6 +50,7 @@ use postrider_shared_health::{
     Demotion, Evidence, Failure, FailureKind, FinishedCheck, HealthChange, ProviderMode, ProviderStatus, Rank,
     SharedHealth, UnavailableReason,
 };
+use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use self::{
@@ -92,6 +93,7 @@ pub(crate) struct ProviderHealth {
     /// counting as inherited once a call or a check confirms it.
     is_misconfiguration_inherited: bool,
     evidence: Evidence,
+    repaired_at: Option<OffsetDateTime>,
     /// When the last call began.
     called_at: Option<Instant>,
     /// How long the last successful call took.
@@ -146,6 +148,7 @@ impl ProviderHealth {
             causes: BTreeMap::new(),
             is_misconfiguration_inherited: false,
             evidence: Evidence::default(),
+            repaired_at: None,
             called_at: None,
             success_duration: Duration::ZERO,
             announced_delays: AnnouncedDelays::default(),
@@ -161,7 +164,8 @@ impl ProviderHealth {
 
     /// The health of the same provider with reloaded settings. It keeps the mode, cooldown and demotions. The settings
     /// may have repaired an open circuit or a misconfiguration, so these are probed immediately.
-    pub(crate) fn successor(&self, settings: Arc<config::Provider>, now: Instant) -> Self {
+    pub(crate) fn successor(&self, settings: Arc<config::Provider>, clocks: ClockPair) -> Self {
+        let now = clocks.instant;
         let mut shared = self.shared();
         let circuit = shared.circuit.iter_mut().map(|circuit| &mut circuit.until);
         for until in circuit.chain(&mut shared.misconfigured_until).chain(shared.domains.values_mut()) {
@@ -170,6 +174,7 @@ impl ProviderHealth {
 
         let mut next = Self::new(settings, self.mode, self.random, now);
         next.demotions = self.demotions.clone();
+        next.repaired_at = Some(clocks.time);
         // A misconfiguration was seen with the old settings. It is logged again if it recurs with these.
         next.is_misconfiguration_inherited = shared.misconfigured_until.is_some();
         next.sharing = self.sharing.clone();
@@ -418,6 +423,10 @@ impl ProviderHealth {
             self.blame_by_sender = BlameBySender::default();
             self.reroutes = Reroutes::default();
             self.evidence = Evidence::default();
+            // The first status that a process reads may tell of a command from long ago.
+            if known_version > 0 {
+                self.repaired_at = Some(now.time);
+            }
         }
 
         let mut remote = status.known.map(|time| now.to_instant(time));

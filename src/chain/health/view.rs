@@ -133,6 +133,11 @@ impl ProviderHealth {
         self.evidence.rank(RankPurpose::Send { is_urgent, is_occupied, max_avoidance }, None, now.time)
     }
 
+    /// When an operator last set it to `on`, or a reload changed it. Its earlier refusals of emails do not count.
+    pub(crate) fn repaired_at(&self) -> Option<OffsetDateTime> {
+        self.repaired_at
+    }
+
     pub(crate) fn demotions(&self) -> &[Demotion] {
         &self.demotions
     }

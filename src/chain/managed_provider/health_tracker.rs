@@ -76,7 +76,7 @@ impl HealthTracker {
     /// Creates the tracker for the same provider with reloaded settings.
     pub(super) fn successor(&self, settings: Arc<config::Provider>) -> Self {
         let state = self.0.state.lock();
-        let health = state.health.successor(settings, Instant::now());
+        let health = state.health.successor(settings, ClockPair::now(&self.0.context.clock));
         Self::start(self.0.provider.clone(), health, state.log.successor(), self.0.context.clone())
     }
 

@@ -204,6 +204,10 @@ impl ManagedProvider {
         self.admission.admits(CallContext::ANY_MESSAGE).is_ok()
     }
 
+    pub(super) fn repaired_at(&self) -> Option<OffsetDateTime> {
+        self.health.read(|health| health.repaired_at())
+    }
+
     /// Makes one attempt. `skipped` are the providers skipped since the last attempt.
     pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
         self.call_count.fetch_add(1, Ordering::Relaxed);

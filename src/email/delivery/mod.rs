@@ -71,7 +71,7 @@ pub use retry::RetryPolicy;
 pub use round::{
     Attempt, BlockReason, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since, wait_end,
 };
-pub use skip_reason::{SkipReason, UnavailableReason};
+pub use skip_reason::{Refusal, SkipReason, UnavailableReason};
 pub use status::Status;
 pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
 pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};

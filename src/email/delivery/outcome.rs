@@ -268,7 +268,7 @@ pub enum ProviderSignal {
 
 impl ProviderSignal {
     /// Whether it blames our account or the provider's capacity, so that the provider gets a cooldown.
-    pub(super) fn starts_cooldown(self) -> bool {
+    fn starts_cooldown(self) -> bool {
         matches!(self, Self::Cooldown { .. } | Self::Misconfigured | Self::MisconfiguredForSenderDomain)
     }
 }

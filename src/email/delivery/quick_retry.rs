@@ -38,7 +38,7 @@ pub(super) fn retry_at(
         return after_lost_reply(state, round, lost, now);
     }
     // A receiver that greylists expects the backoff. That is no reason to wait for a provider before it.
-    if round.attempts.first()?.has_class(OutcomeClass::Deferred) {
+    if round.deciding_attempts().next()?.has_class(OutcomeClass::Deferred) {
         return None;
     }
     let failures = round.last_attempts().filter(|attempt| blames_provider(attempt));

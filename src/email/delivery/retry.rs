@@ -39,6 +39,12 @@ impl From<&config::Retry> for RetryPolicy {
 }
 
 impl RetryPolicy {
+    /// Whether the round after so many also asks the providers that are set aside. Without quick retries, a message can
+    /// use up its rounds before their backoff is over, so its last round does.
+    pub fn asks_all_providers_after(&self, rounds: u32) -> bool {
+        !self.has_quick_retries && rounds > 0 && rounds + 1 >= self.max_rounds
+    }
+
     /// How long all rounds take with their backoff.
     pub(super) fn total_backoff(&self) -> Duration {
         (1..self.max_rounds).map(|rounds| self.delay_after(rounds, 0.5)).sum()

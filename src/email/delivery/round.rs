@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{HealthCause, Outcome, OutcomeClass, ProviderName, SkipReason, Verdict};
+use super::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, Refusal, SkipReason, Verdict};
 use crate::message::{ClientId, Priority, RecipientIndex};
 
 /// One try to send a message through one provider, with its outcome.
@@ -44,6 +44,12 @@ impl Attempt {
     pub fn declines_content(&self) -> bool {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_about_content())
     }
+
+    /// Whether the provider has refused our account, or the host of this process.
+    pub fn refuses_account(&self) -> bool {
+        let mut verdicts = self.outcome.verdicts.iter().map(|(_, verdict)| verdict);
+        verdicts.any(|verdict| verdict.class == OutcomeClass::Misconfigured && verdict.scope == OutcomeScope::Account)
+    }
 }
 
 /// The start time of the first attempt whose outcome is unknown, if there is one.
@@ -62,12 +68,27 @@ pub struct Skip {
     pub cause: Option<HealthCause>,
 }
 
+impl Skip {
+    /// The refusal for which the provider is set aside, if it is.
+    pub fn refusal(&self) -> Option<Refusal> {
+        match (&self.reason, self.until) {
+            (SkipReason::SetAside(refusal), SkipEnd::AfterRefusal { .. }) => Some(*refusal),
+            _ => None,
+        }
+    }
+}
+
 /// When a skipped provider can be tried again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipEnd {
     At(OffsetDateTime),
     /// It is demoted, and the message waits for a better provider until this time.
     AfterWait(OffsetDateTime),
+    /// It is set aside until the backoff after its refusal is over.
+    AfterRefusal {
+        refused_at: OffsetDateTime,
+        until: OffsetDateTime,
+    },
     /// The time is unknown: an operator turned the provider off, or it is busy.
     Unknown,
     /// The message does not wait for the provider: it is incapable of sending the message, or a demotion has put
@@ -78,7 +99,7 @@ pub enum SkipEnd {
 impl SkipEnd {
     pub fn time(self) -> Option<OffsetDateTime> {
         match self {
-            SkipEnd::At(time) | SkipEnd::AfterWait(time) => Some(time),
+            SkipEnd::At(time) | SkipEnd::AfterWait(time) | SkipEnd::AfterRefusal { until: time, .. } => Some(time),
             SkipEnd::Unknown | SkipEnd::Never => None,
         }
     }
@@ -109,15 +130,11 @@ impl Round {
     /// Whether the round counts towards the message's maximum number of rounds. It does not if the message is blocked.
     /// Nor does it during the wait for a better provider: the message must not fail before the demoted one has had its
     /// turn.
-    ///
-    /// One provider's refusal does not count while another may still send the message. Otherwise a backup would make
-    /// a message fail in an outage that it survives without one.
     pub fn counts(&self) -> bool {
         if self.block_reason.is_some() || self.wait_end().is_some() {
             return false;
         }
         self.verdicts().any(|verdict| match verdict.class {
-            OutcomeClass::Declined | OutcomeClass::Misconfigured if self.has_provider_to_wait_for() => false,
             // The failure of the other provider decides.
             OutcomeClass::Declined => !self.verdicts().any(|other| other.class.is_provider_failure()),
             _ => verdict.counts_as_round(),
@@ -125,13 +142,18 @@ impl Round {
     }
 
     fn verdicts(&self) -> impl Iterator<Item = &Verdict> {
-        self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts).map(|(_, verdict)| verdict)
+        self.deciding_attempts().flat_map(|attempt| &attempt.outcome.verdicts).map(|(_, verdict)| verdict)
     }
 
-    /// Whether a provider was skipped for a time, or has asked for a cooldown in this round.
-    fn has_provider_to_wait_for(&self) -> bool {
-        self.skipped.iter().any(|skip| skip.until != SkipEnd::Never)
-            || self.attempts.iter().any(|attempt| attempt.outcome.signal.starts_cooldown())
+    /// The attempts that decide about the next round: those at providers that are not set aside. Otherwise a backup
+    /// would make a message fail in an outage that it survives without one.
+    pub fn deciding_attempts(&self) -> impl Iterator<Item = &Attempt> {
+        self.attempts.iter().filter(|attempt| !self.set_aside().any(|skip| attempt.used_provider(&skip.provider)))
+    }
+
+    /// The skips of the providers that are set aside for the message.
+    pub fn set_aside(&self) -> impl Iterator<Item = &Skip> {
+        self.skipped.iter().filter(|skip| skip.refusal().is_some())
     }
 
     /// When a demoted provider may get the message, if the round has left it waiting for a better one.
@@ -144,12 +166,12 @@ impl Round {
         self.attempts.iter().any(|attempt| attempt.has_class(class))
     }
 
-    /// The last attempt at each provider.
+    /// The last attempt at each provider that is not set aside.
     pub(super) fn last_attempts(&self) -> impl Iterator<Item = &Attempt> {
         let is_last = |&(index, attempt): &(usize, &Attempt)| {
-            self.attempts[index + 1..].iter().all(|later| later.provider != attempt.provider)
+            self.deciding_attempts().skip(index + 1).all(|later| later.provider != attempt.provider)
         };
-        self.attempts.iter().enumerate().filter(is_last).map(|(_, attempt)| attempt)
+        self.deciding_attempts().enumerate().filter(is_last).map(|(_, attempt)| attempt)
     }
 
     /// The recipients in `open` that got no final outcome in this round.
@@ -190,7 +212,7 @@ pub struct BlockReason {
     pub chain: String,
     /// The only provider that may be tried, because it may already have the messages.
     pub bound_to: Option<ProviderName>,
-    /// The providers that cannot send the messages, sorted by name.
+    /// The providers that cannot send the messages or are set aside for them, sorted by name.
     pub incapable: Vec<ProviderName>,
     /// The sender domain, if the block depends on it. That is so if a provider could otherwise send the messages, but
     /// is not set up for that domain, or is excluded because it would discard them.

@@ -9,14 +9,35 @@ use super::ProviderName;
 /// Ends the stored text of [`SkipReason::AskedLast`].
 const ASKED_LAST: &str = ", so it is asked last";
 
+/// Ends the stored text of [`SkipReason::SetAside`].
+const SET_ASIDE: &str = ", so it is set aside";
+
 /// Why a provider was skipped. Its text has no addresses or content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SkipReason {
     Unavailable(UnavailableReason),
     /// It would take the message, but others come first for this reason.
     AskedLast(String),
+    /// It has refused the message, and another provider has not.
+    SetAside(Refusal),
     /// A text that only people read, or one that another version has stored.
     Other(String),
+}
+
+named_enum! {
+    /// How a provider has refused one message, the mildest way first. The names are stored.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Refusal {
+        /// A deferral, or a temporary failure of this message alone.
+        Deferred = "deferred it",
+        /// It is in cooldown for the message's sender.
+        Sender = "refuses its sender address",
+        /// It is not known yet whether the message or our account is at fault.
+        Unclear = "refused it",
+        Declined = "declined it",
+        /// It has declined the message as spam.
+        Content = "declined its content",
+    }
 }
 
 /// Why a provider is unavailable. `Display` leaves out the provider's name: "circuit is open".
@@ -97,6 +118,9 @@ impl SkipReason {
         if let Some(reason) = text.strip_suffix(ASKED_LAST) {
             return Self::AskedLast(reason.to_owned());
         }
+        if let Some(refusal) = text.strip_suffix(SET_ASIDE).and_then(Refusal::parse) {
+            return Self::SetAside(refusal);
+        }
         let of_domain = MisconfiguredForSenderDomain(text.rsplit(' ').next().unwrap_or_default().to_owned());
         let of_health = [CircuitOpen, BeingProbed, AskedToWait, Throttled, QuotaUsedUp, Misconfigured, of_domain];
         let of_settings = [TurnedOff, Draining, ConcurrencyLimit, RateLimit];
@@ -111,6 +135,7 @@ impl fmt::Display for SkipReason {
         match self {
             Self::Unavailable(reason) => reason.fmt(f),
             Self::AskedLast(reason) => write!(f, "{reason}{ASKED_LAST}"),
+            Self::SetAside(refusal) => write!(f, "{}{SET_ASIDE}", refusal.as_str()),
             Self::Other(text) => f.write_str(text),
         }
     }

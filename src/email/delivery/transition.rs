@@ -310,7 +310,7 @@ fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -
 /// retried message without saying whether our account or the message is at fault, the retries may go on for days. The
 /// message then gets the longer delay of a fifth round.
 fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
-    let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
+    let is_refused = round.deciding_attempts().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
     if is_refused && !state.untried { 5 } else { 1 }
 }
 
@@ -318,7 +318,8 @@ fn uncounted_backoff_steps(state: &DeliveryState, round: &Round) -> u32 {
 /// was tried sent a Retry-After at least as long.
 ///
 /// After any other round, it is due as soon as a provider is available. A provider that has just refused it may be
-/// available all the time, so only a blocked message waits longer than the backoff.
+/// available all the time, so only a blocked message waits longer than the backoff. It is due again when a provider
+/// that is set aside may be asked.
 fn next_try_at(
     round: &Round,
     backoff_steps: u32,
@@ -328,13 +329,16 @@ fn next_try_at(
 ) -> OffsetDateTime {
     let delay = policy.delay_after(backoff_steps, random);
     if round.counts() {
-        let all_cool_down_longer = round.attempts.iter().all(|attempt| has_retry_after_of_at_least(attempt, delay));
+        let all_cool_down_longer = round.deciding_attempts().all(|attempt| has_retry_after_of_at_least(attempt, delay));
         return if all_cool_down_longer { now + delay.min(MAX_CHAIN_DELAY) } else { now + delay };
     }
 
     let latest = match &round.block_reason {
         Some(block_reason) if block_reason.blocks_whole_chain() => now + MAX_CHAIN_DELAY,
-        Some(_) => return now + BLOCKED_RECHECK_DELAY,
+        Some(_) => {
+            let backoff_ends = round.set_aside().filter_map(|skip| skip.until.time());
+            return backoff_ends.fold(now + BLOCKED_RECHECK_DELAY, OffsetDateTime::min).max(now);
+        }
         None => now + delay,
     };
     round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))

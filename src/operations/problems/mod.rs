@@ -245,7 +245,7 @@ impl Operator {
         chains::downgrade_idle(problems, &snapshot, &backlog, &last_hour);
         problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
         let mut lanes = lanes::find(&snapshot, &backlog, &last_hour, &waiting);
-        stalls::add(&mut snapshot, &backlog, &last_hour, problems);
+        stalls::add(&mut snapshot, &backlog, &last_hour, &waiting, problems);
         providers::advise_on_slow(&snapshot, problems);
         if has_dispatcher {
             chains::merge_delayed_lanes(problems, &mut lanes);

@@ -8,7 +8,7 @@ use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
-use postrider_shared_health::{Assessment, Condition, DemotionScope};
+use postrider_shared_health::{Assessment, Condition, DemotionScope, FailureKind};
 use postrider_store::{DeliveryFilter, Filter, RecentBounces, Statistics, StoreError};
 use time::{Duration, OffsetDateTime};
 
@@ -159,9 +159,19 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics)
             problems.push(Problem::slow_provider(name, since, detail));
         }
         let is_in_use = view.provider.availability.unavailable.is_none() && view.label != ProviderLabel::Probing;
-        problems.extend(high_failure_rate(snapshot, name, last_hour).filter(|_| is_in_use));
+        if is_in_use && !is_backup_without_fault(snapshot, view) {
+            problems.extend(high_failure_rate(snapshot, name, last_hour));
+        }
     }
     problems
+}
+
+/// A backup is offered the emails that it refuses several times in an outage, so their share says nothing about it.
+/// `waits.rs` tells of those emails.
+fn is_backup_without_fault(snapshot: &Snapshot, ProviderView { provider, .. }: &ProviderView) -> bool {
+    let recent = snapshot.now - Duration::MINUTE * RECENT_MINUTES as u32;
+    let has_failed = provider.failed_email.is_some_and(|(kind, at)| kind != FailureKind::Refusal && at > recent);
+    !has_failed && !snapshot.routes().iter().any(|route| route.begins_with(&provider.name))
 }
 
 /// Completes the problems of slow providers. Draining is suggested only if each of the provider's chains has another

@@ -11,7 +11,7 @@ use postrider_shared_health::{Availability, FailureKind, Rank};
 use postrider_store::{Backlog, Statistics};
 use time::{Duration, OffsetDateTime};
 
-use super::{Snapshot, providers, rejections};
+use super::{Snapshot, WaitingEmails, providers, rejections};
 use crate::{
     operator::{ProviderLabel, ProviderSummary, ProviderView},
     routes::ChainRoute,
@@ -41,7 +41,8 @@ struct Progress {
     failures: Vec<Option<(FailureKind, OffsetDateTime)>>,
     /// How many unanswered calls suggest that their providers take no email.
     stalled_calls: u64,
-    /// Whether a provider is available, is not slow, and has had no failed attempt lately.
+    /// Whether a provider is available, is not slow, has had no failed attempt lately, and is not set aside for
+    /// waiting emails.
     has_working_provider: bool,
     /// Whether a provider is available, and has at most declined the emails since the last accepted one. At a provider
     /// that has [taken over](has_taken_over), the refusal of a sender counts as declining.
@@ -52,13 +53,19 @@ struct Progress {
 
 /// Adds a problem for each chain that is stalled or rejects every email, unless `listed` already says that it sends
 /// nothing. `listed` must have the slow providers.
-pub(super) fn add(snapshot: &mut Snapshot, backlog: &Backlog, last_hour: &Statistics, listed: &mut Vec<Problem>) {
+pub(super) fn add(
+    snapshot: &mut Snapshot,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+    waiting: &[WaitingEmails],
+    listed: &mut Vec<Problem>,
+) {
     let chains = snapshot.routes();
     let mut stalled = BTreeSet::new();
     for chain in &chains {
         // The key is the one that `chains.rs` gives to the same outage, so that it stays one problem.
         let key = (chains.len() > 1).then_some(chain.chain);
-        let problem = match Progress::read(chain, snapshot, backlog, last_hour, listed) {
+        let problem = match Progress::read(chain, snapshot, backlog, last_hour, waiting, listed) {
             Some(progress) if progress.is_stalled(snapshot.now) => {
                 stalled.insert(chain.chain.to_owned());
                 Some(progress.problem(key))
@@ -85,6 +92,7 @@ impl Progress {
         snapshot: &Snapshot,
         backlog: &Backlog,
         last_hour: &Statistics,
+        waiting: &[WaitingEmails],
         listed: &[Problem],
     ) -> Option<Self> {
         let lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
@@ -100,7 +108,8 @@ impl Progress {
         });
         let has_working_provider = available.clone().any(|provider| {
             let mut recent = last_hour.providers.get(&provider.name).into_iter().flatten().rev().take(FAILURE_MINUTES);
-            recent.all(|minute| minute.failures == 0)
+            let mut in_chain = waiting.iter().filter(|emails| emails.chain == chain.chain);
+            recent.all(|minute| minute.failures == 0) && !in_chain.any(|emails| emails.has_set_aside(&provider.name))
         });
         let since = accepted_at.map_or(oldest.since, |at| at.max(oldest.since));
         let refuses_only_a_sender = |ProviderView { provider, label, .. }: &ProviderView| {

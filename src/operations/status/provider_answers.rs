@@ -2,7 +2,9 @@
 //! the message's history has what the chain has answered for this one. `waiting_for` and the problems both read it
 //! here.
 
-use postrider_email::delivery::{OutcomeScope, ProviderName, Skip, SkipEnd, SkipReason, UnavailableReason};
+use postrider_email::delivery::{
+    OutcomeScope, ProviderName, Skip, SkipEnd, SkipReason, UnavailableReason, text_after_code,
+};
 use postrider_shared_health::{registry::ProviderRegistry, skip_text};
 use postrider_store::{HistoryKind, MessageStatus};
 use time::OffsetDateTime;
@@ -11,6 +13,8 @@ use time::OffsetDateTime;
 pub(crate) struct ProviderAnswers {
     /// In the order of the chain. A provider against which nothing is known has no entry.
     answers: Vec<(ProviderName, Answer)>,
+    /// The providers that are set aside for the message, each with its reply.
+    pub(crate) set_aside: Vec<(ProviderName, String)>,
     /// Whether no provider takes the message.
     pub(crate) finds_no_provider: bool,
 }
@@ -48,7 +52,9 @@ impl ProviderAnswers {
             answers.clear();
         }
         let finds_no_provider = !answers.is_empty() && (is_blocked(message) || answers.len() == providers.len());
-        Self { answers, finds_no_provider }
+        let set_aside = message.skipped.iter().filter(|skip| skip.refusal().is_some());
+        let set_aside = set_aside.map(|skip| (skip.provider.clone(), last_reply(message, &skip.provider))).collect();
+        Self { answers, set_aside, finds_no_provider }
     }
 
     /// One clause for each provider. Those that are failing share the first.
@@ -103,6 +109,15 @@ fn recorded_answer(message: &MessageStatus, provider: &ProviderName, now: Offset
     None
 }
 
+fn last_reply(message: &MessageStatus, provider: &ProviderName) -> String {
+    let attempt =
+        message.events.iter().rfind(|entry| entry.class.is_some() && entry.provider.as_ref() == Some(provider));
+    let Some(attempt) = attempt else { return String::new() };
+    let code = attempt.code.as_deref().unwrap_or_default();
+    let text = text_after_code(code, attempt.detail.as_deref().unwrap_or_default());
+    format!("{code} {text}").trim().to_owned()
+}
+
 fn last_skip<'a>(skipped: &'a [Skip], provider: &ProviderName) -> Option<&'a Skip> {
     skipped.iter().rfind(|skip| skip.provider == *provider)
 }
@@ -113,7 +128,7 @@ fn current_skip(message: &MessageStatus, skip: &Skip, now: OffsetDateTime) -> Op
         return None;
     }
     let applies = match skip.until {
-        SkipEnd::At(until) | SkipEnd::AfterWait(until) => now < until,
+        SkipEnd::At(until) | SkipEnd::AfterWait(until) | SkipEnd::AfterRefusal { until, .. } => now < until,
         // The registry would have reported any other such reason. It does not know what checks have found.
         SkipEnd::Unknown => skip.reason == SkipReason::Unavailable(UnavailableReason::Misconfigured),
         SkipEnd::Never => true,
@@ -121,7 +136,8 @@ fn current_skip(message: &MessageStatus, skip: &Skip, now: OffsetDateTime) -> Op
     if applies {
         return Some(skip.clone());
     }
-    is_blocked(message).then(|| Skip { until: SkipEnd::Unknown, ..skip.clone() })
+    // A refusal stands until the provider has answered again.
+    (is_blocked(message) || skip.refusal().is_some()).then(|| Skip { until: SkipEnd::Unknown, ..skip.clone() })
 }
 
 /// Whether a queued message waits for a provider, and so has no due time.

@@ -181,8 +181,9 @@ async fn a_message_declined_by_one_provider_waits_for_the_other_and_uses_no_roun
     let id = app.send(email_to("ada@example.net")).await;
     until("it waits", || async { app.database.count(BEHIND).await == 1 }).await;
     let status = app.status(&id).await;
-    let words = "provider first is turned off by an operator; provider second: declined it";
-    assert_eq!((status.waiting_for.as_str(), status.rounds, status.next_attempt_at), (words, 0, None));
+    let words = "provider first is turned off by an operator; provider second declined it, so it is set aside until ";
+    assert!(status.waiting_for.starts_with(words), "{}", status.waiting_for);
+    assert_eq!((status.rounds, status.next_attempt_at), (0, None));
 
     app.set_provider_mode("first", ProviderMode::On).await.unwrap();
     let sent = history(&app.wait_for(&id, Status::SuccessSent).await);

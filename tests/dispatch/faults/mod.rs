@@ -15,6 +15,7 @@ mod refusals;
 mod reported;
 mod retry;
 mod sessions;
+mod set_aside;
 mod strangers;
 mod times;
 mod unknown;

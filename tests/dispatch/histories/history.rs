@@ -137,9 +137,11 @@ pub enum Feature {
     /// Its domain is that of the other emails.
     OtherSender,
     LooksLikeSpam,
+    /// Its recipient is deferred.
+    Greylisted,
 }
 
-pub const FEATURES: [Feature; 3] = [Feature::Large, Feature::OtherSender, Feature::LooksLikeSpam];
+pub const FEATURES: [Feature; 4] = [Feature::Large, Feature::OtherSender, Feature::LooksLikeSpam, Feature::Greylisted];
 
 impl Fault {
     /// Whether it concerns all emails, and not single recipients or the rate.
@@ -161,6 +163,15 @@ impl Account {
 
     pub fn takes(&self, email: &Email) -> bool {
         self.refuses.is_none() || self.refuses != email.feature
+    }
+
+    /// Whether it declines the emails that it refuses. Microsoft Graph declines an unknown sender.
+    pub fn declines(&self) -> bool {
+        match self.refuses {
+            Some(Feature::Large | Feature::LooksLikeSpam) => true,
+            Some(Feature::OtherSender) => self.kind == Kind::Api,
+            Some(Feature::Greylisted) | None => false,
+        }
     }
 
     pub fn fault_at(&self, time: Duration) -> Option<(Fault, Range<Duration>)> {

@@ -8,6 +8,7 @@ mod history;
 mod promises;
 mod provider;
 mod records;
+mod refusals;
 mod reserve;
 mod world;
 
@@ -15,9 +16,7 @@ use std::{collections::BTreeMap, env, ops::Range, time::Duration};
 
 use postrider_email::delivery::Status;
 
-use self::history::{
-    Account, DAY, Domain, Email, FEATURES, Fault, Feature, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND,
-};
+use self::history::{Account, DAY, Domain, Email, Fault, Flaw, HOUR, History, Kind, Limiter, MINUTE, SECOND};
 
 /// The fewest assertions that each promise must reach in 100 histories: about half of what it does reach.
 const MIN_ASSERTIONS: &[(&str, usize)] = &[
@@ -28,6 +27,7 @@ const MIN_ASSERTIONS: &[(&str, usize)] = &[
     ("traffic returns", 220),
     ("what is shown is done", 170),
     ("a stuck provider is shown as failing", 25),
+    ("a provider that has refused it is left alone", 10),
     ("an outage gets few calls", 8),
     ("a throttled provider is used", 5),
     ("few emails are lost", 4),
@@ -286,37 +286,4 @@ fn retries_do_not_make_an_email_fail_sooner_than_its_backoff_would() {
     let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
     let (status, at) = run.fates[0].end.unwrap();
     assert!(status == Status::FailedRetriesExhausted && at >= 46 * MINUTE, "{at:?}");
-}
-
-/// The first provider has the fault for an hour. Its backups refuse the first email, and send one a minute.
-fn assert_survives_outage(fault: Fault, backup: Kind, backups: usize, feature: Feature) {
-    let mut providers = vec![Account::healthy(Kind::Api).with(fault, Duration::ZERO..HOUR)];
-    providers.extend(vec![Account { refuses: Some(feature), ..Account::healthy(backup) }; backups]);
-    let mut emails = vec![Email { feature: Some(feature), ..Email::ordinary(MINUTE) }];
-    emails.extend((1..60).map(|n| Email::ordinary(MINUTE * n + 30 * SECOND)));
-    let run = world::run(&History { providers, emails }, 0);
-
-    let case = format!("{fault:?}, {backups} × {backup:?}, {feature:?}");
-    let (status, at) = run.fates[0].end.unwrap();
-    assert!(status == Status::SuccessSent && at < HOUR + 20 * SECOND, "{case}: {status:?} at {at:?}");
-    let at_backup = run.calls.iter().filter(|call| call.email == 0 && call.provider == 1).count();
-    assert!(at_backup < 11 * 60, "{case}: {at_backup} calls");
-}
-
-#[test]
-fn an_email_that_the_backup_refuses_survives_an_outage_of_an_hour() {
-    for feature in FEATURES {
-        assert_survives_outage(Fault::Down { fails_checks: true }, Kind::Relay, 1, feature);
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn an_email_that_all_backups_refuse_survives_every_kind_of_outage() {
-    for fault in [Fault::Down { fails_checks: false }, Fault::Silent, Fault::QuotaUsedUp, Fault::WrongKey] {
-        for feature in FEATURES {
-            assert_survives_outage(fault, Kind::Relay, 1, feature);
-            assert_survives_outage(fault, Kind::Api, 2, feature);
-        }
-    }
 }

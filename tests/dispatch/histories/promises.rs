@@ -21,7 +21,7 @@ use postrider_email::{
 };
 
 use super::{
-    history::{Account, Domain, Email, Fault, Flaw, History, Kind, MINUTE, SECOND},
+    history::{Account, Domain, Email, Fault, Feature, Flaw, HOUR, History, Kind, MINUTE, SECOND},
     provider::Call,
     records::period_end,
     world::{Fate, Run, START, STATEMENT},
@@ -65,6 +65,7 @@ pub fn check(history: &History, run: &Run) -> Report {
             ("a retry is recognized", case.retries_under_its_key()),
             ("traffic returns", case.returns_to_first_provider()),
             ("its retries are few", case.is_retried_seldom()),
+            ("a provider that has refused it is left alone", case.spares_refusing_provider()),
             ("what is shown is done", case.respects_what_is_shown()),
             ("a stuck provider is shown as failing", case.sees_stuck_provider_failing()),
         ];
@@ -188,10 +189,22 @@ impl Case<'_> {
             Domain::Dead | Domain::Throttling => {
                 self.history.providers.iter().all(|account| account.kind == Kind::Relay)
             }
-            Domain::Customer | Domain::Own => self.history.providers.len() == 1,
+            Domain::Customer | Domain::Own => self.history.providers.len() == 1 || self.is_greylisted_without_backup(),
         };
         has_no_way_out
             && self.calls.iter().any(|call| call.class == OutcomeClass::Deferred && call.fault != Some(Fault::Defers))
+    }
+
+    /// Whether the first provider has deferred it at a time when no other worked.
+    fn is_greylisted_without_backup(&self) -> bool {
+        self.email.feature == Some(Feature::Greylisted)
+            && self.refusals_by(0).any(|call| !self.has_working_backup(0, call.start))
+    }
+
+    /// The calls in which the provider has refused it for its feature.
+    fn refusals_by(&self, provider: usize) -> impl Iterator<Item = &Call> {
+        let refuses = !self.history.providers[provider].takes(self.email);
+        self.calls.iter().filter(move |call| refuses && call.provider == provider && call.fault.is_none())
     }
 
     fn is_held(&self) -> bool {
@@ -425,6 +438,21 @@ impl Case<'_> {
         }
         let later = self.calls.iter().filter(|call| call.start > shown_at).count();
         require(later <= 11, || format!("it got {later} more attempts"))
+    }
+
+    /// Promise 7. The first provider keeps its own retries of an email that it defers, or whose sender it refuses.
+    fn spares_refusing_provider(&self) -> Finding {
+        let (index, account) = self.history.providers.iter().enumerate().find(|(_, one)| !one.takes(self.email))?;
+        let offers = Vec::from_iter(self.refusals_by(index).map(|call| call.start));
+        let has_waited = self.fate.end.is_none_or(|(_, at)| offers.first().is_some_and(|first| *first + MINUTE < at));
+        if !has_waited || (index == 0 && !account.declines()) {
+            return None;
+        }
+        let per_hour = if account.declines() && self.email.valid_for.is_none() { 4 } else { 20 };
+        let exceeds = |max: usize, time| offers.windows(max + 1).any(|offers| offers[max] - offers[0] < time);
+        require(!exceeds(1, MINUTE) && !exceeds(per_hour, HOUR), || {
+            format!("it was offered {} times, first at {:?}", offers.len(), &offers[..offers.len().min(6)])
+        })
     }
 
     /// A provider that is shown as unavailable when an email is offered does not get it.

@@ -90,10 +90,13 @@ impl Adapter {
         }
     }
 
-    /// Its answer to an email with the feature that it refuses. Microsoft Graph declines an unknown sender.
+    /// Its answer to an email with the feature that it refuses.
     fn refusal(&self) -> Answer {
-        let is_about_sender = self.account.refuses == Some(Feature::OtherSender);
-        if is_about_sender && self.account.kind != Kind::Api { SENDER_REFUSED } else { DECLINED }
+        match self.account.refuses {
+            _ if self.account.declines() => DECLINED,
+            Some(Feature::OtherSender) => SENDER_REFUSED,
+            _ => DEFERRED,
+        }
     }
 
     fn answer_by_fault(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {

@@ -7,7 +7,7 @@ use postrider_chain::{Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProvi
 use postrider_config::{self as config, Dispatch, Events, HttpProvider, ProviderKind, Retry};
 use postrider_dispatch::BlockReasonTracker;
 use postrider_email::{
-    delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Status},
+    delivery::{self, BlockReason, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Skip, Status},
     message::{self, ClientId, Clock, Message, RecipientIndex},
 };
 use postrider_provider::Provider;
@@ -57,6 +57,7 @@ struct Pending {
     state: DeliveryState,
     try_first: Option<ProviderName>,
     wait_ends_at: Option<OffsetDateTime>,
+    set_aside: Vec<Skip>,
     block_reason: Option<BlockReason>,
     due_at: OffsetDateTime,
 }
@@ -201,6 +202,7 @@ impl<'a> World<'a> {
             message: Arc::new(message),
             try_first: None,
             wait_ends_at: None,
+            set_aside: Vec::new(),
             block_reason: None,
             due_at: now,
         });
@@ -267,6 +269,8 @@ impl<'a> World<'a> {
             try_first: row.try_first.clone(),
             try_last: state.unknown_provider.clone(),
             only_first: state.is_bound(),
+            earlier_refusals: row.set_aside.clone(),
+            may_hand_over: false,
             times: MessageTimes {
                 due_since: message.accepted_at,
                 expire_at: state.expire_at,
@@ -310,6 +314,7 @@ impl<'a> World<'a> {
             row.try_first = try_first;
         }
         (row.due_at, row.wait_ends_at, row.block_reason) = (due_at, round.wait_end(), block_reason.clone());
+        row.set_aside = round.set_aside().cloned().collect();
         self.waiting.insert((due_at, index));
         if let Some(block_reason) = block_reason {
             self.block_reasons.record(block_reason);

@@ -46,15 +46,15 @@ const WITHOUT_BACKUP: [(&str, &[&str], &str); 6] = [
     ("60-recipients", &["postmark", "resend", "ses"], "provider backup: more recipients than the 50"),
     ("12-mb", &["postmark", "azure", "cloudflare", "mailjet"], "provider backup: message is larger than"),
     ("second-sender", &["brevo", "mailjet"], "provider backup: misconfigured (sender not verified)"),
-    ("12-mb", &["smtp"], "provider backup: declined it"),
+    ("12-mb", &["smtp"], "provider backup declined it"),
     ("second-sender", &["smtp"], "provider backup refuses its sender address"),
-    ("second-sender", &["graph"], "provider backup: declined it"),
+    ("second-sender", &["graph"], "provider backup declined it"),
 ];
 
 /// The limits that only an attempt shows: a mapping states no number of recipients. `docs/backup-provider.md` lists
 /// them all.
 const SHOWN_BY_ATTEMPT: [(&str, &[&str], &str); 1] =
-    [("60-recipients", &["cloudflare"], "provider backup: declined it")];
+    [("60-recipients", &["cloudflare"], "provider backup declined it")];
 
 /// The emails that these kinds get only with a repair, and its name in the history.
 const REPAIRED: [(&str, &[&str], &str); 3] = [

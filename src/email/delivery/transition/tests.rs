@@ -1,7 +1,7 @@
 use time::macros::datetime;
 
 use super::{OutcomeClass::*, *};
-use crate::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Skip, SkipReason, Verdict};
+use crate::delivery::{Attempt, Growth, Outcome, OutcomeScope, ProviderSignal, Refusal, Skip, SkipReason, Verdict};
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -47,6 +47,11 @@ fn round_of(attempts: Vec<Attempt>) -> Round {
 
 fn skip(provider: &str, until: SkipEnd) -> Skip {
     Skip { provider: ProviderName::new(provider), reason: SkipReason::parse("circuit is open"), until, cause: None }
+}
+
+fn set_aside(provider: &str, until: OffsetDateTime) -> Skip {
+    let until = SkipEnd::AfterRefusal { refused_at: NOW - MINUTE, until };
+    Skip { reason: SkipReason::SetAside(Refusal::Declined), ..skip(provider, until) }
 }
 
 /// The open recipients are those of the first attempt, or one if there is no attempt.
@@ -250,42 +255,56 @@ fn a_message_that_no_provider_can_send_fails() {
 }
 
 #[test]
-fn a_refusal_uses_up_no_round_while_another_provider_may_send_the_message() {
-    let at_backup = |class| {
-        let mut attempt = attempt("b", &[class]);
-        attempt.outcome.verdicts[0].1.scope = OutcomeScope::MessageAtProvider;
-        attempt
-    };
-    let skipped = |until, class| Round { skipped: vec![skip("a", until)], ..round_of(vec![at_backup(class)]) };
-    let asked = |first, signal, class| {
+fn a_round_is_judged_without_the_providers_that_are_set_aside() {
+    let asked = |first, signal, second| {
         let mut first = attempt("a", &[first]);
         first.outcome.signal = signal;
-        round_of(vec![first, at_backup(class)])
+        let mut second = attempt("b", &[second]);
+        second.outcome.verdicts[0].1.scope = OutcomeScope::MessageAtProvider;
+        round_of(vec![first, second])
     };
     let cooldown = ProviderSignal::Cooldown { retry_after: None };
+    // Whether the round counts if `b` is set aside, and if it is not.
     let table = [
-        (skipped(SkipEnd::At(NOW), Declined), false),
-        (skipped(SkipEnd::Unknown, Declined), false),
-        (skipped(SkipEnd::Unknown, Misconfigured), false),
-        (skipped(SkipEnd::Never, Misconfigured), true),
-        (skipped(SkipEnd::Unknown, Deferred), true),
-        (skipped(SkipEnd::Unknown, Unavailable), true),
-        (asked(QuotaUsedUp, cooldown, Misconfigured), false),
-        (asked(Throttled, cooldown, Declined), false),
-        (asked(Misconfigured, ProviderSignal::Refusing, Declined), false),
-        (asked(Misconfigured, ProviderSignal::Refusing, Misconfigured), true),
-        (asked(Declined, ProviderSignal::Healthy, Misconfigured), true),
-        (asked(Deferred, ProviderSignal::Healthy, Declined), true),
+        (asked(QuotaUsedUp, cooldown, Misconfigured), [false, true]),
+        (asked(QuotaUsedUp, cooldown, Deferred), [false, true]),
+        (asked(Throttled, cooldown, Unavailable), [false, true]),
+        (asked(Throttled, cooldown, Declined), [false, false]),
+        (asked(Misconfigured, ProviderSignal::Refusing, Declined), [false, false]),
+        (asked(Misconfigured, ProviderSignal::Refusing, Misconfigured), [false, true]),
+        (asked(Deferred, ProviderSignal::Healthy, Declined), [true, true]),
     ];
-    for (round, is_spent) in table {
-        let expected = format!("REQUIRED_RESEND in=60s open=1 spent={is_spent} first=-");
-        assert_eq!(summary(&state(), &round), expected, "{round:?}");
+    for (round, are_spent) in table {
+        let rounds = [Round { skipped: vec![set_aside("b", NOW + MINUTE)], ..round.clone() }, round];
+        for (round, is_spent) in rounds.iter().zip(are_spent) {
+            let expected = format!("REQUIRED_RESEND in=60s open=1 spent={is_spent} first=-");
+            assert_eq!(summary(&state(), round), expected, "{round:?}");
+        }
+    }
+}
+
+#[test]
+fn a_blocked_message_is_due_when_a_provider_that_is_set_aside_may_be_asked_again() {
+    let block_reason = BlockReason {
+        chain: "default".into(),
+        bound_to: None,
+        incapable: vec![ProviderName::new("b")],
+        sender_domain: None,
+        sender_hash: None,
+        demotion_wait: None,
+        limit_demand: None,
+    };
+    let blocked = Round { block_reason: Some(block_reason), ..round(&[("b", Declined)]) };
+    for (until, seconds) in [(NOW + 3 * MINUTE, 180), (NOW - MINUTE, 0)] {
+        let round = Round { skipped: vec![set_aside("b", until)], ..blocked.clone() };
+        assert_eq!(summary(&state(), &round), format!("REQUIRED_RESEND in={seconds}s open=1 spent=false first=-"));
     }
 }
 
 #[test]
 fn a_message_whose_rounds_all_run_out_of_time_after_a_refusal_ends_with_its_waiting_time() {
-    let cut_off = Round { skipped: vec![skip("b", SkipEnd::Unknown)], ..round(&[("a", Declined)]) };
+    let skipped = vec![skip("b", SkipEnd::Unknown), set_aside("a", NOW + MINUTE)];
+    let cut_off = Round { skipped, ..round(&[("a", Declined)]) };
     let overdue = DeliveryState { give_up_at: NOW, untried: false, ..state() };
     assert_eq!(summary(&overdue, &cut_off), "REQUIRED_RESEND in=0s open=1 spent=false first=-");
 

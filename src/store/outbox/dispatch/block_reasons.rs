@@ -139,10 +139,10 @@ impl Outbox {
         self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
-    /// Makes the messages due that changed settings may let through: those that are blocked for one of these reasons,
+    /// Makes the messages due that a repair may let through: those that are blocked for one of these reasons,
     /// and those that wait for their backoff because a provider has refused our account or rate. A message whose
     /// rounds count keeps its backoff, or reloads would use them up. Runs one SQL statement, which reads all waiting messages.
-    pub async fn end_waits_for_settings(&self, block_reasons: &[BlockReason]) -> Result<(), StoreError> {
+    pub async fn end_waits_after_repair(&self, block_reasons: &[BlockReason]) -> Result<(), StoreError> {
         let block_reasons: Vec<String> = block_reasons.iter().filter_map(write).collect();
         let statement = || {
             sqlx::query!(

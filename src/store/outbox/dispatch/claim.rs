@@ -479,6 +479,7 @@ impl ClaimRow {
             },
             size_bytes: self.size_bytes.and_then(|size| u64::try_from(size).ok()).unwrap_or(0),
             wait_ends_at: delivery::wait_end(&skipped),
+            set_aside: skipped.into_iter().filter(|skip| skip.refusal().is_some()).collect(),
             wait,
         })
     }

@@ -120,6 +120,9 @@ pub(super) struct StoredSkip {
     /// Whether `until` is the end of a wait for a better provider.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     after_wait: bool,
+    /// If the provider is set aside, when it refused the message, in RFC 3339 format. Older versions ignore this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    refused_at: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<String>,
 }
@@ -135,9 +138,13 @@ pub(super) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
             provider: skip.provider.as_str().to_owned(),
             reason: replace_nul(&skip.reason.to_string()),
             // A time that cannot be formatted is so far away that it is stored as "never".
-            until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc().into()).ok()),
+            until: skip.until.time().and_then(write_time),
             until_unknown: skip.until == SkipEnd::Unknown,
             after_wait: matches!(skip.until, SkipEnd::AfterWait(_)),
+            refused_at: match skip.until {
+                SkipEnd::AfterRefusal { refused_at, .. } => write_time(refused_at),
+                _ => None,
+            },
             cause: skip.cause.as_ref().map(ToString::to_string),
         })
         .collect();
@@ -149,18 +156,26 @@ pub(crate) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Ski
     let stored: Vec<StoredSkip> = serde_json::from_value(json).map_err(unreadable)?;
     stored
         .into_iter()
-        .map(|StoredSkip { provider, reason, until, until_unknown, after_wait, cause }| {
-            let until = until.map(|until| OffsetDateTime::parse(&until, &Rfc3339)).transpose().map_err(unreadable)?;
-            let until = match until {
-                Some(until) if after_wait => SkipEnd::AfterWait(until),
-                Some(until) => SkipEnd::At(until),
-                None if until_unknown => SkipEnd::Unknown,
-                None => SkipEnd::Never,
+        .map(|StoredSkip { provider, reason, until, until_unknown, after_wait, refused_at, cause }| {
+            let until = match (read_time(until)?, read_time(refused_at)?) {
+                (Some(until), Some(refused_at)) => SkipEnd::AfterRefusal { refused_at, until },
+                (Some(until), None) if after_wait => SkipEnd::AfterWait(until),
+                (Some(until), None) => SkipEnd::At(until),
+                (None, _) if until_unknown => SkipEnd::Unknown,
+                (None, _) => SkipEnd::Never,
             };
             let cause = cause.as_deref().and_then(HealthCause::from_code);
             Ok(Skip { provider: ProviderName::new(&provider), reason: SkipReason::parse(&reason), until, cause })
         })
         .collect()
+}
+
+fn write_time(time: OffsetDateTime) -> Option<String> {
+    rfc3339::exact(time.to_utc().into()).ok()
+}
+
+fn read_time(text: Option<String>) -> Result<Option<OffsetDateTime>, StoreError> {
+    text.map(|text| OffsetDateTime::parse(&text, &Rfc3339)).transpose().map_err(unreadable)
 }
 
 #[cfg(test)]
@@ -177,7 +192,10 @@ mod tests {
             until,
             cause: until.time().map(|_| HealthCause::SLOW),
         };
+        let refused_at = datetime!(2026-12-01 11:00 UTC);
+        let backoff = SkipEnd::AfterRefusal { refused_at, until: datetime!(2026-12-01 12:00 UTC) };
         let skipped = [
+            skip("small", "declined it, so it is set aside", backoff),
             skip("primary", "circuit is open", SkipEnd::At(datetime!(2026-12-01 12:00:00.123456 UTC))),
             skip("second", "turned off by an operator", SkipEnd::Unknown),
             skip("backup", "does not show images inside the HTML", SkipEnd::Never),

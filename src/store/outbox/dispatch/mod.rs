@@ -121,6 +121,8 @@ pub struct ClaimedMessage {
     pub size_bytes: u64,
     /// When its wait for a better provider than a demoted one ends, if the last round has left it waiting.
     pub wait_ends_at: Option<OffsetDateTime>,
+    /// The skips of the providers that the last round has set aside.
+    pub set_aside: Vec<Skip>,
     /// Its wait before this claim, if spans are exported.
     pub wait: Option<Box<waits::Wait>>,
 }
@@ -176,7 +178,7 @@ pub struct Settlement {
     pub accepted: bool,
     /// The start time of the round's first attempt with an unknown outcome.
     pub unknown_since: Option<OffsetDateTime>,
-    /// A provider that deferred a recipient in any attempt of the round.
+    /// A provider that deferred a recipient in any attempt of the round, and is not set aside.
     pub deferred_by: Option<ProviderName>,
     /// Whether the round counts toward the limit of rounds, judged by all its attempts, stored or not.
     pub round_spent: bool,
@@ -187,7 +189,7 @@ pub struct Settlement {
 impl Settlement {
     /// Builds the settlement of round `number`, with all its attempts.
     pub fn new(lease: Lease, number: u32, round: Round, next: Next) -> Self {
-        let deferral = round.attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::Deferred));
+        let deferral = round.deciding_attempts().find(|attempt| attempt.has_class(OutcomeClass::Deferred));
         Self {
             lease,
             round: number,
@@ -267,7 +269,7 @@ pub struct MessageStatus {
     pub copies: Vec<MessageId>,
     /// Whether it had another copy, which is no longer kept.
     pub has_removed_copy: bool,
-    /// Its history, oldest first.
+    /// Its history, oldest first. A long one lacks most of its repeated attempts, as `manage/history.rs` says.
     pub events: Vec<HistoryEntry>,
     /// The delivery events that providers have reported, in order of arrival.
     pub delivery_events: Vec<RecordedEvent>,

@@ -1,0 +1,221 @@
+//! Decides which providers are set aside for an email, and for how long.
+//!
+//! **A provider that has refused an email is set aside for it, as long as another provider has not refused it.** The
+//! round goes on, and is judged, as if that provider were not in the chain. Later rounds remember the refusal until
+//! its backoff is over. Once all have refused, none is set aside: each is asked in the same round, and that round
+//! decides whether the email fails.
+//!
+//! Everything here is pure. `failover/refusals.rs` applies it to a round.
+
+use std::time::Duration;
+
+use postrider_email::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Refusal, Verdict},
+    message::RecipientIndex,
+};
+use postrider_shared_health::DemotionStrength;
+
+const MIN_BACKOFF: Duration = Duration::from_mins(1);
+
+/// The longest backoff after a refusal that lasts until somebody changes the account.
+const MAX_BACKOFF_AFTER_DECLINE: Duration = Duration::from_hours(1);
+
+/// The longest backoff after any other refusal.
+const MAX_BACKOFF: Duration = Duration::from_mins(5);
+
+/// A provider that is able to send the email.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Standing {
+    /// Identifies it, as in [`Candidate`](crate::decision::Candidate).
+    pub(crate) position: usize,
+    pub(crate) demotion: Option<DemotionStrength>,
+    pub(crate) refusal: Option<Refusal>,
+    /// Whether that refusal is from an earlier round.
+    pub(crate) is_remembered: bool,
+}
+
+/// How an outcome refuses the open recipients; `None` if it leaves hope for any. The mildest refusal counts.
+pub(crate) fn refusal(outcome: &Outcome, open: &[RecipientIndex]) -> Option<Refusal> {
+    let verdicts = outcome.verdicts.iter().filter(|(recipient, _)| open.contains(recipient));
+    let refusals: Option<Vec<_>> = verdicts.map(|(_, verdict)| refusal_by(verdict, outcome.signal)).collect();
+    refusals?.into_iter().min()
+}
+
+/// A failure that the provider's health explains is no refusal: its circuit breaker or cooldown limits the calls.
+fn refusal_by(verdict: &Verdict, signal: ProviderSignal) -> Option<Refusal> {
+    use OutcomeClass::{Declined, Deferred, Misconfigured, QuotaUsedUp, Throttled, Unavailable};
+    let is_singled_out = verdict.scope == OutcomeScope::MessageAtProvider;
+    match verdict.class {
+        Declined if verdict.refused_with_another() => None,
+        Declined if verdict.is_about_content() => Some(Refusal::Content),
+        Declined => Some(Refusal::Declined),
+        Misconfigured if is_singled_out => Some(Refusal::Declined),
+        Deferred => Some(Refusal::Deferred),
+        Unavailable | Throttled | QuotaUsedUp if is_singled_out => Some(Refusal::Deferred),
+        Misconfigured | QuotaUsedUp if signal == ProviderSignal::Refusing => Some(Refusal::Unclear),
+        Misconfigured if signal == ProviderSignal::MisconfiguredForSenderDomain => Some(Refusal::Sender),
+        _ => None,
+    }
+}
+
+/// The positions of the providers that are set aside. `providers` are in the order of the chain.
+pub(crate) fn positions(mut providers: Vec<Standing>) -> Vec<usize> {
+    // A remembered refusal is forgotten if it sets nobody aside. That provider is asked again, or waited for.
+    let before = providers.clone();
+    for provider in &mut providers {
+        if provider.is_remembered && !provider.is_set_aside(&before) {
+            provider.refusal = None;
+        }
+    }
+    providers.iter().filter(|provider| provider.is_set_aside(&providers)).map(|provider| provider.position).collect()
+}
+
+impl Standing {
+    fn is_set_aside(&self, providers: &[Self]) -> bool {
+        let mut others = providers.iter().filter(|other| other.position != self.position);
+        match self.refusal {
+            None => false,
+            // The first provider keeps its own retries. Otherwise a backup that never works would delay the email, or
+            // keep one to a dead domain from failing.
+            Some(Refusal::Deferred | Refusal::Sender) => {
+                let mut earlier = providers.iter().take_while(|other| other.position != self.position);
+                earlier.any(|other| other.may_still_send() && other.demotion <= self.demotion)
+            }
+            Some(Refusal::Unclear | Refusal::Declined | Refusal::Content) => others.any(Self::may_still_send),
+        }
+    }
+
+    /// Whether the email waits for it without using up rounds. It does so for a provider in cooldown for its sender.
+    fn may_still_send(&self) -> bool {
+        matches!(self.refusal, None | Some(Refusal::Sender))
+    }
+}
+
+/// For how long a provider stays set aside. This follows from the email's age, so no counter is stored. `expires_in`
+/// shortens it, so that a provider that is repaired gets its turn before the email expires.
+pub(crate) fn backoff(refusal: Refusal, age: Duration, expires_in: Option<Duration>) -> Duration {
+    let by_age = match refusal {
+        Refusal::Declined | Refusal::Content => age.saturating_mul(3).min(MAX_BACKOFF_AFTER_DECLINE),
+        Refusal::Deferred | Refusal::Sender | Refusal::Unclear => (age / 2).min(MAX_BACKOFF),
+    };
+    expires_in.map_or(by_age, |time| by_age.min(time / 2)).max(MIN_BACKOFF)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each row has the providers `a`, `b` and `c` in order, and those that are set aside. "earlier" marks a refusal
+    /// of an earlier round.
+    #[rustfmt::skip]
+    const EXAMPLES: &[(&[&str], &str)] = &[
+        // A provider that declines, or refuses without a clear reason, is set aside for any other.
+        (&["-", "declined"],                            "b"),
+        (&["declined", "-"],                            "a"),
+        (&["unclear", "-"],                             "a"),
+        (&["-", "content", "declined earlier"],         "b c"),
+        (&["declined"],                                 ""),
+        // One that defers, or refuses the sender, is set aside only for an earlier one that is not more demoted.
+        (&["-", "deferred"],                            "b"),
+        (&["-", "sender"],                              "b"),
+        (&["deferred", "-"],                            ""),
+        (&["sender", "-"],                              ""),
+        (&["demoted", "deferred"],                      ""),
+        (&["demoted", "deferred demoted"],              "b"),
+        (&["deferred", "declined", "-"],                "b"),
+        // Once all have refused, none is set aside.
+        (&["declined", "declined"],                     ""),
+        (&["deferred", "declined"],                     ""),
+        (&["declined", "unclear"],                      ""),
+        // A provider that has refused in an earlier round is then asked again, before the email fails.
+        (&["declined", "declined earlier"],             "a"),
+        (&["deferred", "deferred earlier"],             ""),
+        (&["declined earlier", "content earlier"],      ""),
+        // The email waits for a provider that refuses its sender, and leaves the others alone meanwhile.
+        (&["declined", "sender"],                       "a"),
+        (&["sender", "sender"],                         "b"),
+        (&["declined earlier", "sender earlier"],       "a"),
+    ];
+
+    fn standing((position, words): (usize, &&str)) -> Standing {
+        let has = |word: &str| words.split(' ').any(|other| other == word);
+        Standing {
+            position,
+            demotion: has("demoted").then_some(DemotionStrength::Slow),
+            refusal: Refusal::ALL.into_iter().find(|refusal| has(&format!("{refusal:?}").to_lowercase())),
+            is_remembered: has("earlier"),
+        }
+    }
+
+    #[test]
+    fn each_example_sets_its_providers_aside() {
+        for (chain, expected) in EXAMPLES {
+            let set_aside = positions(chain.iter().enumerate().map(standing).collect());
+            let names = Vec::from_iter(set_aside.into_iter().map(|position| ["a", "b", "c"][position]));
+            assert_eq!(names.join(" "), *expected, "{chain:?}");
+        }
+    }
+
+    #[test]
+    fn only_an_answer_about_this_email_is_a_refusal() {
+        use OutcomeClass::*;
+        use OutcomeScope::{Account, MessageAtProvider, Provider, Recipient, RecipientAtProvider, SenderDomain};
+        use ProviderSignal::{Healthy, MisconfiguredForSenderDomain, Neutral, Refusing};
+        for (class, scope, code, signal, expected) in [
+            (Declined, MessageAtProvider, "413", Healthy, Some(Refusal::Declined)),
+            (Declined, MessageAtProvider, "554 5.7.1", Healthy, Some(Refusal::Content)),
+            (Declined, Recipient, "400", Healthy, None),
+            (Deferred, RecipientAtProvider, "450", Healthy, Some(Refusal::Deferred)),
+            (Unavailable, MessageAtProvider, "500", Neutral, Some(Refusal::Deferred)),
+            (Unavailable, Provider, "500", Neutral, None),
+            (Throttled, MessageAtProvider, "452", Refusing, Some(Refusal::Deferred)),
+            (Throttled, Provider, "452", Refusing, None),
+            (Misconfigured, MessageAtProvider, "553", Refusing, Some(Refusal::Declined)),
+            (Misconfigured, SenderDomain, "553", Refusing, Some(Refusal::Unclear)),
+            (Misconfigured, SenderDomain, "403", MisconfiguredForSenderDomain, Some(Refusal::Sender)),
+            (Misconfigured, Account, "401", ProviderSignal::Misconfigured, None),
+            (OutcomeUnknown, MessageAtProvider, "504", Neutral, None),
+        ] {
+            let open = [RecipientIndex(0)];
+            let outcome = Outcome::uniform(&open, &Verdict::new(class, scope, code, ""), signal);
+            assert_eq!(refusal(&outcome, &open), expected, "{class:?} {scope:?} {signal:?}");
+        }
+    }
+
+    #[test]
+    fn the_mildest_answer_among_the_open_recipients_counts() {
+        use OutcomeClass::{Accepted, Declined, Deferred, Unavailable};
+        let verdict = |class| Verdict::new(class, OutcomeScope::RecipientAtProvider, "", "");
+        let verdicts = (0..).map(RecipientIndex).zip([Accepted, Declined, Deferred, Unavailable].map(verdict));
+        let outcome = Outcome {
+            verdicts: verdicts.collect(),
+            provider_message_id: None,
+            signal: ProviderSignal::Healthy,
+            cause: None,
+        };
+        for (open, expected) in
+            [(&[1][..], Some(Refusal::Declined)), (&[1, 2], Some(Refusal::Deferred)), (&[1, 2, 3], None)]
+        {
+            let open = Vec::from_iter(open.iter().copied().map(RecipientIndex));
+            assert_eq!(refusal(&outcome, &open), expected, "{open:?}");
+        }
+    }
+
+    #[test]
+    fn the_backoff_grows_with_the_age_and_leaves_a_turn_before_the_expiry() {
+        // In minutes: the age, the time until the email expires, and the backoff.
+        for (refusal, age, expires_in, expected) in [
+            (Refusal::Declined, 0, None, 1),
+            (Refusal::Declined, 4, None, 12),
+            (Refusal::Content, 64, None, 60),
+            (Refusal::Declined, 4, Some(6), 3),
+            (Refusal::Declined, 9, Some(1), 1),
+            (Refusal::Deferred, 1, None, 1),
+            (Refusal::Sender, 6, None, 3),
+            (Refusal::Unclear, 64, None, 5),
+        ] {
+            let found = backoff(refusal, Duration::from_mins(age), expires_in.map(Duration::from_mins));
+            assert_eq!(found, Duration::from_mins(expected), "{refusal:?} {age} {expires_in:?}");
+        }
+    }
+}
