@@ -402,6 +402,26 @@ async fn status_and_trace_name_the_lease_of_a_killed_process() {
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn the_round_of_a_blocked_email_names_no_time_for_its_next_attempt() {
+    let backup = HttpServer::start(HttpOptions::default()).await.unwrap();
+    let traced = Traced::start(|setup| setup.http("backup", &backup.url())).await;
+    backup.set_fault(Fault::Status { code: 413, retry_after: None }).unwrap();
+    traced.gateway.set_fault(Fault::Status { code: 401, retry_after: None }).unwrap();
+    let id = traced.send_until(email_to("ada@example.net"), Status::RequiredResend, "set aside").await;
+    traced.gateway.set_fault(Fault::None).unwrap();
+    traced.sender.set_provider_mode("main", ProviderMode::On).await.unwrap();
+
+    let trace = traced.trace(&id, Status::SuccessSent).await;
+    let blocked = trace.named("dispatch")[0];
+    assert_eq!(
+        ["postrider.status", "postrider.next_attempt_at"].map(|key| value(blocked, key)),
+        ["REQUIRED_RESEND", ""]
+    );
+    traced.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn rounds_have_their_results_and_a_failed_email_ends_with_an_error() {
     let traced = Traced::start(|setup| setup.set("retry.pause", "1h").set("retry.max_rounds", 2)).await;
     traced.gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();

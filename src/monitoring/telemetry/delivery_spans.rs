@@ -93,7 +93,8 @@ pub fn record_round_result(round: u32, next: &Next) {
     let span = Span::current();
     span.set_attribute("postrider.round", i64::from(round));
     span.set_attribute("postrider.status", status.as_str());
-    if let Next::Retry { due_at, .. } = next {
+    // A blocked message goes on as soon as a provider takes it, so its time is not known.
+    if let Next::Retry { due_at, block_reason: None, .. } = next {
         span.set_attribute("postrider.next_attempt_at", rfc3339::exact(*due_at).unwrap_or_default());
     }
 }
