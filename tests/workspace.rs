@@ -17,13 +17,22 @@ fn the_tests_of_one_crate_reuse_the_dependencies_of_all_tests() {
     let of_base = tree(&["--package=postrider-test-base"]);
     let of_all = tree(&[]);
     let missing: Vec<_> = of_all.difference(&of_base).filter(|package| !package.starts_with("postrider")).collect();
-    assert!(missing.is_empty(), "tests/base/Cargo.toml lacks a dependency or a feature: {missing:#?}");
+    assert!(missing.is_empty(), "tests/base/features lacks a dependency or a feature: {missing:#?}");
 
     let folders = fs::read_dir("src").unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
     for folder in folders {
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         let has_tests = !manifest.contains("\ntest = false");
         assert!(!has_tests || manifest.contains("postrider-test-base"), "{} needs tests/base", folder.display());
+    }
+}
+
+#[test]
+fn macros_share_the_costly_dependencies_with_the_program() {
+    let packages = tree(&[]);
+    for name in ["prost-reflect ", "ring ", "rustls ", "sqlx-core ", "sqlx-postgres ", "tokio "] {
+        let builds = Vec::from_iter(packages.iter().filter(|package| package.starts_with(name)));
+        assert_eq!(builds.len(), 1, "tests/base/features lacks a feature: {builds:#?}");
     }
 }
 

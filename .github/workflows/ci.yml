@@ -30,8 +30,6 @@ jobs:
         target: [test, test-peers, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    env:
-      CARGO_PROFILE_DEV_DEBUG: "false"
     # The tests with peers need Debian 12 and root, and one mounts a file system. An init process reaps the children of
     # the processes that tests kill.
     container:
@@ -65,8 +63,6 @@ jobs:
     continue-on-error: true
     runs-on: macos-15
     timeout-minutes: 60
-    env:
-      CARGO_PROFILE_DEV_DEBUG: "false"
     steps:
       - uses: actions/checkout@v5
         with:

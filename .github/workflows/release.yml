@@ -22,7 +22,6 @@ jobs:
     timeout-minutes: 120
     env:
       CARGO_INCREMENTAL: "0"
-      CARGO_PROFILE_DEV_DEBUG: "false"
     # An init process reaps the children of the processes that tests kill.
     container:
       image: docker.io/library/rust:1.95-bookworm

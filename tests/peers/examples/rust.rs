@@ -68,7 +68,7 @@ fn in_our_target(command: &mut Command) -> &mut Command {
 /// Adds `tests/base` to the workspace of the example, so that Cargo selects the same versions, features and profile.
 /// That crate itself is not compiled.
 fn share_dependencies(example: &Example) {
-    for file in ["Cargo.lock", "tests/base/Cargo.toml", "src/proto/Cargo.toml"] {
+    for file in ["Cargo.lock", "tests/base/Cargo.toml", "tests/base/features/Cargo.toml"] {
         example.add(file, file);
     }
     let manifest = example.folder.join("Cargo.toml");
