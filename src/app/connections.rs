@@ -11,6 +11,7 @@ use postrider_operations::{
     checks::{test_message, test_unrecorded},
     problems::check_advice,
 };
+use postrider_primitives::boxed;
 use postrider_provider::registry;
 use postrider_store::{Store, StoreError, content_store::ContentStore};
 use time::OffsetDateTime;
@@ -31,6 +32,7 @@ pub struct ConnectionTests {
 /// Tests the database and the content store, then all providers concurrently. Given a sender and a recipient, it also
 /// sends a test email through each provider. Fails if an address is invalid or not allowed; the error names the field
 /// `from` or `to`.
+#[boxed]
 pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
     // This message is never sent, so it needs no provider name. Building it validates the addresses, and its recipient

@@ -48,6 +48,7 @@ use postrider_operations::{
     operator::Operator,
     webhooks::WebhookSettingsError,
 };
+use postrider_primitives::boxed;
 use postrider_provider::registry::BuildError;
 use postrider_server::{
     api::{Api, ApiContext, PublicPaths},
@@ -131,6 +132,7 @@ pub struct App {
 
 /// Migrates the database, and creates partitions for the days ahead. Returns the number of migrations that were
 /// missing.
+#[boxed]
 pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     let store = services::connect(settings).await?;
     let missing = store.database.missing_migrations().await?;
@@ -298,6 +300,7 @@ impl App {
     }
 
     /// Stops the process: finishes sends and calls under way within their time limits, and writes all outcomes.
+    #[boxed]
     pub async fn stop(self) {
         self.lifecycle.set_stopping();
         self.tasks.finish().await;

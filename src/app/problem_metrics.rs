@@ -31,7 +31,7 @@ pub(super) async fn run(operator: &Operator, interval: Duration) {
     });
     loop {
         wanted.notified().await;
-        let problems = Box::pin(operator.problems()).await;
+        let problems = operator.problems().await;
         let mut gauges = gauges(&problems);
         // Otherwise the database has a fault, and waiting for it would delay that news.
         if gauges.is_complete {

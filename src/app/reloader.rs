@@ -12,6 +12,7 @@ use std::{collections::BTreeSet, fs, path::PathBuf};
 use postrider_config::{Changes, ReloadResult, Settings, SettingsSource};
 use postrider_monitoring::telemetry::{self, log};
 use postrider_primitives::{
+    boxed,
     file_watch::{CHECK_INTERVAL, ChangeDetector},
     sha256,
 };
@@ -44,6 +45,7 @@ impl Reloader {
     }
 
     /// Reloads at each of these signals, and when a file changes. Never returns.
+    #[boxed]
     pub async fn run(mut self, mut hangups: Signal) {
         loop {
             match timeout(CHECK_INTERVAL, hangups.recv()).await {

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use postrider_config::{Reloadable, Settings};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_store::SessionStore;
 use tokio::time::{sleep, timeout};
 
@@ -27,6 +28,7 @@ pub struct Revocations {
 
 impl Revocations {
     /// Ends the sessions of all keys that are not in the settings. If that fails, [`Self::run`] retries it.
+    #[boxed]
     pub async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
         let last_settings = current.get();
         let result = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&last_settings))).await;
@@ -34,6 +36,7 @@ impl Revocations {
     }
 
     /// Ends the sessions of keys that a reload removes. Never returns.
+    #[boxed]
     pub async fn run(self) {
         let Self { current, store, mut last_settings, mut needs_cleanup } = self;
         // A key's sessions stay valid only if the key has been in the settings without interruption since sessions were

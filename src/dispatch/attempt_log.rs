@@ -245,9 +245,7 @@ impl LeasedAttemptLog {
 
         let account = self.chain.account_hash(next);
         let lease = &self.lease.lease;
-        // Boxed, since the future is large and most attempts do not get here.
-        let record =
-            Box::pin(self.sender.outbox.record_attempt_start(lease, self.round, unwritten, open, next, account));
+        let record = self.sender.outbox.record_attempt_start(lease, self.round, unwritten, open, next, account);
         let status = match record.await {
             Ok(status) => status,
             Err(error) => {

@@ -13,6 +13,7 @@ use postrider_email::{
     delivery::{ProviderName, SuppressedRecipients},
     message::Message,
 };
+use postrider_primitives::boxed;
 use postrider_store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier};
 use time::OffsetDateTime;
 use tokio::sync::{
@@ -191,6 +192,7 @@ impl ExpressReceiver {
     }
 
     /// Receives the next stored message. Returns `None` once the channel is closed and empty.
+    #[boxed]
     pub async fn next(&mut self) -> Option<ExpressMessage> {
         self.receiver.recv().await
     }

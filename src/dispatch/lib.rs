@@ -35,6 +35,7 @@ use postrider_monitoring::{
     problem::ProblemSources,
     telemetry::{self, log},
 };
+use postrider_primitives::boxed;
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList};
 use tokio::{sync::watch, time::Instant};
@@ -94,6 +95,7 @@ impl Dispatcher {
     /// Runs until `stop` is cancelled or outcomes cannot be written, then drains: claims nothing more, waits for
     /// attempts in progress up to the drain limit, and writes all results back. Messages that no provider can have
     /// are released; an attempt that still waits for its reply has an unknown outcome.
+    #[boxed]
     pub async fn run(self, express: ExpressReceiver, stop: CancellationToken) {
         telemetry::init_suppression_counters();
         let outage = DatabaseOutage::default();

@@ -27,7 +27,7 @@ impl Sender {
         let partial = if is_same_provider && knows_key { PartialReports::Ignore } else { PartialReports::Settle };
 
         let id = claimed.lease.id;
-        match Box::pin(self.outbox.settle_reported(&[id.as_uuid()], partial)).await {
+        match self.outbox.settle_reported(&[id.as_uuid()], partial).await {
             Ok(false) => return true,
             Ok(true) => {}
             Err(error) => log::warn!(message_id = %id, %error, "delivery events not read; the message is released"),
@@ -44,7 +44,7 @@ impl Sender {
         };
         let unknown = round.attempts.last().filter(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown));
         let Some(provider) = unknown.and_then(|attempt| attempt.provider.as_ref()) else { return next };
-        match Box::pin(self.outbox.is_reported(id, open)).await {
+        match self.outbox.is_reported(id, open).await {
             Ok(true) => Next::resume(open, provider, self.outbox.clock().now() + RECHECK_DELAY),
             // The store looks at the events again after it has stored the failure.
             Ok(false) | Err(_) => next,

@@ -10,7 +10,10 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use postrider_dispatch::ExpressPath;
 use postrider_email::message::MessageId;
-use postrider_primitives::byte_budget::{ByteBudget, ReservedBytes};
+use postrider_primitives::{
+    boxed,
+    byte_budget::{ByteBudget, ReservedBytes},
+};
 use postrider_store::{
     AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content, max_wait_for_memory,
 };
@@ -134,6 +137,7 @@ impl CommitQueue {
     ///
     /// If the future is dropped before the message's flush begins, nothing is stored. If it is dropped later, the
     /// message may be stored.
+    #[boxed]
     pub async fn accept(&self, new: NewMessage) -> Result<Receipt, Error> {
         self.commit(new, IdOrigin::Generated, None).await
     }
@@ -169,13 +173,14 @@ impl CommitQueue {
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
         // The query's future is large. Boxing it keeps the future of every commit small.
-        let results = Box::pin(self.shared.outbox.find_by_key(&new.message.client, &[key])).await?;
+        let results = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?;
         let earlier = results.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }
 
     /// Waits until all commits have finished, including those whose callers have disconnected. Do not accept messages
     /// meanwhile.
+    #[boxed]
     pub async fn finished(&self) {
         self.shared.tasks.close();
         self.shared.tasks.wait().await;

@@ -13,6 +13,7 @@ use postrider_email::{
     message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
     policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
 };
+use postrider_primitives::boxed;
 use postrider_store::{CopyResult, IdempotencyKey, NewCopy, NewMessage};
 use time::OffsetDateTime;
 
@@ -66,6 +67,7 @@ pub fn copy_idempotency_key(first: MessageId, key: &str, to: Option<&EmailAddres
 
 impl Intake {
     /// Builds and validates a copy, and returns it without an idempotency key. It stores nothing.
+    #[boxed]
     pub async fn build_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
         let parser = self.parser_for_known_client(caller)?;
@@ -76,6 +78,7 @@ impl Intake {
 
     /// Stores validated copies of different messages in one commit, each under a key from [`copy_idempotency_key`].
     /// Returns one result per copy, in the same order.
+    #[boxed]
     pub async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
         // These errors are placeholders: each one is overwritten below.
@@ -94,7 +97,7 @@ impl Intake {
             }
         }
 
-        let stored = Box::pin(self.outbox.accept_copies(&within_quota)).await;
+        let stored = self.outbox.accept_copies(&within_quota).await;
         for (position, copy) in within_quota.iter().enumerate() {
             let result = match &stored {
                 Ok(stored) => Ok(stored[position]),

@@ -36,7 +36,7 @@ use postrider_monitoring::{
     problem::{Problem, ProblemSource},
     telemetry,
 };
-use postrider_primitives::{blocking, plural::counted};
+use postrider_primitives::{blocking, boxed, plural::counted};
 use postrider_store::{AcceptResult, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError};
 use time::OffsetDateTime;
 use tracing::Span;
@@ -202,12 +202,14 @@ impl Intake {
     }
 
     /// Waits until all commits have finished, including those whose callers have disconnected.
+    #[boxed]
     pub async fn finished(&self) {
         self.queue.finished().await;
     }
 
     /// Each process reserves a part of the daily quotas in advance. This gives the unused part back to the outbox. Call
     /// it when the process stops.
+    #[boxed]
     pub async fn release_quotas(&self) {
         self.rules.get().quotas.release(&self.outbox).await;
     }
@@ -335,8 +337,7 @@ impl Intake {
     ) -> Indexed<NewMessage> {
         let keys: Vec<&IdempotencyKey> = requests.iter().filter_map(|(_, request)| request.key.as_ref()).collect();
         // The query's future is large. Boxing it keeps the future of every call small.
-        let lookup =
-            if keys.is_empty() { Ok(Vec::new()) } else { Box::pin(self.outbox.find_by_key(client, &keys)).await };
+        let lookup = if keys.is_empty() { Ok(Vec::new()) } else { self.outbox.find_by_key(client, &keys).await };
         // The lookup has one result for each request that has a key.
         let mut lookup = lookup.map(Vec::into_iter);
 

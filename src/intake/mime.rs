@@ -7,6 +7,7 @@ use postrider_email::{
     message::MessageId,
     policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
 };
+use postrider_primitives::boxed;
 use postrider_store::{AcceptResult, IdempotencyKey};
 
 use super::{
@@ -40,6 +41,7 @@ impl Intake {
     /// Accepts a MIME email. If it is invalid, the error names headers and parts, not fields of the API.
     ///
     /// A commit that has begun is finished even if the future is dropped.
+    #[boxed]
     pub async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
         let client = caller.client.clone();
         let size_bytes = request.data.len();
@@ -48,7 +50,7 @@ impl Intake {
         let ParsedMime { request, is_key_derived, former_key } = parsed.into_iter().next().ok_or(Error::Panicked)?;
         if let Some(key) = &former_key
             && let Some(Some(AcceptResult::Duplicate { id, status })) =
-                Box::pin(self.outbox.find_by_key(&client, &[key])).await?.pop()
+                self.outbox.find_by_key(&client, &[key]).await?.pop()
         {
             return Ok(IntakeResult::Duplicate { id, status });
         }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use postrider_email::message::{ClientId, MessageId};
 use postrider_intake::{self as intake, Intake, Protocol, RefusalCode, RefusedCall};
 use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::boxed;
 use postrider_server::contract::{email_summary, json_request};
 use postrider_store::RefusedRequest;
 
@@ -44,6 +45,7 @@ impl Acceptor {
     /// A request whose id is stored already changes nothing.
     ///
     /// After an error, retry the call later. The content of a request never causes an error.
+    #[boxed]
     pub async fn accept(&self, requests: Vec<SqlRequest>) -> Result<(), intake::Error> {
         let mut chunk = Vec::new();
         let mut bytes = 0;

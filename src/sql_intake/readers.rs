@@ -10,6 +10,7 @@ use postrider_monitoring::{
     problem::ProblemSource,
     telemetry::{self, log},
 };
+use postrider_primitives::boxed;
 use postrider_store::IntakePositions;
 use tokio::{sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -59,6 +60,7 @@ impl Readers {
     }
 
     /// Reads until `stop` is canceled or a reader panics.
+    #[boxed]
     pub async fn run(self) {
         let mut tasks: JoinSet<()> = self.sources.into_iter().map(run_source).collect();
         tokio::select! {

@@ -3,6 +3,7 @@
 //! created a missing slot itself, nobody would notice that requests were skipped.
 
 use postrider_config::{IntakeReader, Settings};
+use postrider_primitives::boxed;
 use postrider_store::Store;
 use time::OffsetDateTime;
 
@@ -49,6 +50,7 @@ pub fn script(reader: IntakeReader) -> String {
 }
 
 /// Runs [`script`] in the source of that name, and creates the slot of a log reader if there is none.
+#[boxed]
 pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> {
     let source = Source::new(settings, name)?;
     let mut connection = source.connection();
@@ -64,6 +66,7 @@ pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> 
 
 /// Lets the log reader continue after its slot was lost, dropped, replaced or advanced, or cannot be decoded. Leaves
 /// an intact slot as it is.
+#[boxed]
 pub async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
     let source = Source::new(settings, name)?;
     let mut connection = source.connection();

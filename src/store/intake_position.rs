@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{Database, StoreError};
@@ -27,6 +28,7 @@ pub struct IntakePositions {
 
 impl IntakePositions {
     /// The position of a source, if its log was ever read. Runs one SQL statement.
+    #[boxed]
     pub async fn intake_position(&self, source: &str) -> Result<Option<IntakePosition>, StoreError> {
         let statement = || {
             sqlx::query_as!(
@@ -41,6 +43,7 @@ impl IntakePositions {
 
     /// Stores a position unless a later one is stored. A stored failure is kept. Returns `false` if the source's stored
     /// position belongs to another replication slot. Runs one SQL statement.
+    #[boxed]
     pub async fn advance_intake(&self, source: &str, position: &IntakePosition) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -64,6 +67,7 @@ impl IntakePositions {
 
     /// Removes the stored position of a source, so that reading resumes at the replication slot's own position. Runs
     /// one SQL statement.
+    #[boxed]
     pub async fn remove_intake_position(&self, source: &str) -> Result<(), StoreError> {
         sqlx::query!("delete from intake_position where source = $1", source)
             .execute(&self.database.general_pool)

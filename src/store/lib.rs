@@ -26,6 +26,7 @@ mod webhooks;
 use std::{sync::Arc, time::Duration};
 
 use postrider_config as config;
+use postrider_primitives::boxed;
 use secrecy::SecretString;
 
 pub use audit::{
@@ -109,6 +110,7 @@ pub struct Store {
 impl Store {
     /// Connects to the database at `url` and measures its clock. Fails if the database does not answer within
     /// `acquire_timeout`, or if its version or encoding is unsuitable. Does not touch the tables: see [`Database::migrate`].
+    #[boxed]
     pub async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
         Database::connect(settings, url).await.map(Self::new)
     }
@@ -153,6 +155,7 @@ impl Store {
 
     /// Logs how many messages have exceeded `retry.longest_wait` since that was last logged, and closes the
     /// connections. Later calls fail.
+    #[boxed]
     pub async fn close(&self) {
         self.outbox.log_overdue();
         self.database.close().await;

@@ -2,6 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_primitives::boxed;
+
 use super::{Database, StoreError};
 
 /// How many submitted forms a session remembers, in order to recognize a form that is submitted twice.
@@ -15,6 +17,7 @@ pub struct SessionStore {
 
 impl SessionStore {
     /// Stores a session, and removes those that have expired. `key_id` identifies the API key that was used to sign in.
+    #[boxed]
     pub async fn begin_session(&self, cookie_hash: &[u8], key_id: &[u8], lifetime: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -35,6 +38,7 @@ impl SessionStore {
     }
 
     /// The time since a session began or was renewed; `None` if it has ended or expired.
+    #[boxed]
     pub async fn session_idle_time(&self, cookie_hash: &[u8]) -> Result<Option<Duration>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -51,6 +55,7 @@ impl SessionStore {
     }
 
     /// Restarts the idle time of a session.
+    #[boxed]
     pub async fn renew_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = sqlx::query!("update console_session set used_at = now() where cookie_hash = $1", cookie_hash);
         statement.execute(&self.database.general_pool).await?;
@@ -58,6 +63,7 @@ impl SessionStore {
     }
 
     /// Whether a form is among the last [`REMEMBERED_FORMS`] that a session has submitted.
+    #[boxed]
     pub async fn has_submitted(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -74,6 +80,7 @@ impl SessionStore {
     ///
     /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would find the form
     /// that the first try recorded, and wrongly return `false`.
+    #[boxed]
     pub async fn record_submitted_form(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session
@@ -89,6 +96,7 @@ impl SessionStore {
 
     /// Removes the sessions that were opened with a key not in `key_ids`. Sessions from an older version record no key,
     /// and are kept.
+    #[boxed]
     pub async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
         let statement =
             sqlx::query!("delete from console_session where key_id is not null and key_id <> all ($1)", key_ids);
@@ -96,6 +104,7 @@ impl SessionStore {
         Ok(())
     }
 
+    #[boxed]
     pub async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash)

@@ -231,7 +231,7 @@ pub(crate) async fn subjects(context: &PageContext, filter: Filter) -> Result<Ma
     if !context.may(Access::Inspect) {
         return Ok(Markup::default());
     }
-    Ok(subjects_table("Matching", &Box::pin(context.operator().count_subjects(filter)).await?))
+    Ok(subjects_table("Matching", &context.operator().count_subjects(filter).await?))
 }
 
 /// `counted` is the heading of the counts.

@@ -77,7 +77,7 @@ async fn loop_recipients(context: &PageContext, problem: &Problem) -> Option<Str
     if problem.code != ProblemCode::ManyEmailsToOneAddress || !context.may(Access::Inspect) {
         return None;
     }
-    let message = Box::pin(context.operator().message(problem.example?)).await.ok()?;
+    let message = context.operator().message(problem.example?).await.ok()?;
     let mut masked = Vec::new();
     for address in message.recipients.iter().filter(|address| address.as_str() != ERASED_ADDRESS) {
         masked.push(format!("{}…@{}", address.local().chars().next()?, address.domain()));

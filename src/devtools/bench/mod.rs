@@ -27,6 +27,7 @@ mod testbed;
 use std::{fmt::Display, path::PathBuf, thread, time::Duration};
 
 use postrider_app::StartError;
+use postrider_primitives::boxed;
 use postrider_store::StoreError;
 use secrecy::SecretString;
 use tokio::task::JoinError;
@@ -158,6 +159,7 @@ impl Scale {
 /// # Errors
 ///
 /// When there is no database to run on.
+#[boxed(?Send)]
 pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, BenchError> {
     let testbed = Testbed::new(options, progress).await?;
     let mut report = BenchReport { conditions: conditions(options), rows: Vec::new() };

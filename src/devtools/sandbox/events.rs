@@ -7,7 +7,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use postrider_monitoring::telemetry::log;
-use postrider_primitives::{backoff::doubled, rfc3339, webhook_secret::WebhookSecret};
+use postrider_primitives::{backoff::doubled, boxed, rfc3339, webhook_secret::WebhookSecret};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -64,6 +64,7 @@ impl EventEndpoint {
     }
 
     /// Posts a JSON body, and retries with exponential backoff until it succeeds or the retries are used up.
+    #[boxed]
     pub async fn post(&self, body: Bytes) -> Result<(), SandboxError> {
         let id = Uuid::now_v7().to_string();
         for retry in 0..RETRIES {

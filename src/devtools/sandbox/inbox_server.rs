@@ -13,7 +13,7 @@ use axum::{
 };
 use postrider_config as config;
 use postrider_console::headers::attachment;
-use postrider_primitives::rfc3339;
+use postrider_primitives::{boxed, rfc3339};
 use serde_json::{Value, json};
 use url::{Url, form_urlencoded};
 
@@ -91,6 +91,7 @@ impl Shared {
 impl InboxServer {
     /// Starts the server at `address`, or on a free port of 127.0.0.1. `sign_in_url` is the link that signs in to the
     /// console. Without `service`, the page shows only what the providers have received.
+    #[boxed]
     pub async fn start(
         address: Option<SocketAddr>,
         inbox: Inbox,

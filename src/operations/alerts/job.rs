@@ -12,6 +12,7 @@ use postrider_monitoring::{
     readiness::DatabaseState,
     telemetry::log,
 };
+use postrider_primitives::boxed;
 use postrider_store::{NoticeLease, StoreError};
 use time::OffsetDateTime;
 use tokio::{
@@ -87,6 +88,7 @@ impl AlertJob {
     }
 
     /// Runs until `stop`, and then lets another process take over.
+    #[boxed]
     pub async fn run(mut self, stop: CancellationToken) {
         stop.run_until_cancelled(Box::pin(self.poll_regularly())).await;
 
@@ -105,6 +107,7 @@ impl AlertJob {
 
     /// Tries to acquire the lease. If this process holds it, reads the problems and starts the sends that are due.
     /// Returns the time until the next poll.
+    #[boxed]
     pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
         self.fault = None;

@@ -10,6 +10,7 @@ use postrider_monitoring::{
     readiness::{DatabaseState, SharedProcessState},
     telemetry::log,
 };
+use postrider_primitives::boxed;
 use postrider_store::{Store, StoreError};
 use secrecy::SecretString;
 use time::OffsetDateTime;
@@ -44,6 +45,7 @@ impl OutageAlerts {
     /// Waits until the database is available, and sends notices about the outage meanwhile. The process must not exit
     /// instead: each restart would begin with an empty ledger, so it would report the outage either on every start or
     /// never.
+    #[boxed]
     pub async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
@@ -62,6 +64,7 @@ impl OutageAlerts {
 
     /// Watches the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
     /// It runs no query to do so.
+    #[boxed]
     pub async fn run(
         mut self,
         settings: Reloadable<Settings>,

@@ -17,6 +17,7 @@ use postrider_chain::ProviderInUse;
 use postrider_config::{self as config, AccountFingerprint, Settings};
 use postrider_email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_provider::{LoginGate, Provider};
 use postrider_shared_health::ProviderMode;
 use postrider_store::{Notifier, ProviderRecord, StoreError};
@@ -84,6 +85,7 @@ pub struct Schedule {
 impl Schedule {
     /// Tells the chains what is stored about their providers. Await it before sending, or the first emails could go to an
     /// account that is known to discard them.
+    #[boxed]
     pub async fn start(checker: Checker) -> Self {
         let reporter = CheckReporter::register(checker.store.database.clock().clone());
         let settings = checker.settings();
@@ -99,6 +101,7 @@ impl Schedule {
 
     /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
     /// the results. Never returns; dropping the future aborts the running checks and test emails.
+    #[boxed]
     pub async fn run(mut self, notifier: Notifier) {
         let mut next_read_at = Instant::now();
         loop {

@@ -15,6 +15,7 @@ use postrider_email::{
     policy::{Draft, DraftMailbox, Policy, Violations},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_provider::{CHECK_TIMEOUT, CallProgress, ConversionCache, Provider, SendRequest, guarded_check};
 use postrider_shared_health::{Evidence, FailureKind, SenderAnswer};
 use postrider_store::{StoreError, TestEmailAnswer};
@@ -99,6 +100,7 @@ pub(super) fn internal_message(settings: &Settings, draft: Draft, now: OffsetDat
 /// Checks a provider, and sends it the test email if there is one. `is_suppressed` says that the recipient is on the
 /// suppression list. Records nothing. `postrider check-config --connect` uses this, since it must not change the
 /// database. Returns the check and the step of the email.
+#[boxed]
 pub async fn test_unrecorded(
     adapter: &dyn Provider,
     settings: &Settings,

@@ -5,6 +5,7 @@ use std::{cmp::Reverse, collections::BTreeMap, fmt};
 
 use postrider_email::message::MessageId;
 use postrider_monitoring::wording;
+use postrider_primitives::boxed;
 use postrider_shared_health::{MissingBackup, Rehearsal, sender_hash};
 use time::{Duration, OffsetDateTime};
 
@@ -49,6 +50,7 @@ pub struct BackupGap {
 
 impl Operator {
     /// The coverage of each chain that has a backup and has sent an email. Runs at most one SQL statement.
+    #[boxed]
     pub async fn backup_coverage(&self, providers: &[&ProviderSummary]) -> Result<Vec<BackupCoverage>, Error> {
         let mut chains = self.chains(providers.iter().copied());
         chains.retain(|chain| chain.providers().count() > 1);

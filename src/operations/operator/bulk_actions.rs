@@ -9,6 +9,7 @@ use postrider_email::{
     message::{EmailAddress, MessageId},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions};
 
 use super::{
@@ -78,6 +79,7 @@ enum SelectedMessages {
 impl Operator {
     /// Erases the content of messages that name an address. One call handles one page: it starts at `from`, and
     /// examines about `page_size` messages, or all messages if that is `None`.
+    #[boxed]
     pub async fn erase(
         &self,
         actor: &Actor,
@@ -139,6 +141,7 @@ impl Operator {
     }
 
     /// Retries messages. A dry run only counts them.
+    #[boxed]
     pub async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
@@ -160,6 +163,7 @@ impl Operator {
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
+    #[boxed]
     pub async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
         let found = self.statuses.find_all(ids, None).await?;
@@ -219,6 +223,7 @@ impl Operator {
     }
 
     /// Cancels messages. A dry run only counts them.
+    #[boxed]
     pub async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let BulkRequest { selection, dry_run, limit, .. } = request;
         let (selected, target) = self.select(selection, is_cancelable).await?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use postrider_config as config;
 use postrider_email::delivery::DeliveryEventKind;
+use postrider_primitives::boxed;
 use postrider_store::{DeliveryCounts, DeliveryStatistics};
 
 use super::{Error, Operator};
@@ -44,6 +45,7 @@ impl DeliveryFigure {
 
 impl Operator {
     /// Reads the delivery statistics of the last 7 days. The cost does not depend on the number of events.
+    #[boxed]
     pub async fn deliveries(&self) -> Result<Deliveries, Error> {
         let statistics = self.store.statistics.deliveries().await?;
         let settings = self.settings();

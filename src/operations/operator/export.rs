@@ -1,6 +1,7 @@
 //! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
 
 use postrider_monitoring::wording::list_horizon;
+use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, Filter, ListQuery, PageCursor, RefusedEmail, Summary};
 use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
@@ -37,6 +38,7 @@ pub struct ExportPage {
 
 impl Operator {
     /// Returns the next part of an export. The first has the header, and is recorded in the audit log.
+    #[boxed]
     pub async fn export(&self, actor: &Actor, query: &ListQuery, from: ExportPosition) -> Result<ExportPage, Error> {
         let mut size = MAX_ROWS;
         let mut page = Box::pin(self.export_page(query, from, size)).await?;

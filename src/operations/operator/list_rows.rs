@@ -1,6 +1,7 @@
 //! Adds the fates of their recipients to the messages of a list.
 
 use postrider_email::message::{MessageId, RecipientIndex, address_key};
+use postrider_primitives::boxed;
 use postrider_store::{CopyLinks, ListQuery, MessageStatus, SearchText, Summary};
 
 use super::{Error, Operator};
@@ -36,12 +37,13 @@ pub struct ListedRecipient {
 
 impl Operator {
     /// Makes rows of the messages that this query has found. Runs up to three SQL statements.
+    #[boxed]
     pub async fn list_rows(&self, query: &ListQuery, messages: Vec<Summary>) -> Result<Vec<ListRow>, Error> {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
         let ids = Vec::from_iter(messages.iter().map(|message| message.id));
-        let mut found = Box::pin(self.statuses.find_all(&ids, None)).await?;
+        let mut found = self.statuses.find_all(&ids, None).await?;
         let links = self.store.outbox.copy_links(&ids).await?;
         let rows = messages.into_iter().map(|summary| match found.remove(&summary.id) {
             Some(Ok(status)) => ListRow::new(summary, status, query, &links),

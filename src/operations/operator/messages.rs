@@ -9,7 +9,7 @@ use postrider_email::{
 use postrider_intake::{DERIVED_KEY_PREFIX, LARGE_REQUEST_BYTES};
 use postrider_monitoring::wording::SubjectCounts;
 use postrider_net::AnswerMemory;
-use postrider_primitives::blocking;
+use postrider_primitives::{blocking, boxed};
 use postrider_store::{
     Acceptance, Actor, AuditAction, Filter, ListQuery, MessageStatus, Page, PageCursor, RefusedEmail, StoreError,
 };
@@ -40,6 +40,7 @@ pub struct MessageContent {
 
 impl Operator {
     /// Counts the subjects of the newest messages that match a filter.
+    #[boxed]
     pub async fn count_subjects(&self, filter: Filter) -> Result<SubjectCounts, Error> {
         let query = ListQuery { filter, search: None };
         let mut counts = SubjectCounts::default();
@@ -55,6 +56,7 @@ impl Operator {
     }
 
     /// Returns a page of the messages that match. A short page is not necessarily the last one.
+    #[boxed]
     pub async fn list_messages(
         &self,
         query: &ListQuery,
@@ -65,6 +67,7 @@ impl Operator {
     }
 
     /// Says why a filter has found nothing, if it seems to be a mistake. The text is in lowercase, and has no full stop.
+    #[boxed]
     pub async fn filter_hint(&self, filter: &Filter) -> Result<Option<String>, Error> {
         if filter.accepted_after.zip(filter.accepted_before).is_some_and(|(start, end)| start >= end) {
             return Ok(Some(
@@ -83,6 +86,7 @@ impl Operator {
     }
 
     /// Returns a page of the refused emails that match, and the position at which the next page begins.
+    #[boxed]
     pub async fn refused_emails(
         &self,
         query: &ListQuery,
@@ -98,6 +102,7 @@ impl Operator {
     }
 
     /// Marks a client's refused emails as seen, which ends the warning about them. Returns how many it changed.
+    #[boxed]
     pub async fn mark_refused_emails_seen(&self, actor: &Actor, client: &ClientId) -> Result<u64, Error> {
         let target = target::described(format!("refused emails of client {client}"));
         let entry = self.begin_audit(actor, AuditAction::MarkRefusedEmailsSeen, target).await?;
@@ -106,12 +111,14 @@ impl Operator {
     }
 
     /// Returns the message with this ID, which may be an alias (a second ID for the message).
+    #[boxed]
     pub async fn message(&self, id: MessageId) -> Result<MessageStatus, Error> {
         Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, ANY_CLIENT))?)
     }
 
     /// Returns details of how a message came in, such as whether it was submitted by SMTP, and the idempotency key that
     /// its client chose.
+    #[boxed]
     pub async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
         let acceptance = self.store.outbox.acceptance(message.id).await?;
         let mut acceptance = acceptance.ok_or_else(|| self.statuses.not_found(message.id, ANY_CLIENT))?;
@@ -129,6 +136,7 @@ impl Operator {
 
     /// Returns a message with its content, unless that was erased, and records the read in the audit log. For a
     /// sensitive email it returns only the fields that lists show, and records nothing.
+    #[boxed]
     pub async fn message_with_content(
         &self,
         actor: &Actor,

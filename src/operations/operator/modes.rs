@@ -5,6 +5,7 @@ use postrider_email::{
     message::{ClientId, Priority},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditAction, LaneMode};
 
@@ -20,6 +21,7 @@ pub struct LaneName {
 impl Operator {
     /// Sets a provider's mode in all processes: on, off, or drain (no new messages). `On` also clears the provider's
     /// recorded problems.
+    #[boxed]
     pub async fn set_provider_mode(
         &self,
         actor: &Actor,
@@ -49,6 +51,7 @@ impl Operator {
     }
 
     /// Pauses or resumes a lane in all processes. Fails if the chain has no lane and is in no process's settings.
+    #[boxed]
     pub async fn set_lane_mode(&self, actor: &Actor, lane: LaneName, mode: LaneMode) -> Result<(), Error> {
         let LaneName { chain, priority, client } = lane;
         let outbox = &self.store.outbox;

@@ -4,6 +4,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_primitives::boxed;
 use postrider_store::{DeliveryFilter, Filter, ListQuery, PageCursor};
 use time::OffsetDateTime;
 use tokio::{
@@ -33,6 +34,7 @@ pub(super) type CountCache = Arc<Mutex<Option<(NotArrivedCount, Instant)>>>;
 
 impl Operator {
     /// Returns `None` if the database fails, or does not answer in time.
+    #[boxed]
     pub async fn count_not_arrived(&self) -> Option<NotArrivedCount> {
         timeout(MAX_WAIT, self.current_not_arrived()).await.ok()?
     }

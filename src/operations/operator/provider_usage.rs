@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, fmt};
 
 use postrider_config as config;
 use postrider_monitoring::wording;
+use postrider_primitives::boxed;
 use postrider_shared_health::{ChainCondition, LimitPeriod, LimitUsage};
 use postrider_store::PeriodTotals;
 use time::{Duration, OffsetDateTime};
@@ -30,6 +31,7 @@ pub struct BackupForecast {
 
 impl Operator {
     /// The usage of these providers, in the same order. Runs one SQL statement, which reads no messages.
+    #[boxed]
     pub async fn provider_usage(
         &self,
         providers: &[&ProviderSummary],

@@ -3,6 +3,7 @@
 
 use postrider_config::{self as config, LimitPeriod};
 use postrider_email::delivery::{HealthCause, StepResult};
+use postrider_primitives::boxed;
 use postrider_shared_health::{
     CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, LimitUsage, ProblemOrigin, ProviderProblem,
     Rank, UnavailableReason,
@@ -153,6 +154,7 @@ impl ProviderView {
 
 impl Operator {
     /// All providers, in the order of their chains.
+    #[boxed]
     pub async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
         let providers = self.providers().await?;
         let times = self.store.cluster.provider_times().await?;

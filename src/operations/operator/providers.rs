@@ -3,7 +3,7 @@
 
 use postrider_email::delivery::{HealthCause, StepResult};
 use postrider_monitoring::problem::{Problem, ProblemCode};
-use postrider_primitives::rfc3339;
+use postrider_primitives::{boxed, rfc3339};
 use postrider_shared_health::{
     Assessment, Availability, ChainCondition, CircuitState, Demotion, Evidence, FailureKind, LimitUsage, ProblemOrigin,
     ProviderMode, ProviderStatus, RankPurpose, UnavailableReason, with_cause,
@@ -64,6 +64,7 @@ pub struct ProviderSummary {
 
 impl Operator {
     /// The providers of all processes.
+    #[boxed]
     pub async fn providers(&self) -> Result<Vec<ProviderSummary>, Error> {
         self.summaries(&self.store.cluster.provider_states().await?).await
     }

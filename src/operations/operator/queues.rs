@@ -4,6 +4,7 @@ use std::{fmt, time::Duration};
 
 use postrider_config::{Settings, WhenBusy};
 use postrider_monitoring::{problem::Severity, readiness::DatabaseState, wording};
+use postrider_primitives::boxed;
 use postrider_shared_health::DemotionScope;
 use postrider_store::{Backlog, Dispatchers, LaneDue, Statistics};
 use time::OffsetDateTime;
@@ -51,6 +52,7 @@ pub(crate) struct QueueFacts<'a> {
 impl Operator {
     /// The queues that will take some minutes. Runs no statement unless several messages wait. Returns none if the
     /// database is slow, so that an operator can still see and pause the lanes.
+    #[boxed]
     pub async fn long_queues(&self, backlog: &Backlog) -> Vec<Queue> {
         if backlog.waiting() < 2 {
             return Vec::new();
@@ -69,7 +71,7 @@ impl Operator {
         }
         let facts = QueueFacts {
             settings: &self.settings(),
-            providers: &Box::pin(self.provider_views()).await?,
+            providers: &self.provider_views().await?,
             lanes: &self.store.outbox.list_lanes().await?,
             backlog,
             last_hour: &self.store.statistics.read(1).await?,

@@ -4,6 +4,7 @@ use postrider_email::{
     delivery::SuppressionEntry,
     message::{ClientId, EmailAddress},
 };
+use postrider_primitives::boxed;
 use postrider_store::{Actor, MessageStatus, SuppressionCursor, SuppressionFilter};
 
 use super::{AddressRemoval, EntryRemoval, Error, MAX_PAGE_SIZE, Operator, suppressions::RemovedAddress};
@@ -20,6 +21,7 @@ pub struct SuppressedOnRetry {
 
 impl Operator {
     /// Finds the suppressed recipients that a retry would skip. The result is empty unless the message has failed.
+    #[boxed]
     pub async fn suppressed_on_retry(&self, message: &MessageStatus) -> Result<SuppressedOnRetry, Error> {
         let all = status::recipients(message);
         let addresses: Vec<EmailAddress> =
@@ -52,6 +54,7 @@ impl Operator {
     }
 
     /// Returns the suppression entries that block this client's emails to these addresses.
+    #[boxed]
     pub async fn find_suppressions(
         &self,
         client: &ClientId,
@@ -65,6 +68,7 @@ impl Operator {
     /// Lets a client send to an address again, by removing the client's own entry and the entry for all clients. If
     /// other clients have entries, those entries stay, and the address also stays on the providers' lists. With
     /// `local_only`, the providers' own suppression lists are never changed.
+    #[boxed]
     pub async fn unsuppress_for_client(
         &self,
         actor: &Actor,

@@ -8,7 +8,7 @@ use postrider_email::{
     policy::Violations,
 };
 use postrider_monitoring::telemetry::log;
-use postrider_primitives::plural::counted;
+use postrider_primitives::{boxed, plural::counted};
 use postrider_provider::{ListSelection, Removal};
 use postrider_store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter};
 
@@ -70,6 +70,7 @@ pub struct ImportResult {
 
 impl Operator {
     /// Returns a page of the entries that match. An empty token requests the first page.
+    #[boxed]
     pub async fn list_suppressions(
         &self,
         filter: &SuppressionFilter,
@@ -83,6 +84,7 @@ impl Operator {
 
     /// Returns a page as CSV, and the token for the next page. The first page has the header, and is recorded in the
     /// audit log.
+    #[boxed]
     pub async fn export_suppressions(
         &self,
         actor: &Actor,
@@ -98,6 +100,7 @@ impl Operator {
     }
 
     /// Suppresses an address for one client, or for all. Returns `false` if it was on the list before.
+    #[boxed]
     pub async fn add_suppression(
         &self,
         actor: &Actor,
@@ -126,6 +129,7 @@ impl Operator {
 
     /// Removes an address from Postrider's suppression list. If it has no entry left, also removes it from the
     /// providers' own lists.
+    #[boxed]
     pub async fn unsuppress_address(&self, actor: &Actor, request: AddressRemoval) -> Result<RemovedAddress, Error> {
         let AddressRemoval { address, client, local_only, lists } = request;
         let mut target = target::suppression(&address, client.as_ref());
@@ -153,6 +157,7 @@ impl Operator {
     }
 
     /// Removes a page of the entries that match. Returns how many were removed, and the page.
+    #[boxed]
     pub async fn remove_matching_entries(
         &self,
         actor: &Actor,
@@ -188,6 +193,7 @@ impl Operator {
     }
 
     /// Adds the addresses of a file. If any row is invalid, nothing is added, unless `skip_invalid` is set.
+    #[boxed]
     pub async fn import_suppressions(&self, actor: &Actor, request: ImportRequest) -> Result<ImportResult, Error> {
         let (csv, options) = (request.csv, request.options);
         let now = self.store.outbox.clock().now();

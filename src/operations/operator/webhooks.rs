@@ -3,12 +3,14 @@
 use postrider_config::is_client_name;
 use postrider_email::message::{ClientId, MessageId};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, EventId, FailedWebhook};
 
 use super::{Error, ListPage, Operator, audit::target, page_limit};
 
 impl Operator {
     /// Returns a page of the failed webhooks of one client, or of all clients. An empty token requests the first page.
+    #[boxed]
     pub async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
@@ -22,6 +24,7 @@ impl Operator {
 
     /// Queues a client's failed webhook for `event` again, or all its failed webhooks if `event` is `None`. Returns how
     /// many were queued.
+    #[boxed]
     pub async fn retry_webhooks(
         &self,
         actor: &Actor,

@@ -39,7 +39,7 @@ use postrider_monitoring::{
     readiness::DatabaseState,
     telemetry::log,
 };
-use postrider_primitives::rfc3339;
+use postrider_primitives::{boxed, rfc3339};
 use postrider_shared_health::DemotionScope;
 use postrider_store::{Backlog, DeliveryFilter, Dispatchers, FaultKind, Filter, LaneDue, LastProvider, Statistics};
 use time::OffsetDateTime;
@@ -103,11 +103,13 @@ impl Operator {
     /// All problems of the cluster: the critical ones first, and then causes before their effects.
     ///
     /// A failure to read the list is reported as a problem too: see [`ProblemCode::makes_list_incomplete`].
+    #[boxed]
     pub async fn problems(&self) -> Vec<Problem> {
         self.list_problems().await.0
     }
 
     /// The problems, and whether email is going out.
+    #[boxed]
     pub async fn problems_and_situation(&self) -> (Vec<Problem>, Situation) {
         let (problems, facts) = self.list_problems().await;
         let situation = match facts {
@@ -118,6 +120,7 @@ impl Operator {
     }
 
     /// The problems, and the facts from which they were found. A page that shows both then agrees with itself.
+    #[boxed]
     pub async fn problems_and_facts(&self) -> Result<(Vec<Problem>, ChainFacts), Error> {
         let (problems, facts) = self.list_problems().await;
         if let Some(facts) = facts {

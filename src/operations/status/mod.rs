@@ -16,6 +16,7 @@ use std::{collections::HashMap, time::Duration};
 use postrider_config::Retention;
 use postrider_email::message::{ClientId, MessageId};
 use postrider_monitoring::wording;
+use postrider_primitives::boxed;
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
@@ -63,6 +64,7 @@ impl StatusLookup {
 
     /// Finds messages by ID or alias, keyed by the ID that was asked for. If `client` is given, only its messages are
     /// found. Aliases are looked up only for IDs that match no message.
+    #[boxed]
     pub async fn find_all(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<FoundMessages, StoreError> {
         let mut found = self.read(ids, client).await?;
         let unknown: Vec<MessageId> = ids.iter().copied().filter(|id| !found.contains_key(id)).collect();
@@ -84,6 +86,7 @@ impl StatusLookup {
     }
 
     /// Like `find_all`, for one ID.
+    #[boxed]
     pub async fn find(&self, id: MessageId, client: Option<&ClientId>) -> Result<Option<MessageStatus>, StoreError> {
         self.outbox.poll(id, client).await
     }
@@ -94,11 +97,13 @@ impl StatusLookup {
     }
 
     /// Decides whether the email has arrived. Only a message with copies or a blocked recipient needs SQL statements.
+    #[boxed]
     pub async fn result(&self, message: &MessageStatus) -> Result<MessageResult, StoreError> {
         Ok(self.copies(&[message]).await?.result(message))
     }
 
     /// Reads what the results of these messages depend on.
+    #[boxed]
     pub async fn copies(&self, messages: &[&MessageStatus]) -> Result<Copies, StoreError> {
         Box::pin(Copies::read(&self.outbox, messages)).await
     }

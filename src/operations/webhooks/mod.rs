@@ -17,6 +17,7 @@ use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use postrider_config::{Changes, Reloadable, Settings};
 use postrider_email::message::ClientId;
 use postrider_monitoring::telemetry::{self, WebhookGauges, log};
+use postrider_primitives::boxed;
 use postrider_store::{Outbox, StoreError, WebhookQueue};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -115,6 +116,7 @@ impl Webhooks {
     ///
     /// A webhook that has never run gets only the events that are stored after this call. If the database is
     /// unavailable, it gets the events that are stored after its first successful poll.
+    #[boxed]
     pub async fn open(&self, workers: &WebhookWorkers) {
         let in_use = self.workers.get();
         let added = WebhookWorkers(workers.0.iter().filter(|worker| !in_use.has(worker)).cloned().collect());
@@ -132,6 +134,7 @@ impl Webhooks {
     }
 
     /// Posts webhooks until `stop` is canceled. Requests in flight then have `dispatch.drain_limit` to finish.
+    #[boxed]
     pub async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_cutoff = async {

@@ -131,7 +131,7 @@ impl Worker {
             return Ok(Vec::new());
         }
         let ids = Vec::from_iter(MessageId::from_uuid(event.id.message_id));
-        let mut contents = Box::pin(self.outbox.contents(&ids)).await?;
+        let mut contents = self.outbox.contents(&ids).await?;
         let message = match contents.pop() {
             Some((_, Err(error @ StoreError::ContentStoreUnavailable(_)))) => return Err(error),
             other => other.and_then(|(_, message)| message.ok()),

@@ -1,6 +1,7 @@
 //! The statuses of `grpc.health.v1`: for the process, for its services, and for conditions that need attention.
 
 use postrider_monitoring::readiness::{DatabaseState, Readiness};
+use postrider_primitives::boxed;
 use postrider_proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer};
 use tonic::server::NamedService as _;
 use tonic_health::{
@@ -39,11 +40,13 @@ impl GrpcHealth {
     }
 
     /// Sets every status to SERVING.
+    #[boxed]
     pub async fn set_serving(&self) {
         self.set_all(DatabaseState::Healthy, true).await;
     }
 
     /// Sets every status to NOT_SERVING, so that clients use another process.
+    #[boxed]
     pub async fn set_not_serving(&self) {
         self.set_all(DatabaseState::Unreachable, false).await;
     }
@@ -62,6 +65,7 @@ impl GrpcHealth {
     }
 
     /// Sets each status to SERVING if what it depends on works, and to NOT_SERVING otherwise.
+    #[boxed]
     pub async fn set(&self, readiness: Readiness) {
         let Readiness { database, has_partition, has_partitions_ahead, providers, sql_intake, .. } = readiness;
         for name in self.names() {

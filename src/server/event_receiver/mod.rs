@@ -13,6 +13,7 @@ use http::Request;
 use hyper::body::Incoming;
 use postrider_monitoring::telemetry::log;
 use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
+use postrider_primitives::boxed;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -22,6 +23,7 @@ pub use endpoint::{EventEndpoints, EventSources};
 const BUFFER_BYTES: usize = 32 * 1024;
 
 /// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
+#[boxed]
 pub async fn serve_events(listener: TcpListener, endpoints: Arc<EventEndpoints>, stop: CancellationToken) {
     let limits = HttpLimits {
         connections: endpoints.max_connections,

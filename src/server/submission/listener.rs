@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use postrider_config::{Role, Settings};
 use postrider_monitoring::telemetry::{self, log};
 use postrider_net::{AcceptedConnection, OpenConnections, Protocol, listen};
+use postrider_primitives::boxed;
 use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -87,6 +88,7 @@ impl Port {
 impl SubmissionServer {
     /// Serves until `stop` is canceled. Then it closes the ports and ends all sessions with 421. A session that is
     /// already receiving an email's DATA may finish that email first, within `server.call_timeout`.
+    #[boxed]
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
             connections: OpenConnections::new(self.max_connections),

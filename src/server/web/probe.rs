@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use postrider_primitives::boxed;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -28,6 +29,7 @@ pub struct ReadinessAnswer {
 }
 
 /// Asks the process that listens on the address `listens_on` whether it is ready.
+#[boxed]
 pub async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
         // Without IPv6, a process listens on all addresses of IPv4 instead.

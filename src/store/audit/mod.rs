@@ -8,6 +8,7 @@ use postrider_email::{
     delivery::named_enum,
     message::{ClientId, EmailAddress, MessageId},
 };
+use postrider_primitives::boxed;
 use sqlx::PgExecutor;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -161,6 +162,7 @@ pub struct AuditLog {
 impl AuditLog {
     /// Records an action that has no result. Views of a message by the same actor are recorded at most once in ten
     /// minutes. Runs one transaction.
+    #[boxed]
     pub async fn record(
         &self,
         actor: &Actor,
@@ -179,6 +181,7 @@ impl AuditLog {
     }
 
     /// Adds an entry. `result` is `None` for an action that is about to begin. Runs one SQL statement.
+    #[boxed]
     pub async fn add_audit_entry(
         &self,
         actor: &Actor,
@@ -192,6 +195,7 @@ impl AuditLog {
     }
 
     /// Adds the result to an entry. Runs one SQL statement.
+    #[boxed]
     pub async fn set_audit_result(&self, key: AuditKey, result: &str) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
@@ -201,6 +205,7 @@ impl AuditLog {
     }
 
     /// Adds a message that the action has created to its entry. Runs one idempotent SQL statement.
+    #[boxed]
     pub async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -214,6 +219,7 @@ impl AuditLog {
     }
 
     /// Up to `limit` entries with ids below `before`, newest first. Runs one transaction.
+    #[boxed]
     pub async fn list(
         &self,
         filter: &AuditFilter,

@@ -2,6 +2,7 @@
 
 use postrider_config as config;
 use postrider_email::message::EmailAddress;
+use postrider_primitives::boxed;
 
 use super::{AuditKey, AuditLog};
 use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day};
@@ -22,6 +23,7 @@ impl AuditRetention {
 
     /// Removes the entries of whole days, in batches. After a complete run, it does nothing until the next day's
     /// entries have expired.
+    #[boxed]
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         if self.last_cutoff_day == Some(Day::from_time(self.log.database.clock.now() - self.settings.audit_log)) {
             return Ok(());
@@ -56,6 +58,7 @@ impl AuditRetention {
 impl AuditLog {
     /// Replaces an address in the entries that name it, or whose search terms contain it as a complete address. Runs
     /// one SQL statement.
+    #[boxed]
     pub async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
@@ -79,6 +82,7 @@ impl AuditLog {
     }
 
     /// Removes an entry that has no result yet. Runs one SQL statement.
+    #[boxed]
     pub async fn discard_audit_entry(&self, key: AuditKey) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from audit_log where key = $1 and result is null", key.0)

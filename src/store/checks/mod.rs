@@ -9,6 +9,7 @@ use std::{sync::Arc, time::Duration};
 
 use postrider_config::AccountFingerprint;
 use postrider_email::delivery::{HealthCause, ProviderName};
+use postrider_primitives::boxed;
 use postrider_shared_health::{Failure, FinishedCheck, with_cause};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -38,6 +39,7 @@ pub(super) const MAX_FAILED_ATTEMPTS: usize = 5;
 impl CheckStore {
     /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read.
     /// Runs one SQL statement.
+    #[boxed]
     pub async fn claim_check(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -57,6 +59,7 @@ impl CheckStore {
     }
 
     /// Like `claim_check`, but for the periodic test email.
+    #[boxed]
     pub async fn claim_test_email(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -112,6 +115,7 @@ impl CheckStore {
     }
 
     /// Saves the `SIZE` that a relay has just announced. Runs one SQL statement.
+    #[boxed]
     pub async fn save_announced_size(&self, provider: &ProviderName, bytes: u64) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -133,6 +137,7 @@ impl CheckStore {
 
     /// Adds refused logins to the latest series, or starts another series if no login was refused for
     /// `max_gap_in_series`. Runs one SQL statement.
+    #[boxed]
     pub async fn add_refused_logins(
         &self,
         provider: &ProviderName,
@@ -165,6 +170,7 @@ impl CheckStore {
     /// Saves the provider account that this process has used from the time `since` on. `previous` is the account that
     /// it used before. If the account differs from `previous` or from the stored account, earlier successes and
     /// failures stop counting. Runs one SQL statement.
+    #[boxed]
     pub async fn save_account(
         &self,
         provider: &ProviderName,
@@ -193,6 +199,7 @@ impl CheckStore {
     }
 
     /// Saves the list of chains that include the provider. Runs one SQL statement.
+    #[boxed]
     pub async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -209,6 +216,7 @@ impl CheckStore {
     }
 
     /// Records that an operator has cleared the provider's earlier failures. Runs one SQL statement.
+    #[boxed]
     pub async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -228,6 +236,7 @@ impl CheckStore {
 
     /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. Runs at most two
     /// SQL statements, which read the history of a few messages.
+    #[boxed]
     pub async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
         let general = &self.database.general_pool;
         let statement = || {
@@ -242,6 +251,7 @@ impl CheckStore {
     }
 
     /// Like [`Self::failed_attempts`], for these messages. Runs one SQL statement.
+    #[boxed]
     pub async fn failed_attempts_of(&self, provider: &str, ids: &[Uuid]) -> Result<Vec<FailedAttempt>, StoreError> {
         let statement = || {
             sqlx::query_as!(

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use postrider_email::delivery::{HealthCause, StepResult, ValidatedSenders};
+use postrider_primitives::boxed;
 use postrider_shared_health::{AccountFinding, Evidence, Failure, FailureKind, LimitUsage};
 use time::OffsetDateTime;
 
@@ -53,6 +54,7 @@ pub struct RefusedLogins {
 
 impl CheckStore {
     /// The record of each of these providers. Runs one SQL statement.
+    #[boxed]
     pub async fn records(&self, providers: &[&str]) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
         let statement = || {
             sqlx::query_file_as!(RecordRow, "checks/read.sql", providers as _).fetch_all(&self.database.general_pool)

@@ -9,6 +9,7 @@ use postrider_email::{
     },
     message::MessageId,
 };
+use postrider_primitives::boxed;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -51,6 +52,7 @@ struct StoredNotice {
 
 impl CheckStore {
     /// Adds a request, and returns its ID. Runs one SQL statement.
+    #[boxed]
     pub async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
         let id = Uuid::now_v7();
         let (email, notice) = match request {
@@ -81,6 +83,7 @@ impl CheckStore {
     }
 
     /// Takes the requests for a provider that no other process has taken. Runs one SQL statement.
+    #[boxed]
     pub async fn claim_requests(&self, provider: &ProviderName) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -113,6 +116,7 @@ impl CheckStore {
     }
 
     /// Answers a request. Runs one SQL statement.
+    #[boxed]
     pub async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
         let steps: Vec<StoredStep> = steps.into_iter().map(StoredStep::from).collect();
         let steps = serde_json::to_value(steps).map_err(unreadable)?;
@@ -122,6 +126,7 @@ impl CheckStore {
     }
 
     /// Returns the answer to a request, or `None` if there is none yet. Runs one SQL statement.
+    #[boxed]
     pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
@@ -136,6 +141,7 @@ impl CheckStore {
     }
 
     /// Deletes the requests that stopped processes have left, since they hold addresses. Runs one SQL statement.
+    #[boxed]
     pub async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
         let statement = sqlx::query!(
             "delete from provider_test_request where requested_at <= now() - $1::interval",
@@ -146,6 +152,7 @@ impl CheckStore {
     }
 
     /// Deletes a request, answered or not. Runs one SQL statement.
+    #[boxed]
     pub async fn remove_request(&self, id: Uuid) -> Result<(), StoreError> {
         sqlx::query!("delete from provider_test_request where id = $1", id)
             .execute(&self.database.general_pool)

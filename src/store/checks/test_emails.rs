@@ -5,6 +5,7 @@ use postrider_email::{
     delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
     message::{EmailAddress, MessageId},
 };
+use postrider_primitives::boxed;
 use postrider_shared_health::FailureKind;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -46,6 +47,7 @@ impl CheckStore {
     /// It removes the provider's test emails that are older than its newest accepted test email from over a day ago.
     /// That one is kept so that a delivery result remains: all later ones may still be waiting for their delivery
     /// events.
+    #[boxed]
     pub async fn add_test_email(
         &self,
         id: MessageId,
@@ -83,6 +85,7 @@ impl CheckStore {
     }
 
     /// Adds the provider's answer, and the text of its reply. Runs one SQL statement.
+    #[boxed]
     pub async fn finish_test_email(
         &self,
         id: MessageId,
@@ -128,6 +131,7 @@ impl CheckStore {
 
     /// Whether a test email of the provider's account was delivered. An awaited one counts too, since the delivered one
     /// before it is soon removed. Runs one SQL statement.
+    #[boxed]
     pub async fn reports_test_emails(&self, provider: &str) -> Result<bool, StoreError> {
         let statement = sqlx::query_scalar!(
             r#"
@@ -144,6 +148,7 @@ impl CheckStore {
     }
 
     /// Returns `None` if no test email with this ID was accepted. Runs one SQL statement.
+    #[boxed]
     pub async fn test_email_delivery(&self, id: MessageId) -> Result<Option<TestEmailDelivery>, StoreError> {
         let statement = || {
             sqlx::query_as!(
@@ -158,6 +163,7 @@ impl CheckStore {
 
     /// Erases the addresses and the provider's replies from all test emails that were sent from or to this address.
     /// Runs one SQL statement.
+    #[boxed]
     pub async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

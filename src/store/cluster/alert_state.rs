@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -31,6 +32,7 @@ pub struct FailingChannel {
 
 impl Cluster {
     /// Acquires the lease for the duration `lease`, unless another process has it. Runs one SQL statement.
+    #[boxed]
     pub async fn acquire_notice_lease(&self, holder: Uuid, lease: Duration) -> Result<NoticeLease, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -61,6 +63,7 @@ impl Cluster {
 
     /// Sets the lease to expire after `lease`, and saves the ledger if one is given. Returns `false`, and changes
     /// nothing, if another process has taken the lease. Runs one SQL statement.
+    #[boxed]
     pub async fn renew_notice_lease(
         &self,
         holder: Uuid,
@@ -83,6 +86,7 @@ impl Cluster {
     }
 
     /// Marks the channel as failing with this error, or as working if there is none. Runs one SQL statement.
+    #[boxed]
     pub async fn record_notice_result(&self, channel: &str, error: Option<&str>) -> Result<(), StoreError> {
         let statement = || {
             let query = match error {
@@ -103,6 +107,7 @@ impl Cluster {
     }
 
     /// Reads the channels that fail. Runs one SQL statement.
+    #[boxed]
     pub async fn failing_channels(&self) -> Result<Vec<FailingChannel>, StoreError> {
         let statement = || {
             sqlx::query_as!(FailingChannel, "select channel, since, error from failing_alert_channel order by channel")

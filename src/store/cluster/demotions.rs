@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_primitives::boxed;
 use postrider_shared_health::demotion::{Demotion, DemotionReason, DemotionScope, EmailFacts, Trial};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -15,6 +16,7 @@ use crate::{StoreError, database::Tx};
 impl Cluster {
     /// Makes a message the trial of a demotion, if a trial is due. Only one caller gets `true` for each trial. Runs one
     /// transaction. `scope` selects the demotion by the set of emails that it applies to.
+    #[boxed]
     pub async fn claim_trial(
         &self,
         provider: &ProviderName,

@@ -1,5 +1,6 @@
 //! Reads the demotions that have ended in the last day. A trigger on `provider_state` records them.
 
+use postrider_primitives::boxed;
 use postrider_shared_health::Demotion;
 use serde_json::Value;
 use time::OffsetDateTime;
@@ -15,6 +16,7 @@ pub struct EndedDemotion {
 
 impl Cluster {
     /// Returns the demotions that ended in the last 24 hours, newest first. Runs one SQL statement.
+    #[boxed]
     pub async fn ended_demotions(&self) -> Result<Vec<EndedDemotion>, StoreError> {
         let statement = || {
             sqlx::query!(

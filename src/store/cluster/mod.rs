@@ -14,6 +14,7 @@ use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 use postrider_config::{PlanLimits, Role, Roles};
 use postrider_email::{delivery::ProviderName, message::Clock};
 use postrider_monitoring::problem::Problem;
+use postrider_primitives::boxed;
 use postrider_shared_health::{LimitShare, LimitUsage};
 use serde_json::{Map, Value};
 use uuid::Uuid;
@@ -165,6 +166,7 @@ impl Cluster {
 
     /// Records a heartbeat, and returns the current membership. Call it at least every 30 seconds. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn heartbeat(&self, member: &Member) -> Result<Membership, StoreError> {
         let statement = || {
             sqlx::query_file!(
@@ -209,6 +211,7 @@ impl Cluster {
     }
 
     /// Whether any process with the role `dispatch` is running. Runs one SQL statement.
+    #[boxed]
     pub async fn dispatchers(&self) -> Result<Dispatchers, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
@@ -225,6 +228,7 @@ impl Cluster {
     }
 
     /// The providers that a running process sends through, by name. Runs one SQL statement.
+    #[boxed]
     pub async fn providers_in_use(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -242,6 +246,7 @@ impl Cluster {
     }
 
     /// The versions of the running processes, oldest first. Runs one SQL statement.
+    #[boxed]
     pub async fn running_versions(&self) -> Result<Vec<RunningVersion>, StoreError> {
         // Releases 0.1 to 0.3 all register with the version 0.1.0. Of these, only 0.3 fills the column
         // `content_version`, which tells it apart.
@@ -274,6 +279,7 @@ impl Cluster {
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
     /// during a restart. Runs one SQL statement.
+    #[boxed]
     pub async fn leave(&self, member: &Member) -> Result<(), StoreError> {
         sqlx::query!(
             "update dispatcher set seen_at = least(seen_at, now() - $2::interval) where id = $1",

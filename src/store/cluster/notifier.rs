@@ -12,6 +12,7 @@ use std::{
 
 use parking_lot::Mutex;
 use postrider_email::message::Clock;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::{sync::Notify, time::Instant};
 
@@ -182,11 +183,13 @@ impl Notifier {
     }
 
     /// Waits until another process may have requested a test of a provider.
+    #[boxed]
     pub async fn next_test_request(&self) {
         self.shared.test_request.notified().await;
     }
 
     /// Waits for a notification about processes or the state of providers.
+    #[boxed]
     pub async fn received(&self) -> PeerEvents {
         loop {
             let received = std::mem::take(&mut *self.shared.received.lock());
@@ -209,6 +212,7 @@ impl Notifier {
     }
 
     /// Waits for a notification. The work that it announced may already have been taken when this returns.
+    #[boxed]
     pub async fn next_event(&self) {
         self.shared.next_event.notified().await;
     }
@@ -239,6 +243,7 @@ impl Notifier {
     }
 
     /// Waits until there is a notification for other processes. It may already have been sent when this returns.
+    #[boxed]
     pub async fn peer_message_ready(&self) {
         self.shared.peer_message_ready.notified().await;
     }

@@ -3,6 +3,7 @@
 //!
 //! Correctness does not depend on them: dispatchers also poll, and so find the work that a lost notification announced.
 
+use postrider_primitives::boxed;
 use time::{Duration, OffsetDateTime};
 
 use super::{Cluster, notifier::PeerMessage};
@@ -25,6 +26,7 @@ const TEST_REQUEST: &str = "test";
 impl Cluster {
     /// Sends the pending notifications of this process, if there are any. This is a separate statement, because NOTIFY
     /// in the transaction that accepts messages would serialize all commits.
+    #[boxed]
     pub async fn notify_peers(&self, notifier: &Notifier) -> Result<(), StoreError> {
         let Some(payload) = encode(&notifier.take_for_others()) else { return Ok(()) };
         // This is not retried after a lost reply, because the notification would come too late.
@@ -35,6 +37,7 @@ impl Cluster {
     }
 
     /// Starts to listen to other processes; `None` behind a pooler in transaction mode.
+    #[boxed]
     pub async fn listener(&self) -> Result<Option<PeerListener>, StoreError> {
         if !self.database.general_pool.keeps_sessions() {
             return Ok(None);
@@ -48,6 +51,7 @@ pub struct PeerListener(ListenConnection);
 
 impl PeerListener {
     /// Passes notifications on to `notifier` until the connection is lost.
+    #[boxed]
     pub async fn forward_to(mut self, notifier: &Notifier) -> Result<(), StoreError> {
         let _listening = notifier.listening();
         // Catch up on the notifications that were missed before listening began.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use postrider_config::Role;
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_primitives::boxed;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;
@@ -30,6 +31,7 @@ pub struct ProcessReports {
 impl Cluster {
     /// Reads the problems that the running processes have reported, and which roles they lack. Problems with a code
     /// that only a newer version knows are left out. Runs one SQL statement.
+    #[boxed]
     pub async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use postrider_email::delivery::{HealthCause, ProviderName};
-use postrider_primitives::rfc3339;
+use postrider_primitives::{boxed, rfc3339};
 use postrider_shared_health::{
     Cooldown, HealthChange, OpenCircuit, ProviderMode, ProviderStatus, SharedHealth, UnavailableReason,
 };
@@ -53,6 +53,7 @@ struct ProviderRow {
 impl Cluster {
     /// The states of all providers that a process sends through, or did until recently, by name. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn provider_states(&self) -> Result<Vec<ProviderStatus>, StoreError> {
         let statement = || {
             sqlx::query_as!(
@@ -82,6 +83,7 @@ impl Cluster {
 
     /// Returns the modes of all providers by name, including those that no running process uses. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement =
             || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general_pool);
@@ -90,6 +92,7 @@ impl Cluster {
     }
 
     /// Returns the [`ProviderTimes`] of all providers, by name. Runs one SQL statement.
+    #[boxed]
     pub async fn provider_times(&self) -> Result<BTreeMap<String, ProviderTimes>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -111,6 +114,7 @@ impl Cluster {
 
     /// Saves a health change that this process observed, unless an operator has set the provider to `on` since. Returns
     /// the resulting state of the provider, or `None` if no process sends through it. Runs one SQL statement.
+    #[boxed]
     pub async fn save_health_change(
         &self,
         provider: &ProviderName,
@@ -168,6 +172,7 @@ impl Cluster {
 
     /// Sets the mode of a provider for an operator. The mode `on` also clears its recorded problems and ends its
     /// demotions. Returns the state of the provider, or `None` if no process sends through it. Runs one SQL statement.
+    #[boxed]
     pub async fn set_provider_mode(
         &self,
         provider: &ProviderName,

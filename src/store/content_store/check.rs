@@ -11,6 +11,7 @@ use object_store::path::Path;
 use parking_lot::Mutex;
 use postrider_email::delivery::{CheckStep, StepResult};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use tokio::{
     sync::watch,
     time::{Instant, sleep},
@@ -55,6 +56,7 @@ impl ContentStore {
 
     /// Lists this outbox's folder in the bucket. If the setting `write` is on, also writes, reads and deletes a small
     /// object. Reads and uploads are suspended or resumed according to the result.
+    #[boxed]
     pub async fn check(&self) -> Vec<CheckStep> {
         let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
         let listed = self.days().await.map(drop);
@@ -110,6 +112,7 @@ impl ContentStore {
     }
 
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
+    #[boxed]
     pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let steps = self.check().await;
         let is_versioned = steps.iter().any(|step| step.name == "delete" && step.result == StepResult::Inconclusive);
@@ -128,6 +131,7 @@ impl ContentStore {
     }
 
     /// Runs [`check_and_report`](Self::check_and_report) whenever a check is due, until dropped.
+    #[boxed]
     pub async fn watch(&self, is_up: watch::Sender<bool>) {
         let mut checked_at = Instant::now();
         loop {

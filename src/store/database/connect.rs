@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use postrider_config::{self as config, Pooling};
 use postrider_email::message::Clock;
 use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::boxed;
 use secrecy::SecretString;
 use sqlx::{
     AssertSqlSafe, Connection, Executor as _, PgConnection, Row as _,
@@ -100,6 +101,7 @@ impl Database {
     ///
     /// If another session has locked a table, for a backup for example, this keeps retrying with a short lock timeout.
     /// A long wait for the lock would block every session that uses the table. An autovacuum is made to yield.
+    #[boxed]
     pub async fn migrate(&self) -> Result<(), StoreError> {
         self.check_permission(&self.general_pool).await?;
         let mut connection = self.general_pool.dedicated_connection().await?;
@@ -207,6 +209,7 @@ impl Database {
     }
 
     /// How many migrations of this release have not been applied.
+    #[boxed]
     pub async fn missing_migrations(&self) -> Result<usize, StoreError> {
         let migrator = sqlx::migrate!("../../migrations");
         let mut tx = self.general_pool.begin("").await?;
@@ -236,6 +239,7 @@ impl Database {
     /// Measures the offset between the local clock and the database's, and corrects [`Database::clock`] by it. Takes up
     /// to three measurements and uses the one with the shortest round trip. The error is at most half of that round
     /// trip.
+    #[boxed]
     pub async fn measure_clock(&self) -> Result<(), StoreError> {
         let mut best: Option<(Duration, time::Duration)> = None;
         for _ in 0..3 {
@@ -266,6 +270,7 @@ impl Database {
     }
 
     /// Whether the database answers. Runs one SQL statement.
+    #[boxed]
     pub async fn ping(&self) -> Result<(), StoreError> {
         sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general_pool).await?;
         Ok(())
@@ -273,6 +278,7 @@ impl Database {
 
     /// Whether a session holds or awaits a lock that stops writes to a table of the schema. `false` if the database
     /// does not answer. It opens a connection of its own, because those of the pool may all wait for that lock.
+    #[boxed]
     pub async fn has_locked_table(&self) -> bool {
         let statement = "select exists (
                 select
@@ -300,6 +306,7 @@ impl Database {
     }
 
     /// Closes the connections. Later calls fail.
+    #[boxed]
     pub async fn close(&self) {
         self.general_pool.close().await;
         self.hot_path_pool.close().await;

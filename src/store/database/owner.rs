@@ -1,6 +1,7 @@
 //! Gives what a login has created to the role that the login acts for, which is usually the owner of the schema.
 //! Otherwise the next login could not change it, and dropping the login would drop the emails too.
 
+use postrider_primitives::boxed;
 use sqlx::{AssertSqlSafe, Row as _};
 
 use super::{Database, Servers, transaction::DDL_LOCK};
@@ -18,6 +19,7 @@ impl Servers {
 impl Database {
     /// Corrects the owners of the schema and of Postrider's objects in it. If one is in use, the rest is left to the
     /// next call. Fails if a table belongs to another login. Runs one SQL statement if all owners are right.
+    #[boxed]
     pub async fn correct_owners(&self) -> Result<(), StoreError> {
         let pool = &self.general_pool;
         let query = AssertSqlSafe(pool.servers.wrong_owners_sql(&self.schema));

@@ -2,6 +2,7 @@
 
 use postrider_email::delivery::{CheckStep, StepResult};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 
 use super::{
@@ -110,6 +111,7 @@ async fn optional_settings(connection: &mut PgConnection) -> sqlx::Result<Option
 impl Database {
     /// Returns a failed step for each thing that would show only later, or never: what a migration or retention lacks,
     /// and who else can read the emails. Runs one SQL statement.
+    #[boxed]
     pub async fn unmet_requirements(&self) -> Result<Vec<CheckStep>, StoreError> {
         let found = sqlx::query_file!("database/requirements.sql", &*self.schema as _);
         let found = found.fetch_one(&self.general_pool).await?;

@@ -15,6 +15,7 @@ use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use postrider_config::{DatabaseUrl, Target, read_secret};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
 use tokio::{
@@ -222,6 +223,7 @@ impl Servers {
     }
 
     /// Connects to a server that matches the target, without changing any session settings.
+    #[boxed]
     pub async fn connect_plain(&self) -> sqlx::Result<PgConnection> {
         Ok(self.connect("").await?.connection)
     }

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use postrider_email::delivery::ProviderName;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::EventLog;
@@ -14,6 +15,7 @@ impl EventLog {
     /// Starts the cooldown of a provider that has dropped an email for its quota, and records the failure if it is of
     /// today. Does neither if an operator has set the provider to `on` since. Returns whether the provider's shared
     /// state has changed. Runs one SQL statement.
+    #[boxed]
     pub async fn start_quota_cooldown(
         &self,
         provider: &ProviderName,
@@ -59,6 +61,7 @@ impl EventLog {
 
     /// Records that the provider has reactivated the account, unless it has reported a later status. The next decision
     /// about demotions ends the suspension. Runs one SQL statement.
+    #[boxed]
     pub async fn record_reactivation(&self, provider: &ProviderName, at: OffsetDateTime) -> Result<(), StoreError> {
         // Version 0.5.0 stores a suspension without `account_status_at`.
         let statement = || {

@@ -1,6 +1,7 @@
 //! Counts recent bounces by client and provider, for the console.
 
 use postrider_email::{delivery::BounceReason, message::MessageId};
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::EventLog;
@@ -29,6 +30,7 @@ pub struct RecentBounces {
 impl EventLog {
     /// Returns the pairs of client and provider with at least `minimum` bounces, those with the most bounces first.
     /// Runs one SQL statement.
+    #[boxed]
     pub async fn recent_bounces(&self, minimum: u32) -> Result<Vec<RecentBounces>, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -25,6 +25,7 @@ use postrider_email::{
     delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, RecordedEvent},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -83,6 +84,7 @@ impl EventLog {
     }
 
     /// Returns the recipient addresses of a message or a test email. The list is empty if the id is unknown.
+    #[boxed]
     pub async fn recipient_addresses(&self, id: MessageId) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(

@@ -4,6 +4,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use postrider_email::{delivery::IncomingEvent, message::MessageId};
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::EventLog;
@@ -32,6 +33,7 @@ impl EventLog {
     }
 
     /// Whether one of the words is our ID, or the provider's, of a recent email whose event is still awaited from it.
+    #[boxed]
     pub async fn names_unreported(&self, provider: &str, words: &[String]) -> Result<bool, StoreError> {
         let ids: Vec<Uuid> = words.iter().filter_map(|word| word.parse().ok()).collect();
         let now = self.database.clock.now();

@@ -14,7 +14,7 @@ use postrider_email::{
     message::{ClientId, EmailAddress, MessageId, address_key},
 };
 use postrider_monitoring::telemetry::{self, log};
-use postrider_primitives::sha256;
+use postrider_primitives::{boxed, sha256};
 use sqlx::AssertSqlSafe;
 use time::OffsetDateTime;
 use tokio::sync::{mpsc, oneshot};
@@ -59,6 +59,7 @@ impl EventRecorder {
     }
 
     /// Stores events, and returns when they are committed. After an error some may be stored, but a retry is safe.
+    #[boxed]
     pub async fn record(&self, mut events: Vec<IncomingEvent>) -> Result<(), StoreError> {
         self.log.add_message_ids(&mut events).await?;
         self.log.drop_refused(&mut events).await?;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use postrider_config as config;
 use postrider_email::message::EmailAddress;
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::EventLog;
@@ -30,6 +31,7 @@ impl EventRetention {
     /// Each run also publishes the staged status events: it moves them from the table in which they are first written
     /// to the table that streams and webhooks read. Streams and webhooks normally do that themselves, so without any,
     /// the staged events would pile up.
+    #[boxed]
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         self.log.publish_status_events().await?;
         let age = self.kept_for.max(self.messages.finished);

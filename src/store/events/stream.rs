@@ -3,6 +3,7 @@
 use std::{iter::zip, slice};
 
 use postrider_email::{delivery::StatusEventKind, message::ClientId};
+use postrider_primitives::boxed;
 
 use super::{
     EventLog,
@@ -95,6 +96,7 @@ impl BoundsRow {
 impl EventLog {
     /// Returns the bounds of these streams, in input order. For streams with status events, it first starts or renews
     /// the subscription, and publishes the staged events. Runs one SQL statement if neither is needed.
+    #[boxed]
     pub async fn poll_streams(&self, streams: &[StreamSelection]) -> Result<Vec<StreamBounds>, StoreError> {
         let mut rows = self.read_bounds(streams).await?;
         for (stream, _) in zip(streams, &rows).filter(|(_, row)| row.to_subscribe) {
@@ -127,6 +129,7 @@ impl EventLog {
 
     /// Returns up to `limit` events after a position, or fewer if they have many recipients or much metadata. Returns
     /// `None` if events after that position may be missing. Runs up to four SQL statements.
+    #[boxed]
     pub async fn events_after(
         &self,
         stream: &StreamSelection,

@@ -3,6 +3,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use postrider_email::{delivery::ProviderName, message::Email};
+use postrider_primitives::boxed;
 use sqlx::{
     Encode, PgExecutor, Postgres, Type,
     encode::IsNull,
@@ -74,6 +75,7 @@ impl Outbox {
     /// twice.
     ///
     /// The intake's commit queue calls this, and takes care of retries and used keys.
+    #[boxed]
     pub async fn try_accept_once(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored =
             measured("accept", self.insert(rows, InsertOptions { lease, max_clock_skew: MAX_CLOCK_SKEW })).await;
@@ -87,6 +89,7 @@ impl Outbox {
 
     /// For tests: like [`Self::try_accept_once`], but with retries, without leases, and for IDs of any time.
     #[doc(hidden)]
+    #[boxed]
     pub async fn insert_of_any_time(&self, rows: &[NewRow<'_>]) -> Result<StoredMessages, StoreError> {
         let options = InsertOptions { lease: Duration::ZERO, max_clock_skew: Duration::from_hours(100 * 366 * 24) };
         self.database.hot_path_pool.with_retries("accept", || self.insert(rows, options)).await
@@ -128,6 +131,7 @@ impl Outbox {
 
     /// Waits until a synchronous standby, if there is one, has all that was read so far. Call it before confirming a
     /// message that was only found: a commit whose wait was interrupted is visible, although the standby may lack it.
+    #[boxed]
     pub async fn wait_for_standby(&self) -> Result<(), StoreError> {
         self.database.general_pool.with_retries("accept", || self.try_wait_for_standby()).await
     }

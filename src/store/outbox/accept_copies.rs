@@ -11,6 +11,7 @@ use std::collections::HashMap;
 use futures_util::future::try_join_all;
 use postrider_email::message::MessageId;
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 
 use super::{
     Outbox,
@@ -41,6 +42,7 @@ type Conflicts = HashMap<MessageId, Option<MessageId>>;
 impl Outbox {
     /// Stores copies of different messages, and returns the result of each, in their order. Runs two statements for
     /// their lanes, one transaction, and further statements if a key was used before.
+    #[boxed]
     pub async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
         if copies.is_empty() {
             return Ok(Vec::new());

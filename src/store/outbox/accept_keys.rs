@@ -6,6 +6,7 @@ use postrider_email::{
     delivery::Status,
     message::{ClientId, MessageId},
 };
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::{
@@ -25,6 +26,7 @@ enum FinalStatuses {
 impl Outbox {
     /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
     /// it has expired or its message has been removed. Expired keys are deleted.
+    #[boxed]
     pub async fn resolve_duplicates(&self, messages: &[&NewMessage]) -> Result<Vec<Option<AcceptResult>>, StoreError> {
         let owners = self.key_owners(messages.iter().filter_map(|new| client_and_key(new))).await?;
         let (mut results, mut expired) = (Vec::new(), Vec::new());
@@ -53,6 +55,7 @@ impl Outbox {
 
     /// Looks up idempotency keys and returns a result for each, in input order; `None` if a key is unused or has
     /// expired. Changes nothing.
+    #[boxed]
     pub async fn find_by_key(
         &self,
         client: &ClientId,
@@ -73,6 +76,7 @@ impl Outbox {
 
     /// The message that owns this idempotency key of the client; `None` if the key is unused or has expired. Changes
     /// nothing.
+    #[boxed]
     pub async fn find_id_by_key(&self, client: &ClientId, key: &str) -> Result<Option<MessageId>, StoreError> {
         let wanted = (client.as_str(), key);
         let owner = self.read_key_owners([wanted].into_iter(), FinalStatuses::ForExpiry).await?.remove(&wanted);

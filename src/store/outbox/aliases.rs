@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use postrider_email::message::MessageId;
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::Outbox;
@@ -10,6 +11,7 @@ use crate::{StoreError, day::id_range, error::unreadable};
 
 impl Outbox {
     /// Returns the given ids that belong to a message or are an alias. Runs one SQL statement.
+    #[boxed]
     pub async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
@@ -42,6 +44,7 @@ impl Outbox {
     }
 
     /// Stores pairs of an alias and the id of its message. Runs at most one SQL statement, which is idempotent.
+    #[boxed]
     pub async fn store_aliases(&self, aliases: &[(MessageId, MessageId)]) -> Result<(), StoreError> {
         if aliases.is_empty() {
             return Ok(());
@@ -67,6 +70,7 @@ impl Outbox {
     }
 
     /// Maps each given id that is an alias to the id of its message. Runs at most one SQL statement.
+    #[boxed]
     pub async fn originals_of(&self, ids: &[MessageId]) -> Result<HashMap<MessageId, MessageId>, StoreError> {
         if ids.is_empty() {
             return Ok(HashMap::new());
@@ -81,6 +85,7 @@ impl Outbox {
     }
 
     /// If `id` is an alias, returns the id of the message that it refers to. Runs one SQL statement.
+    #[boxed]
     pub async fn resolve_alias(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }

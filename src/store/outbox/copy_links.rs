@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use postrider_email::message::{MessageId, RecipientIndex};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use sqlx::PgExecutor;
 use uuid::Uuid;
 
@@ -197,12 +198,14 @@ fn join_indexes(recipients: &[RecipientIndex]) -> String {
 
 impl Outbox {
     /// Reads which copies replace these messages. Runs one SQL statement.
+    #[boxed]
     pub async fn copy_links(&self, first_ids: &[MessageId]) -> Result<CopyLinks, StoreError> {
         self.database.general_pool.with_retries("query", || read(&self.database.general_pool, first_ids)).await
     }
 
     /// The recipients of these messages whose bounce the job for `policy.resend_blocked` has yet to read, or that wait in
     /// its queue. Runs one SQL statement.
+    #[boxed]
     pub async fn awaiting_copy(&self, messages: &[MessageId]) -> Result<Vec<(MessageId, RecipientIndex)>, StoreError> {
         let ids: Vec<Uuid> = messages.iter().map(|id| id.as_uuid()).collect();
         let statement =
@@ -217,6 +220,7 @@ impl Outbox {
 
     /// The other failed messages of this one's family that copies replace for all their unsent recipients. One that may
     /// have been sent is left out. Runs one SQL statement.
+    #[boxed]
     pub async fn replaced_relatives(&self, message: MessageId) -> Result<Vec<MessageId>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(

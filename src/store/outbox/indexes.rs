@@ -11,6 +11,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use postrider_primitives::boxed;
 use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::Outbox;
@@ -74,6 +75,7 @@ struct MissingIndex {
 impl Outbox {
     /// Builds the indexes that partitions lack, the newest day first, without blocking writers. Replaces an index whose
     /// build was interrupted. Stops if another process is building one. Runs one SQL statement if none is missing.
+    #[boxed]
     pub async fn create_indexes(&self) -> Result<(), StoreError> {
         loop {
             let missing = self.missing_indexes().await?;

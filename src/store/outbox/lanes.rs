@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::RwLock;
 use postrider_email::message::{ClientId, Priority};
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{
@@ -61,12 +62,14 @@ impl LaneCache {
 
 impl Outbox {
     /// Like [`Outbox::lanes_of`], but does not trust the cache. Runs two SQL statements.
+    #[boxed]
     pub async fn read_lanes_of(&self, messages: &[&NewMessage]) -> Result<Vec<LaneId>, StoreError> {
         let keys: Vec<LaneKey> = messages.iter().copied().map(lane_key).collect();
         self.lanes.read(&self.database.general_pool, &keys).await.inspect_err(|_| self.write_health.record(false))
     }
 
     /// Whether the chain has a lane, or a process has it in its settings. Runs one SQL statement.
+    #[boxed]
     pub async fn knows_chain(&self, chain: &str) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -86,6 +89,7 @@ impl Outbox {
     ///
     /// No later claim takes anything from a paused lane. But until a process has rescanned its lanes, it may still send
     /// the messages that it accepts itself, on the express path.
+    #[boxed]
     pub async fn set_lane_mode(
         &self,
         chain: &str,
@@ -188,6 +192,7 @@ impl Outbox {
 
     /// Lists all lanes with their earliest due times. Runs one SQL statement with one index lookup for each lane. A
     /// lookup also has to skip dead index entries that vacuum could not remove.
+    #[boxed]
     pub async fn list_lanes(&self) -> Result<Vec<LaneDue>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -228,6 +233,7 @@ impl Outbox {
     }
 
     /// Returns the next due time in each of these lanes, after the time given for that lane. Runs one SQL statement.
+    #[boxed]
     pub async fn next_due(
         &self,
         lanes: &[(LaneId, OffsetDateTime)],

@@ -4,6 +4,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use postrider_email::message::MessageId;
+use postrider_primitives::boxed;
 use sqlx::AssertSqlSafe;
 use time::Date;
 
@@ -80,6 +81,7 @@ pub struct PartitionStatus {
 
 impl Outbox {
     /// Checks which days have their partitions. This is cheap, so any process may call it.
+    #[boxed]
     pub async fn partition_status(&self) -> Result<PartitionStatus, StoreError> {
         let tables = self.list_partitions().await?;
         let exists = |day| Partition::are_attached(&tables, day);
@@ -96,6 +98,7 @@ impl Outbox {
     ///
     /// A table is created and then attached, which waits for no reader and blocks nobody. `create table … partition of`
     /// would wait for every open transaction that has read the outbox, and everybody else would wait behind it.
+    #[boxed]
     pub async fn create_partitions(&self, days_ahead: u32) -> Result<usize, StoreError> {
         let today = Day::from_time(self.database.clock.now());
         let tables = self.list_partitions().await?;
@@ -109,6 +112,7 @@ impl Outbox {
 
     /// Creates the missing partitions for the days of these ids, which may be old or come from another machine's clock.
     /// Runs no SQL statement if all ids are from today.
+    #[boxed]
     pub async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
         let today = Day::from_time(self.database.clock.now());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_time(id.time())).filter(|&day| day != today).collect();
@@ -123,6 +127,7 @@ impl Outbox {
     }
 
     /// Creates the partitions of a day; `false` if they existed. Retries after a delay if it does not get a lock.
+    #[boxed]
     pub async fn create_partitions_of(&self, day: Date) -> Result<bool, StoreError> {
         let mut tries = 1;
         loop {

@@ -5,6 +5,7 @@
 
 use postrider_config::{LimitPeriod, PlanLimits};
 use postrider_email::delivery::ProviderName;
+use postrider_primitives::boxed;
 use postrider_shared_health::{LimitCharge, LimitCount, LimitUsage};
 use serde_json::Value;
 use time::OffsetDateTime;
@@ -19,6 +20,7 @@ pub(super) type ChargeGroups = CallGroups<(ProviderName, Value), LimitCharge, Li
 impl Outbox {
     /// Counts recipients in all periods, or in none if one has no room. Concurrent calls share a statement, since each
     /// statement holds the provider's lock until its commit is on disk.
+    #[boxed]
     pub async fn charge_limits(&self, provider: &ProviderName, charge: LimitCharge) -> Result<LimitCount, StoreError> {
         let outbox = self.clone();
         let provider = provider.clone();
@@ -87,6 +89,7 @@ impl Outbox {
 
     /// Takes recipients that were not sent out of the periods in which they were counted, and returns the usage. The
     /// statement is not retried after a lost reply: if they were taken out twice, a limit could be exceeded.
+    #[boxed]
     pub async fn refund_limits(
         &self,
         provider: &ProviderName,

@@ -7,6 +7,7 @@ use postrider_email::{
     delivery::Status,
     message::{ClientId, Priority},
 };
+use postrider_primitives::boxed;
 use time::Date;
 
 use super::Outbox;
@@ -30,6 +31,7 @@ impl Outbox {
     /// replaced rows stay on disk as dead rows while a session holds a snapshot. Most of them do not slow a count,
     /// because its index scan starts at the latest sums, after them. The scan has to pass only those dead rows that
     /// were written after the oldest open write transaction began.
+    #[boxed]
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
         while is_worth_compacting(&self.database.slow_query_pool).await? {
@@ -93,11 +95,13 @@ async fn compact(database: &Runner) -> sqlx::Result<u64> {
 
 impl Outbox {
     /// Returns the number of stored messages in each status. The counts are exact, and need no scan of the messages.
+    #[boxed]
     pub async fn counts(&self) -> Result<Vec<(Status, u64)>, StoreError> {
         self.counts_since(None).await
     }
 
     /// Like `counts`, but only for messages that were accepted on `day` (UTC) or later, if it is given.
+    #[boxed]
     pub async fn counts_since(&self, day: Option<Date>) -> Result<Vec<(Status, u64)>, StoreError> {
         let rows = sqlx::query!(
             r#"
@@ -122,6 +126,7 @@ impl Outbox {
 
     /// Returns, for each priority, how long the oldest due message has been due, or zero if no message is due. Paused
     /// lanes are left out, since they wait for an operator. Each other lane costs one index lookup.
+    #[boxed]
     pub async fn oldest_due(&self) -> Result<Vec<(Priority, Duration)>, StoreError> {
         let rows = sqlx::query!(
             r#"
@@ -156,6 +161,7 @@ impl Outbox {
     }
 
     /// Counts the lanes that an operator has paused. This is cheap, since there are few lanes.
+    #[boxed]
     pub async fn lanes_paused(&self) -> Result<u64, StoreError> {
         let lanes = sqlx::query_scalar!(
             r#"
@@ -183,6 +189,7 @@ impl Outbox {
     /// Reserves a part of today's quota for a client that may send `per_day` messages a day. Runs one SQL statement.
     /// The caller must release the unused part. If a process dies, its part is lost, which is at most 1/64 of the quota
     /// that remained.
+    #[boxed]
     pub async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
         // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
@@ -215,6 +222,7 @@ impl Outbox {
 
     /// Gives back the unused part of a reservation. The statement is not retried after a lost reply: if the part were
     /// given back twice, the client could exceed its quota.
+    #[boxed]
     pub async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(

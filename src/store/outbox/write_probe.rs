@@ -4,6 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_primitives::boxed;
 use tokio::{sync::Notify, time::Instant};
 
 use super::Outbox;
@@ -39,6 +40,7 @@ impl Outbox {
     /// leaves nothing behind, but waits for the write-ahead log as any other does.
     ///
     /// Costs one round trip, and leaves one dead row in each table, which the next vacuum removes.
+    #[boxed]
     pub async fn probe_write(&self) -> Result<(), StoreError> {
         let database = &self.database.hot_path_pool;
         let statement = || database.transact(include_str!("write_probe.sql"));
@@ -51,6 +53,7 @@ impl Outbox {
     }
 
     /// Waits until storing emails fails. Returns immediately if it has failed since the last call.
+    #[boxed]
     pub async fn next_write_failure(&self) {
         self.write_health.0.failed.notified().await;
     }

@@ -12,6 +12,7 @@ use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use postrider_email::message::{ClientId, EmailAddress};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::sync::Notify;
 use uuid::Uuid;
@@ -100,12 +101,14 @@ impl RefusedEmails {
     }
 
     /// Waits until a refusal has been added since this last returned.
+    #[boxed]
     pub async fn added(&self) {
         self.unwritten.added.notified().await;
     }
 
     /// Writes the queued refusals, with two SQL statements for each client and reason, and more if a sensitive email
     /// has reused a key. If the call fails or is dropped, the next one writes the rest.
+    #[boxed]
     pub async fn write(&self) -> Result<(), StoreError> {
         let mut unconfirmed = self.unwritten.unconfirmed.lock().await;
         self.write_queue(&mut unconfirmed).await?;
@@ -164,6 +167,7 @@ impl RefusedEmails {
 
     /// Lists the matching refusals below an id, newest first. The filter must [apply to
     /// them](Filter::applies_to_refusals).
+    #[boxed]
     pub async fn list(
         &self,
         query: &ListQuery,
@@ -186,6 +190,7 @@ impl RefusedEmails {
     }
 
     /// Returns the newest refusals of each client and reason since a time.
+    #[boxed]
     pub async fn newest(&self, since: OffsetDateTime) -> Result<Vec<RefusedEmail>, StoreError> {
         let query = ListQuery { filter: Filter { accepted_after: Some(since), ..Filter::default() }, search: None };
         self.read(&query, None, MAX_NEWEST, Self::MAX_NEWEST_PER_GROUP).await
@@ -234,6 +239,7 @@ impl RefusedEmails {
 
     /// Deletes the refusals that have the address in any of their texts, and returns their number. Writes those of this
     /// process first.
+    #[boxed]
     pub async fn erase(&self, address: &EmailAddress, mode: ErasureMode) -> Result<u64, StoreError> {
         if mode == ErasureMode::Erase {
             self.write().await?;
@@ -269,6 +275,7 @@ impl RefusedEmails {
     }
 
     /// Marks the refusals of a client as seen, and returns how many it changed. Writes those of this process first.
+    #[boxed]
     pub async fn mark_seen(&self, client: &ClientId) -> Result<u64, StoreError> {
         self.write().await?;
         let statement =
@@ -277,6 +284,7 @@ impl RefusedEmails {
     }
 
     /// Stores which client has each credential, by fingerprint. Returns these, and those that were lately removed.
+    #[boxed]
     pub async fn remember_credentials(
         &self,
         listed: BTreeMap<i64, String>,
@@ -288,6 +296,7 @@ impl RefusedEmails {
     }
 
     /// Removes the refusals that are older than `retention`. Runs one SQL statement.
+    #[boxed]
     pub async fn remove_old(&self, retention: Duration) -> Result<(), StoreError> {
         let statement = sqlx::query_file!("refused_emails/remove_old.sql", retention.as_secs_f64(), MAX_CLIENTS);
         statement.execute(&self.database.slow_query_pool).await?;

@@ -8,6 +8,7 @@ use std::{
 
 use postrider_email::message::{ClientId, Message};
 use postrider_monitoring::telemetry;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{Period, StatisticsStore, minute_of, unsigned};
@@ -99,6 +100,7 @@ impl CountedClients {
 
 impl StatisticsStore {
     /// Returns the email counts of each client for the last `hours` hours (1 to 24). Runs one SQL statement.
+    #[boxed]
     pub async fn clients(&self, hours: u32) -> Result<ClientStatistics, StoreError> {
         let now = self.database.clock.now();
         let period = Period::new(hours, now);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use postrider_primitives::boxed;
 use serde_json::{Value, json};
 use time::{Date, OffsetDateTime};
 
@@ -95,6 +96,7 @@ impl RecentTotals {
 impl StatisticsStore {
     /// Returns the totals of today, the last 7 days and this month. Runs one SQL statement, which reads at most 31 rows
     /// for each provider.
+    #[boxed]
     pub async fn recent_totals(&self) -> Result<RecentTotals, StoreError> {
         let now = self.database.clock.now();
         let today = Day::from_time(now).date();

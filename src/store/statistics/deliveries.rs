@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::DeliveryEventKind;
+use postrider_primitives::boxed;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
@@ -83,6 +84,7 @@ impl DeliveryCounts {
 impl StatisticsStore {
     /// Returns the delivery counts of the last 7 days. Runs one SQL statement, which reads a row for each hour and
     /// provider.
+    #[boxed]
     pub async fn deliveries(&self) -> Result<DeliveryStatistics, StoreError> {
         let now = self.database.clock.now();
         let statement = || {

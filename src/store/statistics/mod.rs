@@ -19,6 +19,7 @@ mod writer;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{Database, StoreError};
@@ -116,6 +117,7 @@ pub struct StatisticsStore {
 
 impl StatisticsStore {
     /// Returns the statistics of the last `hours` hours (1 to 24). Runs two SQL statements.
+    #[boxed]
     pub async fn read(&self, hours: u32) -> Result<Statistics, StoreError> {
         let now = self.database.clock.now();
         let period = Period::new(hours, now);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use postrider_email::{delivery::ProviderName, message::MessageId};
+use postrider_primitives::boxed;
 use postrider_shared_health::{HashedSender, MissingBackup, Rehearsal};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -52,6 +53,7 @@ impl StatisticsStore {
     }
 
     /// The rehearsals of each chain's latest emails, the oldest first. Runs one SQL statement.
+    #[boxed]
     pub async fn rehearsals(&self) -> Result<BTreeMap<String, Vec<Rehearsal>>, StoreError> {
         let pool = &self.database.general_pool;
         let statement = || sqlx::query!("select chain, emails from chain_rehearsal").fetch_all(pool);

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use postrider_primitives::boxed;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -30,6 +31,7 @@ impl StatisticsWriter {
 
     /// Writes the counts since the last call, and removes old rows. Runs one SQL statement, or none if nothing has
     /// happened. If the call fails or is dropped, the next call first retries that statement.
+    #[boxed]
     pub async fn write(&mut self) -> Result<(), StoreError> {
         self.write_unconfirmed().await?;
         self.unconfirmed = self.statistics.counters.take();

@@ -1,5 +1,6 @@
 //! Counts the recipients who have recently marked an email as spam.
 
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::SuppressionList;
@@ -19,6 +20,7 @@ pub struct RecentComplaints {
 
 impl SuppressionList {
     /// Returns the providers about whose emails at least `minimum` recipients have complained. Runs one SQL statement.
+    #[boxed]
     pub async fn recent_complaints(&self, minimum: i64) -> Result<Vec<RecentComplaints>, StoreError> {
         let pool = &self.database.slow_query_pool;
         let statement =

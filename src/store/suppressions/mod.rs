@@ -12,6 +12,7 @@ use postrider_email::{
     delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
     message::{ClientId, EmailAddress, Message, MessageId},
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -115,6 +116,7 @@ pub struct SuppressionList {
 
 impl SuppressionList {
     /// Returns the recipients of a message that are suppressed for its client. Runs one SQL statement.
+    #[boxed]
     pub async fn suppressed(&self, message: &Message) -> Result<SuppressedRecipients, StoreError> {
         let keys: Vec<String> = message.email.recipients().map(|(_, to)| to.address.key()).collect();
         let client = message.client.as_str();
@@ -128,11 +130,13 @@ impl SuppressionList {
     /// Adds entries, and returns how many were added. An existing entry for the same address and client keeps its
     /// reason, and may record that the address was added a second time. The address then stays suppressed if
     /// [`Self::remove_entries`] undoes only the first addition. Runs one SQL statement.
+    #[boxed]
     pub async fn suppress(&self, entries: &[SuppressionEntry]) -> Result<u64, StoreError> {
         self.insert_entries(entries, None).await
     }
 
     /// Like `suppress`, but records `import_id` in the entries that it adds.
+    #[boxed]
     pub async fn import_entries(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, StoreError> {
         self.insert_entries(entries, Some(import_id)).await
     }
@@ -160,6 +164,7 @@ impl SuppressionList {
 
     /// Removes an address's entry for one client, or all its entries if `client` is `None`. Returns how many were
     /// removed. Runs one SQL statement.
+    #[boxed]
     pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&ClientId>) -> Result<u64, StoreError> {
         let (address, client) = (address.key(), client.map(ClientId::as_str));
         let statement = || {
@@ -182,6 +187,7 @@ impl SuppressionList {
     ///
     /// An entry may record that its address was added a second time. If the filter does not match that second addition,
     /// the second addition replaces the entry, and the address stays suppressed.
+    #[boxed]
     pub async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],
@@ -211,6 +217,7 @@ impl SuppressionList {
 
     /// Clears the detail text and the message ID in the entries for an address, and in other entries whose text quotes
     /// the address. The entries stay, so that the address still gets no email. Runs one SQL statement.
+    #[boxed]
     pub async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
         let pattern = AddressPattern::new(address.as_str());
         let statement = || {
@@ -233,6 +240,7 @@ impl SuppressionList {
     /// Finds bursts of the last `max_age` in which a domain rejected at least `min_percent` of its recipients, and at
     /// least `min_delivered` addresses that had a delivery in the month before. Runs one SQL statement, and a second one
     /// after many bounces.
+    #[boxed]
     pub async fn bounce_bursts(
         &self,
         max_age: Duration,
@@ -265,6 +273,7 @@ impl SuppressionList {
     }
 
     /// Up to `limit` entries, sorted by address and client. Runs one SQL statement.
+    #[boxed]
     pub async fn list(
         &self,
         filter: &SuppressionFilter,

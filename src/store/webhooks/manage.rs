@@ -5,6 +5,7 @@
 
 use postrider_email::message::ClientId;
 use postrider_monitoring::telemetry::WebhookBacklog;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::WebhookQueue;
@@ -55,6 +56,7 @@ enum Log {
 
 impl WebhookQueue {
     /// Counts the failed webhooks of one client or of all; `None` if there is none. Runs one SQL statement.
+    #[boxed]
     pub async fn count_failed(&self, client: Option<&ClientId>) -> Result<Option<FailedWebhookCount>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -87,6 +89,7 @@ impl WebhookQueue {
 
     /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
     /// `after`. Runs one SQL statement.
+    #[boxed]
     pub async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,
@@ -118,6 +121,7 @@ impl WebhookQueue {
 
     /// Queues all failed webhooks of a client again, or only the webhook of `event`, and returns their number. Webhooks
     /// that are being posted are skipped. Runs two SQL statements, and one more for every 5,000 webhooks.
+    #[boxed]
     pub async fn retry_webhooks(&self, client: &ClientId, event: Option<EventId>) -> Result<usize, StoreError> {
         Ok(self.retry(client, event, Log::Delivery).await? + self.retry(client, event, Log::Status).await?)
     }
@@ -145,6 +149,7 @@ impl WebhookQueue {
     }
 
     /// Counts the queue of each of these clients. Runs one SQL statement.
+    #[boxed]
     pub async fn webhook_backlogs(&self, clients: &[ClientId]) -> Result<Vec<WebhookBacklog>, StoreError> {
         let clients: Vec<&str> = clients.iter().map(ClientId::as_str).collect();
         let statement = || {
@@ -175,6 +180,7 @@ impl WebhookQueue {
 
     /// Removes the webhooks of all clients whose events were removed by retention, and returns their number. Runs one
     /// SQL statement.
+    #[boxed]
     pub async fn remove_orphaned_webhooks(&self) -> Result<u64, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -22,6 +22,7 @@ use postrider_email::{
     delivery::StatusEventKind,
     message::{ClientId, Clock},
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -132,6 +133,7 @@ impl WebhookQueue {
     /// For a webhook that posts status events, this first begins or renews the client's subscription to them, without
     /// which none are written. It also publishes the status events that were written since the last time: it gives each
     /// a position, the sequence number that cursors refer to. Runs one SQL statement if neither step is needed.
+    #[boxed]
     pub async fn webhook_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WebhookWork>, StoreError> {
         let rows = self.read_work(webhooks).await?;
         for ((client, kinds), _) in zip(webhooks, &rows).filter(|(_, row)| row.to_subscribe) {
@@ -190,6 +192,7 @@ impl WebhookQueue {
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
     /// cursor after the events that it already has. Runs one SQL statement.
+    #[boxed]
     pub async fn enqueue_webhooks(&self, client: &ClientId, kinds: &[String]) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -206,6 +209,7 @@ impl WebhookQueue {
     }
 
     /// Claims up to `limit` webhooks. Runs one SQL statement, and up to two more to read their messages.
+    #[boxed]
     pub async fn claim_webhooks(
         &self,
         client: &ClientId,
@@ -246,6 +250,7 @@ impl WebhookQueue {
 
     /// Stores outcomes. A webhook that fails after more than `retry_for` in the queue is given up. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn settle_webhooks(
         &self,
         client: &ClientId,
@@ -280,6 +285,7 @@ impl WebhookQueue {
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn give_up_webhooks(&self, client: &ClientId, retry_for: Duration) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

@@ -6,6 +6,7 @@ mod gateway;
 use std::{fmt, str::FromStr, sync::Arc, time::Duration};
 
 use axum::{Router, extract::DefaultBodyLimit};
+use postrider_primitives::boxed;
 
 use super::{
     AddressPattern, DeliveryFault, FaultButton, Inbox, ProviderFault, SandboxError, TestServer,
@@ -39,6 +40,7 @@ pub type HttpServer = TestServer<Fault>;
 
 impl HttpServer {
     /// Starts the provider on a free port of 127.0.0.1. It accepts connections when this returns.
+    #[boxed]
     pub async fn start(options: HttpOptions) -> Result<Self, SandboxError> {
         let state = ServerState::open(&options.name, options.inbox, "http", "/v1/emails")?;
         let router = Router::new()

@@ -7,6 +7,7 @@ mod server;
 use std::{fmt, path::PathBuf, sync::Arc};
 
 use super::SandboxError;
+use postrider_primitives::boxed;
 use server::Server;
 
 /// The options of a cluster.
@@ -63,6 +64,7 @@ pub struct Postgres {
 
 impl Postgres {
     /// Creates the cluster if there is none yet and starts it; it accepts connections when this returns.
+    #[boxed]
     pub async fn start(options: PostgresOptions) -> Result<Self, SandboxError> {
         // If this future is dropped, the blocking task still finishes. Its result is then dropped, which stops the
         // server.
@@ -91,24 +93,28 @@ impl Postgres {
     }
 
     /// Creates the database if it does not exist.
+    #[boxed]
     pub async fn create_database(&self, name: &str) -> Result<(), SandboxError> {
         let (server, name) = (self.server.clone(), name.to_owned());
         blocking(move || server.create_database(&name)).await
     }
 
     /// Runs statements in a database, as one transaction.
+    #[boxed]
     pub async fn execute(&self, database: &'static str, sql: &'static str) -> Result<(), SandboxError> {
         let server = self.server.clone();
         blocking(move || server.execute(database, sql)).await
     }
 
     /// Stops the server if it runs.
+    #[boxed]
     pub async fn stop(&self, mode: Mode) -> Result<(), SandboxError> {
         let server = self.server.clone();
         blocking(move || server.stop(mode)).await
     }
 
     /// Restarts the server on the same port. If it runs, it is stopped in this mode first.
+    #[boxed]
     pub async fn restart(&self, mode: Mode) -> Result<(), SandboxError> {
         let server = self.server.clone();
         blocking(move || server.stop(mode).and_then(|()| server.launch())).await

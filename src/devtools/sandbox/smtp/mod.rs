@@ -8,6 +8,7 @@ use std::{error::Error, sync::Arc};
 
 use bytes::Bytes;
 use mail_parser::{HeaderName, MessageParser};
+use postrider_primitives::boxed;
 use rustls::ServerConfig;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tokio_rustls::TlsAcceptor;
@@ -73,6 +74,7 @@ pub type SmtpServer = TestServer<Fault>;
 
 impl SmtpServer {
     /// Starts the provider on a free port of 127.0.0.1. It accepts connections when this returns.
+    #[boxed]
     pub async fn start(options: SmtpOptions) -> Result<Self, SandboxError> {
         let scheme = if options.is_implicit_tls() { "smtps" } else { "smtp" };
         let server = ServerState::open(&options.name, options.inbox.clone(), scheme, "")?;

@@ -18,6 +18,7 @@ use postrider_email::{
     message::{MessageId, RecipientIndex},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_shared_health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory};
 use postrider_store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError};
 use time::OffsetDateTime;
@@ -77,6 +78,7 @@ pub fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
 
 impl Operator {
     /// Sends the copies that are due, unless a process has begun a run within the last `period`, or is still in one.
+    #[boxed]
     pub async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
         let events = &self.store.events;
         let Some(next_run_at) = events.claim_resend_run(period).await? else { return Ok(()) };

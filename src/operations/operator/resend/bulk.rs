@@ -14,6 +14,7 @@ use postrider_email::{
     message::{MessageId, Priority, RecipientIndex},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
 use postrider_store::{Actor, AuditAction, Filter, MessageStatus, PageCursor};
 
@@ -104,6 +105,7 @@ pub struct ResendCounts {
 
 impl Operator {
     /// Sends copies of a page of the messages that match, newest first. A page can be empty although others follow.
+    #[boxed]
     pub async fn resend_matching(&self, actor: &Actor, request: BulkResendRequest) -> Result<BulkResendPage, Error> {
         self.check_not_through(request.not_through.as_ref()).await?;
         if request.dry_run {

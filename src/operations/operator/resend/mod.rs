@@ -18,6 +18,7 @@ use postrider_email::{
 };
 use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use postrider_store::{
     AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
     StoreError,
@@ -72,6 +73,7 @@ struct PreparedCopy {
 
 impl Operator {
     /// Sends a copy of a message that is finished or has failed.
+    #[boxed]
     pub async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
         if !is_idempotency_key(&request.idempotency_key) {
             let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY_BYTES} bytes");

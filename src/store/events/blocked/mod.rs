@@ -7,6 +7,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::message::{MessageId, RecipientIndex};
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};
@@ -66,6 +67,7 @@ impl ResendingClients<'_> {
 impl EventLog {
     /// Claims the job's next run, which is due once per `period`. If this process got it, returns when the run after it
     /// is due. The very first run starts after the newest event. Runs one SQL statement.
+    #[boxed]
     pub async fn claim_resend_run(&self, period: Duration) -> Result<Option<OffsetDateTime>, StoreError> {
         let statement = || {
             query_with_newest_position!(
@@ -87,6 +89,7 @@ impl EventLog {
 
     /// Moves the job's next run to another time. Returns `false`, and changes nothing, if another process has claimed a
     /// run since it was due at `from`. Runs one SQL statement.
+    #[boxed]
     pub async fn move_resend_run(&self, from: OffsetDateTime, to: OffsetDateTime) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!("update resend_cursor set due_at = $2 where due_at in ($1, $2)", from, to)
@@ -97,6 +100,7 @@ impl EventLog {
 
     /// Adds the recipients of the bounces that have arrived since the last call. Runs one SQL statement for each batch
     /// of events.
+    #[boxed]
     pub async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query_file_scalar!(
@@ -113,6 +117,7 @@ impl EventLog {
     }
 
     /// The recipients that have waited longest at each domain. Runs two SQL statements, or one if none waits.
+    #[boxed]
     pub async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
         let mut blocked = BlockedRecipients::default();
         let oldest = || {
@@ -139,6 +144,7 @@ impl EventLog {
 
     /// Takes these recipients of the first message off the queue. `copy` is the copy that they got, or `None` if they
     /// get none. Runs one SQL statement.
+    #[boxed]
     pub async fn dequeue_blocked(
         &self,
         first: MessageId,
@@ -173,6 +179,7 @@ impl EventLog {
 
     /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
     /// copies for earlier bounces. Runs one SQL statement.
+    #[boxed]
     pub async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

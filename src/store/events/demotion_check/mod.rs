@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
 use postrider_monitoring::telemetry::log;
-use postrider_primitives::{rfc3339, sha256};
+use postrider_primitives::{boxed, rfc3339, sha256};
 use postrider_shared_health::demotion::{
     Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
     MAX_EVIDENCE_AGE, MAX_REPORTS, ReportedEvent, SentEmail, decide, domain_of, mailbox_of,
@@ -45,6 +45,7 @@ pub struct DemotionCheck {
 
 impl EventLog {
     /// The providers that have stored demotions. Runs one SQL statement.
+    #[boxed]
     pub async fn demoted_providers(&self) -> Result<Vec<String>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select provider from provider_state where demotions <> '[]'")
@@ -54,6 +55,7 @@ impl EventLog {
     }
 
     /// The delivery history of each provider that this job examines. Runs one SQL statement.
+    #[boxed]
     pub async fn delivery_histories(&self) -> Result<BTreeMap<String, DeliveryHistory>, StoreError> {
         let pool = &self.database.general_pool;
         pool.with_retries("demotion", || read_histories(pool, "")).await
@@ -61,6 +63,7 @@ impl EventLog {
 
     /// Removes demotions that ended over a day ago, and the saved state of providers for which this job has not run for
     /// a week. Both contain recipient domains and no longer affect any decision. Runs one SQL statement.
+    #[boxed]
     pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -82,6 +85,7 @@ impl EventLog {
 impl DemotionCheck {
     /// Makes a decision, and logs the demotions that begin and end. Returns whether the provider's shared state has
     /// changed, so that processes should read it again. Runs one transaction.
+    #[boxed]
     pub async fn run_once(&self) -> Result<bool, StoreError> {
         let database = &self.events.database.general_pool;
         let Some((decision, has_changed)) = database.with_retries("demotion", || self.decide_and_save()).await? else {

@@ -9,6 +9,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config::Settings;
 use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
+use postrider_primitives::boxed;
 use postrider_shared_health::{
     demotion::{DeliveryHistory, domain_of},
     undelivered::{REMEMBERED_FOR, UndeliveredAddresses, UndeliveredEmail},
@@ -53,6 +54,7 @@ impl UndeliveredReader {
     }
 
     /// Runs three SQL statements at most, apart from those that end a transaction.
+    #[boxed]
     pub async fn run_once(&mut self, settings: &Settings) -> Result<(), StoreError> {
         let histories = self.events.delivery_histories().await?;
         let database = self.events.database.clone();
@@ -145,6 +147,7 @@ impl UndeliveredReader {
 
 impl EventLog {
     /// Removes the entries that are old, or whose messages were erased. Runs one SQL statement if any is left.
+    #[boxed]
     pub async fn clean_up_undelivered(&self, addresses: &UndeliveredAddresses) -> Result<(), StoreError> {
         addresses.trim(self.database.clock.now());
         let ids = addresses.message_ids();

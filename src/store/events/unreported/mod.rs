@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use postrider_monitoring::telemetry::UnreportedMessages;
+use postrider_primitives::boxed;
 
 use super::EventLog;
 use crate::{StoreError, database::BY_INDEX, day::ids_sent_since, error::interval};
@@ -33,6 +34,7 @@ pub struct ReportCheck {
 impl ReportCheck {
     /// Updates the counts and returns them, ordered by provider. Messages that were sent before the first run for their
     /// provider are not counted.
+    #[boxed]
     pub async fn run_once(&self) -> Result<Vec<UnreportedMessages>, StoreError> {
         let database = &self.events.database.slow_query_pool;
         database.with_retries("unreported", || self.remove_abandoned()).await?;

@@ -20,6 +20,7 @@ use postrider_email::{
     delivery::SuppressedRecipients,
     message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
 };
+use postrider_primitives::boxed;
 use postrider_proto::stored;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -123,6 +124,7 @@ enum Body {
 impl Outbox {
     /// Reads messages, with a result for each id: one that cannot be read does not affect the others. A sensitive email
     /// is returned [without its body](postrider_email::message::Email::without_body).
+    #[boxed]
     pub async fn contents(
         &self,
         ids: &[MessageId],
@@ -135,6 +137,7 @@ impl Outbox {
 
     /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
         let read = join_all(self.read_contents(&[id], Reader::HeadOnly).await?).await;
         Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
@@ -142,6 +145,7 @@ impl Outbox {
 
     /// Reads whole messages in the order of `ids`, and looks up their recipients in the suppression list. Runs one SQL
     /// statement. Each message has its own future, so a slow read from the content store does not delay the others.
+    #[boxed]
     pub async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
         self.read_contents(ids, Reader::Provider).await
     }

@@ -15,7 +15,7 @@ use std::{
 use bytes::Bytes;
 use postrider_email::message::MessageId;
 use postrider_monitoring::telemetry::log;
-use postrider_primitives::blocking;
+use postrider_primitives::{blocking, boxed};
 use postrider_proto::stored;
 use prost::Message as _;
 use time::Date;
@@ -118,6 +118,7 @@ impl Outbox {
 
     /// Makes the outbox read bodies from this content store. The store's settings decide whether bodies are also
     /// written to it. Runs one SQL statement, and two more if the outbox's folder in the store has no name yet.
+    #[boxed]
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
         let identity = loop {
             if let Some(identity) = self.content_folder_id().await? {
@@ -135,6 +136,7 @@ impl Outbox {
 
     /// Returns the name of the outbox's folder in the content store, or `None` if no process has ever used a content
     /// store. Runs one SQL statement.
+    #[boxed]
     pub async fn content_folder_id(&self) -> Result<Option<Uuid>, StoreError> {
         let statement =
             || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general_pool);
@@ -166,6 +168,7 @@ impl Outbox {
 
     /// Prepares content for the row of message `id`. Uploads the body if it belongs in the content store. If the upload
     /// fails and the settings allow it, the body stays in the row.
+    #[boxed]
     pub async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
         let Packing { is_compression_off, common_version, store } = &self.packing;
         let size_bytes = plain.bytes.len();

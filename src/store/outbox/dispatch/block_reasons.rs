@@ -4,6 +4,7 @@ use postrider_email::{
     delivery::{BlockReason, DemotionKey, DemotionWait, LimitDemand, ProviderName, named_enum},
     message::{ClientId, Priority},
 };
+use postrider_primitives::boxed;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
@@ -89,6 +90,7 @@ pub struct UnblockedLane {
 impl Outbox {
     /// Lists the distinct reasons for which messages are blocked. Runs one SQL statement, with one index lookup for
     /// each reason.
+    #[boxed]
     pub async fn block_reasons(&self) -> Result<Vec<BlockReason>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -129,12 +131,14 @@ impl Outbox {
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
     /// of acceptance, ahead of later messages. Returns the count for each lane. Runs one SQL statement.
+    #[boxed]
     pub async fn unblock(&self, block_reason: &BlockReason, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let Some(text) = write(block_reason) else { return Ok(Vec::new()) };
         self.unblock_by_text(&text, limit).await
     }
 
     /// Unblocks up to `limit` messages that wait for the content store.
+    #[boxed]
     pub async fn unblock_for_store(&self, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         self.unblock_by_text(ContentFault::StoreUnavailable.as_str(), limit).await
     }
@@ -142,6 +146,7 @@ impl Outbox {
     /// Makes the messages due that a repair may let through: those that are blocked for one of these reasons,
     /// and those that wait for their backoff because a provider has refused our account or rate. A message whose
     /// rounds count keeps its backoff, or reloads would use them up. Runs one SQL statement, which reads all waiting messages.
+    #[boxed]
     pub async fn end_waits_after_repair(&self, block_reasons: &[BlockReason]) -> Result<(), StoreError> {
         let block_reasons: Vec<String> = block_reasons.iter().filter_map(write).collect();
         let statement = || {

@@ -11,6 +11,7 @@ use postrider_email::{
     message::{MessageId, TraceContext, UnknownOutcome},
 };
 use postrider_monitoring::telemetry::{self, log};
+use postrider_primitives::boxed;
 use sqlx::types::Json;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -112,6 +113,7 @@ impl Outbox {
     ///
     /// Runs one SQL statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the
     /// last claimed message were not scanned and are not in the result.
+    #[boxed]
     pub async fn claim(&self, request: &ClaimRequest) -> Result<ClaimResult, StoreError> {
         let started_at = self.database.clock.now();
         self.lane_waits.record_claim(request, started_at);
@@ -173,6 +175,7 @@ impl Outbox {
     /// Ends overdue messages in lanes that nothing is claimed from, because they are paused or no provider of their
     /// chain is available. A message is overdue if it has expired, was canceled, or was tried and has reached its
     /// longest wait. Claims nothing, and returns how many messages it ended.
+    #[boxed]
     pub async fn end_overdue(&self, lanes: &[LaneId]) -> Result<u64, StoreError> {
         let lanes = LaneColumns {
             id: lanes.iter().map(|lane| lane.as_i32()).collect(),

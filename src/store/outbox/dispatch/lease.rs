@@ -6,6 +6,7 @@ use postrider_email::{
     delivery::{self, Attempt, Next, ProviderName, Round},
     message::{MessageId, RecipientIndex},
 };
+use postrider_primitives::boxed;
 use sqlx::types::Json;
 use uuid::Uuid;
 
@@ -33,6 +34,7 @@ impl Outbox {
     /// another transaction, and the other recipients are due immediately.
     ///
     /// If Postgres cannot store the provider's reply text, the write is retried with less of it.
+    #[boxed]
     pub async fn record_attempt_start(
         &self,
         lease: &Lease,
@@ -115,6 +117,7 @@ impl Outbox {
 
     /// Returns the account hash that [`record_attempt_start`](Self::record_attempt_start) last recorded for an
     /// unfinished message. Older versions record no hash. Runs one SQL statement.
+    #[boxed]
     pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
@@ -125,6 +128,7 @@ impl Outbox {
 
     /// Extends leases to `length` from the current time, and returns the status of each, in input order. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn renew(&self, leases: &[Lease], length: Duration) -> Result<Vec<(Lease, LeaseStatus)>, StoreError> {
         let (ids, tokens) = lease_columns(leases);
         let statement = || {
@@ -175,12 +179,14 @@ impl Outbox {
 
     /// Releases messages whose sending has not begun. They are due immediately, as before the claim, and no round is
     /// counted. Returns how many were released; the leases of the others were lost. Runs one SQL statement.
+    #[boxed]
     pub async fn release(&self, leases: &[Lease]) -> Result<u64, StoreError> {
         self.release_after(leases, Duration::ZERO, None).await
     }
 
     /// Releases messages like [`release`](Self::release), but makes them due after `delay`, or at their deadline if
     /// that is earlier. Use it for messages whose content may be readable later or by another process.
+    #[boxed]
     pub async fn postpone(&self, leases: &[Lease], delay: Duration, fault: ContentFault) -> Result<u64, StoreError> {
         self.release_after(leases, delay, Some(fault)).await
     }

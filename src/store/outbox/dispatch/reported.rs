@@ -13,6 +13,7 @@ use postrider_email::{
     message::{MessageId, RecipientIndex},
 };
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -49,6 +50,7 @@ struct ReportedRecipient {
 impl Outbox {
     /// Settles the unknown outcomes of these distinct messages as far as their events allow, and returns whether that
     /// has changed a message. Runs one SQL statement, and a transaction if there is something to settle.
+    #[boxed]
     pub async fn settle_reported(&self, ids: &[Uuid], partial: PartialReports) -> Result<bool, StoreError> {
         let reported = self.reported_recipients(ids, CurrentAttempt::InProgress).await?;
         let settlements: Vec<Settlement> = reported
@@ -76,13 +78,14 @@ impl Outbox {
     /// Like [`settle_reported`](Self::settle_reported), for callers whose own work must go on after an error. No
     /// duplicate follows from that, since the dispatcher looks again before it sends.
     pub(super) async fn try_settle_reported(&self, ids: &[Uuid]) {
-        if let Err(error) = Box::pin(self.settle_reported(ids, PartialReports::Ignore)).await {
+        if let Err(error) = self.settle_reported(ids, PartialReports::Ignore).await {
             log::warn!(%error, messages = ids.len(), "unknown outcomes were not compared with delivery events");
         }
     }
 
     /// Whether events show that the provider has the email for all these recipients. The caller holds the lease, and
     /// its attempt has ended with an unknown outcome. Runs one SQL statement.
+    #[boxed]
     pub async fn is_reported(&self, id: MessageId, open: &[RecipientIndex]) -> Result<bool, StoreError> {
         let reported = self.reported_recipients(&[id.as_uuid()], CurrentAttempt::Unknown).await?;
         Ok(open.iter().all(|index| reported.iter().any(|recipient| recipient.index() == *index)))

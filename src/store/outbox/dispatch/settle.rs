@@ -11,6 +11,7 @@ use postrider_email::{
     message::{MessageId, TraceContext},
 };
 use postrider_monitoring::telemetry::{self, MessageTrace};
+use postrider_primitives::boxed;
 use sqlx::types::Json;
 use uuid::Uuid;
 
@@ -29,6 +30,7 @@ impl Outbox {
     ///
     /// If there is only one settlement and Postgres rejects its values, the write is retried with the provider's reply
     /// text reduced to ASCII, and then without that text.
+    #[boxed]
     pub async fn settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let settled = self.try_settle(settlements).await;
         let [only] = settlements else { return settled };

@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use postrider_email::message::MessageId;
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
@@ -68,6 +69,7 @@ impl Outbox {
 
     /// Releases messages that this process has claimed without knowing it, because the reply was lost. Returns how many
     /// there were. Runs two SQL statements for each such claim, none otherwise.
+    #[boxed]
     pub async fn release_unconfirmed(&self) -> Result<u64, StoreError> {
         let mut released = 0;
         while let Some(mut claim) = self.unconfirmed.take_due() {

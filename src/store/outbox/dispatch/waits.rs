@@ -21,6 +21,7 @@ use postrider_email::{
     message::{MessageId, TraceContext},
 };
 use postrider_monitoring::telemetry::{MIN_WAIT, MessageTrace};
+use postrider_primitives::boxed;
 use postrider_shared_health::{registry::QueueReason, skip_text};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -110,6 +111,7 @@ impl Outbox {
 
     /// Writes the spans of claimed messages whose content was not read. The trace context comes with the content, so
     /// this takes a statement, unless there is no wait. If that fails, the spans are lost.
+    #[boxed]
     pub async fn trace_unread(&self, waits: &[&Wait]) {
         if waits.is_empty() {
             return;

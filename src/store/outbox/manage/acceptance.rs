@@ -1,6 +1,7 @@
 //! Reads facts that were recorded at a message's intake, such as its idempotency key, priority and size.
 
 use postrider_email::message::{MessageId, Priority};
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use crate::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind};
@@ -17,6 +18,7 @@ pub struct Acceptance {
 impl Outbox {
     /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. Runs one
     /// SQL statement.
+    #[boxed]
     pub async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
@@ -44,6 +46,7 @@ impl Outbox {
     }
 
     /// Reads how a message was accepted; `None` if there is no such message. Runs one SQL statement.
+    #[boxed]
     pub async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
         let statement = || {
             sqlx::query!(

@@ -7,6 +7,7 @@ use postrider_email::{
     delivery::{OutcomeClass, ProviderName, Status},
     message::MessageId,
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
@@ -274,6 +275,7 @@ impl BacklogCache {
     }
 
     /// The current count, or the previous one while a slow count runs. Runs at most one SQL statement.
+    #[boxed]
     pub async fn get(&self) -> Result<Arc<Backlog>, StoreError> {
         let Some(previous) = self.cached.lock().backlog.clone() else { return self.current().await };
         timeout(COUNT_WAIT, self.current()).await.unwrap_or(Ok(previous))

@@ -8,6 +8,7 @@ use postrider_email::{
     message::{ClientId, MessageId, TraceContext},
 };
 use postrider_monitoring::telemetry;
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use crate::{LaneId, Outbox, StoreError, Wait, day::id_range, error::unreadable};
@@ -37,6 +38,7 @@ impl Outbox {
     /// `None` for unknown messages, and for those of other clients if `client` is given.
     ///
     /// Runs one SQL statement, and a second, read-only one if a message was already finished. It is safe to retry.
+    #[boxed]
     pub async fn cancel(
         &self,
         ids: &[MessageId],
@@ -76,6 +78,7 @@ impl Outbox {
 
     /// Cancels messages of any client, and returns the resulting status of those that it changed. Runs one SQL
     /// statement. A retry after a lost reply returns only the messages that the first try did not cancel.
+    #[boxed]
     pub async fn cancel_many(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::No).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())
@@ -83,6 +86,7 @@ impl Outbox {
 
     /// Returns the same result as [`cancel_many`](Self::cancel_many), without canceling anything. Runs one SQL
     /// statement.
+    #[boxed]
     pub async fn preview_cancel(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use postrider_email::message::EmailAddress;
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use crate::{
@@ -98,6 +99,7 @@ impl Outbox {
     ///
     /// Runs four SQL statements if no message in that part matches, and one more transaction for every few hundred
     /// matches. Each transaction is short, and waits only while retention empties the same day.
+    #[boxed]
     pub async fn erase(
         &self,
         address: &EmailAddress,

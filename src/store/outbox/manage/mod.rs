@@ -15,6 +15,7 @@ use postrider_email::{
     delivery::{ProviderName, Status},
     message::{ClientId, EmailAddress, MessageId},
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -109,12 +110,14 @@ impl Outbox {
     /// Returns the status and history of messages from one consistent snapshot, in the order of `ids`. Leaves out
     /// unknown messages, and those of other clients if `client` is given. Runs one SQL statement, another if a history
     /// is long, and another if there are delivery events.
+    #[boxed]
     pub async fn status(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<Vec<MessageStatus>, StoreError> {
         let snapshots = self.statuses(ids, client).await?;
         snapshots.into_iter().map(|snapshot| snapshot.status).collect()
     }
 
     /// Like `status`, but with a separate error for each message that cannot be read.
+    #[boxed]
     pub async fn statuses(
         &self,
         ids: &[MessageId],
@@ -128,6 +131,7 @@ impl Outbox {
 
     /// Returns the watched messages that have changed since the given version, whichever process changed them. A
     /// message without a version is always returned, if it exists.
+    #[boxed]
     pub async fn changes(
         &self,
         watched: &[(MessageId, Option<StatusVersion>)],

@@ -7,6 +7,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::message::{ClientId, MessageId};
+use postrider_primitives::boxed;
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep, timeout},
@@ -89,6 +90,7 @@ impl Polls {
 
 impl Outbox {
     /// Returns the status of the message with this ID or alias. If `client` is given, only its messages are found.
+    #[boxed]
     pub async fn poll(&self, id: MessageId, client: Option<&ClientId>) -> Result<Option<MessageStatus>, StoreError> {
         let mut answer = self.poll_in_group(id, client).await?;
         if let Answer::AliasOf(original) = answer {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use postrider_config::DEFAULT_CHAIN;
 use postrider_email::message::{ClientId, MessageId, Priority};
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use crate::{
@@ -25,6 +26,7 @@ impl Outbox {
     ///
     /// Runs one SQL statement if there is nothing to move. Leased messages are left alone until their lease expires,
     /// and those of a paused lane until it is resumed.
+    #[boxed]
     pub async fn requeue_orphans(&self) -> Result<u64, StoreError> {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
@@ -135,6 +137,7 @@ impl Outbox {
     /// Requeues the failed messages among `ids` with a fresh count of rounds, and returns how many there were in each
     /// lane. Runs one SQL statement. If it is retried after a lost reply, it counts only the messages that the first
     /// try did not requeue.
+    #[boxed]
     pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let RetryOptions { include_outcome_unknown, longest_wait, dry_run, limit } = retry;

@@ -15,6 +15,7 @@ use std::{
 use postrider_config as config;
 use postrider_email::message::MessageId;
 use postrider_monitoring::telemetry::log;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::{Outbox, partitions::Partition, partly_sent};
@@ -94,6 +95,7 @@ impl RetentionJob {
     ///
     /// A day is past retention once it ended at least `retention.finished` ago. A message of such a day is removed if
     /// the day on which it finished is past retention too.
+    #[boxed]
     pub async fn run_once(&mut self) -> Result<RetentionResult, StoreError> {
         let now = self.outbox.database.read_time().await?;
         self.run_at(now).await
@@ -101,6 +103,7 @@ impl RetentionJob {
 
     /// Like [`run_once`](Self::run_once), but days are past retention as of `now`. A time in the future removes
     /// finished messages early.
+    #[boxed]
     pub async fn run_at(&mut self, now: OffsetDateTime) -> Result<RetentionResult, StoreError> {
         self.ran_at = Some(now);
         let mut removed = RetentionResult { unresolved: self.remove_unresolved().await?, ..RetentionResult::default() };
@@ -128,6 +131,7 @@ impl RetentionJob {
 
     /// Reports what is still stored after the last run. Messages count as overdue only if their day could not be
     /// locked. Messages of other days are kept on purpose: they are unfinished, or they finished recently.
+    #[boxed]
     pub async fn backlog(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
         for day in &self.locked {

@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -106,12 +107,14 @@ impl ContentPurge {
     }
 
     /// Removes the bodies of finished sensitive emails, in batches. Returns the number of emails.
+    #[boxed]
     pub async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
         self.outbox.remove_sensitive_bodies().await
     }
 
     /// Removes the content of all sent messages, in batches, and returns their number. The first run reads every
     /// finished message that is stored.
+    #[boxed]
     pub async fn remove_sent_content(&mut self) -> Result<u64, StoreError> {
         let mut dropped = 0;
         let mut last = (self.examined_until - OVERLAP, Uuid::nil());

@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 
+use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::RetentionJob;
@@ -21,6 +22,7 @@ impl RetentionJob {
     /// Deletes unneeded objects of the days that [`run_once`](Self::run_once) has emptied, and returns how many. It
     /// revisits each such day daily, since the day's failed messages are kept longer, and their objects become unneeded
     /// later.
+    #[boxed]
     pub async fn sweep(&mut self) -> Result<u64, StoreError> {
         let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
         // A clone of the database may use the same content store, and still need objects that this one does not.

@@ -5,6 +5,7 @@ use postrider_email::{
     filter::{Filter, LastProvider},
     message::ClientId,
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -67,6 +68,7 @@ pub(super) fn id_range(filter: &Filter) -> (Uuid, Uuid) {
 impl Outbox {
     /// Counts the unfinished messages that match a filter, which must name their statuses and must be
     /// [countable](Filter::is_countable). Runs one SQL statement.
+    #[boxed]
     pub async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
         let statuses = status_names(filter).unwrap_or_default();
         let (min_id, below) = id_range(filter);

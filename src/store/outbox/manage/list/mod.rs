@@ -27,6 +27,7 @@ use std::{
 };
 
 use postrider_email::message::MessageId;
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -88,11 +89,13 @@ impl Outbox {
     ///
     /// Runs one SQL statement to find the days with such messages, then up to two transactions for each window.
     /// Messages that arrive meanwhile are newer, so they do not shift the pages.
+    #[boxed]
     pub async fn list(&self, query: &ListQuery, from: Option<PageCursor>, limit: usize) -> Result<Page, StoreError> {
         Box::pin(self.page(query, Subjects::Read, from, limit)).await
     }
 
     /// Like [`list`](Self::list), without reading any content. Returns the ids, and where to continue.
+    #[boxed]
     pub async fn list_ids(
         &self,
         filter: &Filter,
@@ -105,6 +108,7 @@ impl Outbox {
     }
 
     /// Counts the messages on the first page of a list. Also returns where the list continues.
+    #[boxed]
     pub async fn count_listed(&self, query: &ListQuery, limit: usize) -> Result<(u64, Option<PageCursor>), StoreError> {
         let subjects = if query.search.is_some() { Subjects::Read } else { Subjects::Skip };
         let page = Box::pin(self.page(query, subjects, None, limit)).await?;

@@ -7,6 +7,7 @@ use postrider_email::{
     delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
     message::{ClientId, MessageId},
 };
+use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -126,6 +127,7 @@ struct SummaryRow {
 
 impl Outbox {
     /// The summaries of these messages, as far as they are stored. Runs at most one transaction.
+    #[boxed]
     pub async fn summaries(&self, ids: &[MessageId]) -> Result<HashMap<MessageId, Summary>, StoreError> {
         let criteria = Criteria {
             query: &ListQuery::default(),
