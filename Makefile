@@ -63,7 +63,7 @@ test: postgres
 
 test-peers: postgres
 	@.ci/peers
-	.ci/test -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
+	.ci/test --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
 
 check: postgres lint-tests
 	@.ci/packages shellcheck=shellcheck pyflakes3=pyflakes3

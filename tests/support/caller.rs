@@ -306,5 +306,5 @@ pub async fn until<F: Future<Output = bool>>(what: &str, is_so: impl Fn() -> F) 
 /// The delay before a condition is checked again. It grows with the wait, since each check takes CPU time from the work
 /// that the test waits for.
 fn poll_delay(waited: Duration) -> Duration {
-    (waited / 10).clamp(Duration::from_millis(10), Duration::from_millis(100))
+    (waited / 10).clamp(Duration::from_millis(10), Duration::from_millis(400))
 }

@@ -31,7 +31,7 @@ impl Setup {
         Self::defaults()
             .set("database.statement_timeout", "30s")
             .set("dispatch.poll_shortest", "5ms")
-            .set("dispatch.poll_longest", "40ms")
+            .set("dispatch.poll_longest", "120ms")
             .set("dispatch.lease", "20s")
             .set("dispatch.lease_renewal", "200ms")
             .set("dispatch.attempt_timeout", "2m")

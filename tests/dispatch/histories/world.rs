@@ -95,9 +95,9 @@ pub fn run_for(history: &History, seed: u64, length: Duration) -> Run {
     run_with(history, Jitter(Some(Random::seed_from_u64(seed))), length)
 }
 
-/// For runs that are compared with each other.
+/// For runs that are compared with each other. An hour after the last email, only those remain that never leave.
 pub fn run_without_jitter(history: &History) -> Run {
-    run_with(history, Jitter(None), LONGEST_RUN)
+    run_with(history, Jitter(None), HOUR)
 }
 
 fn run_with(history: &History, jitter: Jitter, length: Duration) -> Run {

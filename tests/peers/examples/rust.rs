@@ -56,9 +56,10 @@ async fn compiled() -> Example {
 /// Lets Cargo find the dependencies that it has compiled for Postrider.
 fn in_our_target(command: &mut Command) -> &mut Command {
     command.env("CARGO_NET_OFFLINE", "true").env("CARGO_TARGET_DIR", TARGET);
-    // Cargo sets these for a test. The build script of ring watches them, and would run again.
-    let is_of_this_package =
-        |name: &str| ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|p| name.starts_with(p));
+    // These are set for a test. Build scripts watch them, and would run again.
+    let is_of_this_package = |name: &str| {
+        ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR", "RUSTC_BOOTSTRAP"].iter().any(|p| name.starts_with(p))
+    };
     for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_of_this_package)) {
         command.env_remove(name);
     }
