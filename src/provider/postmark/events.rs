@@ -8,7 +8,9 @@ use serde::Deserialize;
 use crate::events::{
     EventBatch, EventRefusal, EventRequest, EventSource,
     authentication::Passwords,
-    batch::{CauseSource, CustomFields, RawEvent, RawEventKind, parse_rfc3339, permanent, temporary},
+    batch::{
+        CauseSource, CustomFields, RawEvent, RawEventKind, has_permanent_code, parse_rfc3339, permanent, temporary,
+    },
 };
 
 pub(crate) struct PostmarkEvents(Passwords);
@@ -90,8 +92,7 @@ impl PostmarkEvent {
 fn bounce_kind(bounce_type: &str, details: &str) -> Option<RawEventKind> {
     Some(match bounce_type {
         "HardBounce" => RawEventKind::BounceWithHint(permanent(BounceReason::NoSuchAddress)),
-        // Postmark uses "Transient" both for a delay and for an email that expired undelivered.
-        "Transient" if !details.to_ascii_lowercase().contains("expired") => RawEventKind::Delayed,
+        "Transient" if !is_final(details) => RawEventKind::Delayed,
         "Transient" | "SoftBounce" | "DnsError" | "Unknown" => {
             RawEventKind::BounceWithHint(temporary(BounceReason::Other))
         }
@@ -104,4 +105,9 @@ fn bounce_kind(bounce_type: &str, details: &str) -> Option<RawEventKind> {
         "Unsubscribe" => RawEventKind::Unsubscribed,
         _ => return None,
     })
+}
+
+/// Postmark uses "Transient" both for a delay and for an email that it has given up. No server retries after a 5xx reply.
+fn is_final(details: &str) -> bool {
+    details.to_ascii_lowercase().contains("expired") || has_permanent_code("", details)
 }

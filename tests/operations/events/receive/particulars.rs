@@ -225,6 +225,8 @@ async fn not_every_bounce_or_subscription_change_of_postmark_is_one() {
         (json!({"Type": "AutoResponder"}), ""),
         (json!({"Type": "SpamNotification"}), "Bounced Content"),
         (json!({"Type": "Transient", "Details": "smtp; 554 4.4.7 Message expired"}), "Bounced Other"),
+        (json!({"Type": "Transient", "Details": "smtp;554 5.4.14 Hop count exceeded"}), "Bounced Other"),
+        (json!({"Type": "Transient", "Details": "smtp;451 4.3.0 Try again later"}), "Delayed"),
         (json!({"Type": "Blocked", "Details": BANNED}), "Bounced Blocked Ip"),
         (json!({"Type": "SpamNotification", "Details": BANNED}), "Bounced Blocked Ip"),
         (json!({"Type": "SpamNotification", "Details": "550 [192.0.2.1] Message is spam"}), "Bounced Content"),
