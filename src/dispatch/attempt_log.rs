@@ -1,6 +1,6 @@
 //! Records the start of each attempt in the outbox before the provider is called, and checks that the round may go on.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -15,9 +15,13 @@ use postrider_monitoring::telemetry::log;
 use postrider_provider::{CallProgress, SendRequest};
 use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage};
 use time::OffsetDateTime;
+use tokio::time::Instant;
 
 use super::{leases::LeaseState, sender::Sender};
 use postrider_chain::{AttemptLog, Chain, Proceed};
+
+/// If a message has waited longer for its first attempt, as at a rate limit, it may have been canceled since its claim.
+const LONGEST_UNCHECKED_WAIT: Duration = Duration::from_millis(50);
 
 /// Why a round was stopped before the next provider was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +42,7 @@ pub(crate) struct LeasedAttemptLog {
     pub(crate) lease: Arc<LeaseState>,
     pub(crate) chain: Chain,
     pub(crate) round: u32,
+    pub(crate) round_began_at: Instant,
     pub(crate) expire_at: Option<OffsetDateTime>,
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
     pub(crate) recorded_provider: Option<ProviderName>,
@@ -240,7 +245,11 @@ impl LeasedAttemptLog {
         let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
         let unwritten = &finished[self.progress.recorded_count()..];
         if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
-            return Ok(());
+            if self.round_began_at.elapsed() <= LONGEST_UNCHECKED_WAIT {
+                return Ok(());
+            }
+            self.sender.leases.refresh(&self.lease).await;
+            return self.ensure_round_may_continue().await;
         }
 
         let account = self.chain.account_hash(next);

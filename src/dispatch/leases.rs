@@ -115,8 +115,14 @@ impl Leases {
         if self.has_time_left(state) {
             return true;
         }
-        // Boxed, since the future is large and seldom needed.
-        Box::pin(self.renew(&[state.lease])).await.is_ok() && self.has_time_left(state) && !state.is_lost()
+        self.refresh(state).await;
+        self.has_time_left(state) && !state.is_lost()
+    }
+
+    /// Renews a lease, and so learns whether its message was canceled. After an error, which is logged, the state stays
+    /// as it was.
+    pub(crate) async fn refresh(&self, state: &LeaseState) {
+        drop(self.renew(&[state.lease]).await);
     }
 
     /// Whether more than a third of the lease's duration is left, which allows for a late renewal.

@@ -1,6 +1,6 @@
 //! Messages that are canceled while a dispatcher holds them.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use axum::{Router, http::StatusCode};
 use postrider_devtools::sandbox::http::Fault;
@@ -9,9 +9,11 @@ use postrider_test_support::{
     app::TestApp,
     caller::{email_to, history, until},
     checks::passing_checks,
+    postgres::Database,
+    process::Process,
     setup::Setup,
 };
-use tokio::{net::TcpListener, sync::Notify, task::JoinHandle};
+use tokio::{net::TcpListener, sync::Notify, task::JoinHandle, time::sleep};
 
 use super::{arrived, gateway};
 
@@ -43,6 +45,29 @@ async fn a_message_canceled_while_it_waits_for_a_provider_is_not_sent() {
     assert_eq!(history(&told), ["1 ATTEMPT gateway ACCEPTED"], "it was under way");
     assert_eq!(gateway.inbox().count(), 1);
     app.finish().await;
+}
+
+#[tokio::test]
+async fn a_message_canceled_while_it_waits_for_its_turn_is_checked_before_any_renewal() {
+    let gateway = gateway().await;
+    gateway.set_fault(Fault::Hold).unwrap();
+    let setup = Setup::new().http("gateway", &gateway.url()).set("providers.gateway.concurrency", 1);
+    let database = Database::new().await;
+    let service =
+        Process::start(&database, &setup.set("dispatch.lease", "10m").set("dispatch.lease_renewal", "2m")).await;
+    let first = service.send(email_to("first@example.net")).await;
+    arrived(&gateway.inbox(), 1).await;
+    let second = service.send(email_to("second@example.net")).await;
+    service.wait_for(&second, Status::InProcess).await;
+
+    assert_eq!(service.cancel(&second).await.status(), Status::InProcess);
+    // A very short wait is not checked.
+    sleep(Duration::from_millis(500)).await;
+    gateway.set_fault(Fault::None).unwrap();
+    service.wait_for(&first, Status::SuccessSent).await;
+    let ended = service.wait(&second, |status| status.status() != Status::InProcess).await;
+    assert_eq!((ended.status(), gateway.inbox().count()), (Status::Canceled, 1));
+    service.finish().await;
 }
 
 /// A provider that signals each request, and answers 503 when the test allows it.
