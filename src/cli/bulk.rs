@@ -154,11 +154,10 @@ impl Cancel {
             self.options.service.request(GetMessageRequest { message_id: id.to_owned(), ..Default::default() });
         let message = operator.get_message(request).await?.into_inner();
         let message = message.status.unwrap_or_default();
-        let status = message.status();
-        let may_have_been_sent = !matches!(status, v1::Status::Canceled | v1::Status::Expired);
+        let results = message.recipients.iter().map(v1::RecipientStatus::result).chain([message.result()]);
         Ok(CancelEmailResponse {
-            status: status.into(),
-            may_have_been_sent,
+            status: message.status,
+            may_have_been_sent: postrider_proto::may_have_been_sent(message.status(), results),
             result: message.result,
             message_id: id.to_owned(),
         })
@@ -189,6 +188,9 @@ impl Cancel {
         let remark = match response.status() {
             v1::Status::SuccessSent if unsent.is_none() => "  it was sent to at least one recipient",
             v1::Status::SuccessSent => "  it was sent",
+            v1::Status::Canceled | v1::Status::Expired if may_have_been_sent => {
+                "  a copy may have been sent, or is on its way; `postrider status` names it"
+            }
             _ if may_have_been_sent => "  it may have been sent; no further attempt starts",
             _ => "",
         };

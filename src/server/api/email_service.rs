@@ -5,14 +5,13 @@ use std::{collections::HashSet, slice, sync::Arc};
 use futures_util::{StreamExt as _, stream::BoxStream};
 use http::Extensions;
 use postrider_email::{
-    delivery,
     message::{ClientId, MessageId},
     policy::{EmailRequest, request::truncate_with_ellipsis},
 };
 use postrider_intake::{self as intake, Caller, IntakeResult, Protocol, RefusedCall};
 use postrider_monitoring::telemetry::log;
 use postrider_operations::status::{EmailResult, is_scheduled};
-use postrider_proto::{v1 as pb, v1::email_service_server::EmailService};
+use postrider_proto::{may_have_been_sent, v1 as pb, v1::email_service_server::EmailService};
 use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
@@ -182,25 +181,28 @@ impl EmailService for EmailApi {
         }
         let status = status.ok_or_else(|| self.context.not_found(&client, id))?;
         log::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
-        let may_have_been_sent = !matches!(status, delivery::Status::Canceled | delivery::Status::Expired);
-        let result = to_proto::email_result(self.result_of(id, &client).await?).into();
+        let status = to_proto::status(status);
+        let (result, of_recipients) = self.results_of(id, &client).await?;
+        let results = of_recipients.into_iter().chain([result]).map(to_proto::email_result);
         Ok(Response::new(pb::CancelEmailResponse {
-            status: to_proto::status(status).into(),
-            may_have_been_sent,
-            result,
+            status: status.into(),
+            may_have_been_sent: may_have_been_sent(status, results),
+            result: to_proto::email_result(result).into(),
             message_id: canceled_id.to_string(),
         }))
     }
 }
 
 impl EmailApi {
-    /// A message that cannot be read can still be canceled. Its result is unknown.
-    async fn result_of(&self, id: MessageId, client: &ClientId) -> Result<EmailResult, Status> {
+    /// The result of a message, and that of each recipient. A message that cannot be read can still be canceled, and
+    /// its result is unknown.
+    async fn results_of(&self, id: MessageId, client: &ClientId) -> Result<(EmailResult, Vec<EmailResult>), Status> {
         let statuses = &self.context.statuses;
-        match statuses.find_all(&[id], Some(client)).await.or_status()?.remove(&id) {
-            Some(Ok(message)) => Ok(statuses.result(&message).await.or_status()?.result),
-            Some(Err(_)) | None => Ok(EmailResult::Unknown),
-        }
+        let Some(Ok(message)) = statuses.find_all(&[id], Some(client)).await.or_status()?.remove(&id) else {
+            return Ok((EmailResult::Unknown, Vec::new()));
+        };
+        let decided = statuses.result(&message).await.or_status()?;
+        Ok((decided.result, decided.recipients.iter().map(|recipient| recipient.result).collect()))
     }
 }
 
