@@ -1247,10 +1247,13 @@ CREATE TABLE postrider.delivery_event (
     provider text NOT NULL,
     code text NOT NULL,
     detail text NOT NULL,
-    cause text
+    cause text,
+    is_about_other_address boolean
 );
 
 COMMENT ON TABLE postrider.delivery_event IS 'What providers report after accepting an email, such as deliveries and bounces.';
+
+COMMENT ON COLUMN postrider.delivery_event.is_about_other_address IS 'Whether the bounce says that another address than the recipient does not exist. Null means no.';
 
 ALTER TABLE postrider.delivery_event ALTER COLUMN "position" ADD GENERATED ALWAYS AS IDENTITY (
     SEQUENCE NAME postrider.delivery_event_position_seq
@@ -1660,7 +1663,7 @@ CREATE VIEW postrider.outbox AS
     ARRAY( SELECT ( SELECT (reported.kind)::text AS kind
                    FROM postrider.delivery_event reported
                   WHERE ((reported.message_id = message.id) AND (reported.recipient_index = nth.nth))
-                  ORDER BY (reported.kind = ANY (ARRAY['COMPLAINED'::postrider.delivery_event_kind, 'UNSUBSCRIBED'::postrider.delivery_event_kind])) DESC, (reported.kind <> 'DELAYED'::postrider.delivery_event_kind) DESC, reported.occurred_at DESC, (reported.kind = ANY (ARRAY['BOUNCED'::postrider.delivery_event_kind, 'COMPLAINED'::postrider.delivery_event_kind])) DESC
+                  ORDER BY (reported.kind = ANY (ARRAY['COMPLAINED'::postrider.delivery_event_kind, 'UNSUBSCRIBED'::postrider.delivery_event_kind])) DESC, (reported.kind <> 'DELAYED'::postrider.delivery_event_kind) DESC, ((reported.kind = 'DELIVERED'::postrider.delivery_event_kind) AND bool_or(((reported.permanent IS TRUE) AND (reported.is_about_other_address IS NOT TRUE))) OVER (PARTITION BY reported.provider)), reported.occurred_at DESC, (reported.kind = ANY (ARRAY['BOUNCED'::postrider.delivery_event_kind, 'COMPLAINED'::postrider.delivery_event_kind])) DESC
                  LIMIT 1) AS kind
            FROM generate_series(0, (cardinality(message.recipients) - 1)) nth(nth)
           ORDER BY nth.nth) AS delivery
@@ -1848,11 +1851,15 @@ CREATE TABLE postrider.resend_cursor (
     is_only boolean DEFAULT true NOT NULL,
     "position" bigint NOT NULL,
     due_at timestamp with time zone NOT NULL,
+    resends_by_default boolean,
+    exceptions text[],
     CONSTRAINT resend_cursor_is_only_check CHECK (is_only)
 )
 WITH (vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.resend_cursor IS 'How far the job for automatic resends has read the delivery events.';
+
+COMMENT ON COLUMN postrider.resend_cursor.resends_by_default IS 'Whether the job sends copies for all clients except `exceptions`, or only for those. Null means for all.';
 
 CREATE TABLE postrider.sensitive_message (
     id uuid NOT NULL,

@@ -202,7 +202,7 @@ fn skipped_entry(recipient: &SkippedRecipient) -> String {
         ResendStep::Cancel => format!("if the copy takes its place: postrider cancel {id}"),
         ResendStep::ResendLater => "run this command again once that has changed".to_owned(),
         ResendStep::AskApplication => "have the application send another email".to_owned(),
-        ResendStep::Unspecified => format!("for its history: postrider show {id}"),
+        ResendStep::ReadHistory | ResendStep::Unspecified => format!("for its history: postrider show {id}"),
     };
     format!("  {id}  to {address}: {reason}\n{}    {step}\n", later_email_line(later_message_id))
 }

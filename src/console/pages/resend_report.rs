@@ -96,6 +96,7 @@ fn step(recipient: &SkippedRecipient) -> Markup {
             (link("remove-and-retry", &[("id", &id)]), "Remove the suppression and retry it…")
         }
         ResendStep::Cancel => (link("cancel", &[("id", &id)]), "Cancel it, if the copy takes its place…"),
+        ResendStep::ReadHistory => (link("message", &[("id", &id)]), "See its history"),
         ResendStep::ResendLater => return html! { "Reload this page once that has changed." },
         ResendStep::AskApplication => return html! { "Have the application send another email." },
     };

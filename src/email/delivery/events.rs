@@ -122,6 +122,8 @@ pub struct IncomingEvent {
     pub message_id: Option<MessageId>,
     /// The provider's ID of the message, exactly as in [`Outcome`](super::Outcome).
     pub provider_message_id: Option<String>,
+    /// Whether it is a bounce which says that another address does not exist, such as one member of an alias.
+    pub is_about_other_address: bool,
 }
 
 impl IncomingEvent {
@@ -148,6 +150,15 @@ pub struct RecordedEvent {
     pub recipient_index: Option<RecipientIndex>,
     /// When it was stored, by the database's clock.
     pub received_at: OffsetDateTime,
+    /// As in [`IncomingEvent`].
+    pub is_about_other_address: bool,
+}
+
+impl RecordedEvent {
+    /// Whether it is a permanent bounce of the recipient itself. That overrules its provider's deliveries.
+    pub fn is_permanent_bounce(&self) -> bool {
+        self.event.bounce.is_some_and(|bounce| bounce.permanent) && !self.is_about_other_address
+    }
 }
 
 impl DeliveryEvent {
@@ -171,11 +182,16 @@ impl DeliveryEvent {
 ///
 /// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
 /// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie a bounce or a
-/// complaint wins. The view `outbox` sorts in the same way.
+/// complaint wins. But a delivery loses to a permanent bounce of the same provider, whatever the times. The view `outbox`
+/// sorts in the same way.
 pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
-    recipient_events.map(|recorded| &recorded.event).max_by_key(|event| {
+    let permanent_bounces = Vec::from_iter(recipient_events.clone().filter(|recorded| recorded.is_permanent_bounce()));
+    let is_overruled = |event: &DeliveryEvent| {
+        event.kind == Delivered && permanent_bounces.iter().any(|bounce| bounce.event.provider == event.provider)
+    };
+    recipient_events.map(|recorded| &recorded.event).filter(|event| !is_overruled(event)).max_by_key(|event| {
         let stage = match event.kind {
             Delayed => 0,
             Delivered | Bounced => 1,

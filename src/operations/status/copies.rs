@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use postrider_email::{
-    delivery::DeliveryEventKind,
+    delivery::{DeliveryEvent, DeliveryEventKind, latest_event},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
@@ -27,7 +27,7 @@ impl Copies {
         // The job stores a copy before it takes the recipient off its queue. So in this order, we see at least one.
         let blocked = ids_where(messages, may_get_automatic_copy);
         if !blocked.is_empty() {
-            copies.awaiting.extend(outbox.awaiting_copy(&blocked).await?);
+            copies.awaiting = read_awaiting(outbox, &blocked).await?;
         }
         let linked = ids_where(messages, |message| has_family(message) || may_get_automatic_copy(message));
         if linked.is_empty() {
@@ -68,7 +68,7 @@ impl Copies {
                 result.copy_address().zip(first_address).is_some_and(|(to, first)| is_other_address(to, first));
             copies.push(LaterCopy { result: result.clone(), corrects_address });
         }
-        if self.awaiting.contains(&(message.id, recipient)) {
+        if self.awaiting.contains(&(message.id, recipient)) && blocking_bounce(message, recipient).is_ok() {
             copies.push(LaterCopy::without_address(EmailResult::Pending, "it was blocked, and may be sent again"));
         }
         copies
@@ -78,6 +78,30 @@ impl Copies {
         let (id, index) = recipient?;
         self.results.get(&id)?.get(usize::from(index.0))
     }
+}
+
+/// The bounce for which a recipient may get an automatic copy. The error says why the events allow none.
+pub(crate) fn blocking_bounce(
+    message: &MessageStatus,
+    recipient: RecipientIndex,
+) -> Result<&DeliveryEvent, &'static str> {
+    let mut events = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+    if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
+        return Err("it was reported as delivered");
+    }
+    latest_event(&message.delivery_events, recipient)
+        .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
+        .ok_or("a later event does not blame the provider")
+}
+
+/// The recipients that the job has yet to deal with, except those of sensitive emails, which get no copy.
+async fn read_awaiting(outbox: &Outbox, ids: &[MessageId]) -> Result<HashSet<(MessageId, RecipientIndex)>, StoreError> {
+    let mut awaiting = outbox.awaiting_copy(ids).await?;
+    if !awaiting.is_empty() {
+        let summaries = outbox.summaries(ids).await?;
+        awaiting.retain(|(id, _)| !summaries.get(id).is_some_and(|summary| summary.request.is_sensitive));
+    }
+    Ok(HashSet::from_iter(awaiting))
 }
 
 /// An erased address may have been the same.

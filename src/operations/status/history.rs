@@ -36,6 +36,16 @@ impl Recipient<'_> {
     }
 }
 
+/// The provider that has tried to deliver the email to a recipient. After a lost reply, that need not be the one which
+/// has accepted it. But a provider can also report for another one that shares its account.
+pub(crate) fn sending_provider<'a>(message: &MessageStatus, recipient: &Recipient<'a>) -> Option<&'a ProviderName> {
+    let was_called = |provider: &&ProviderName| {
+        message.events.iter().any(|entry| entry.class.is_some() && entry.provider.as_ref() == Some(provider))
+    };
+    let reported_by = recipient.delivery.map(|event| &event.provider);
+    reported_by.filter(was_called).or(recipient.provider).or(reported_by)
+}
+
 /// Merges the two lists by time. Each keeps its own order. Failed attempts in the middle of a long history are left
 /// out, since the thousands of a long outage would not fit into an answer.
 pub fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) -> Vec<HistoryItem> {

@@ -1,6 +1,7 @@
 //! Finds a message by its ID or an alias, and describes its status. Callers and operators get the same answer. An alias
 //! is the ID of a duplicate request, which refers to the original message.
 
+mod arrival;
 mod copies;
 mod fate;
 mod history;
@@ -22,7 +23,9 @@ use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 
 pub use copies::Copies;
+pub(crate) use copies::blocking_bounce;
 pub use fate::{Fate, RecipientFate, recipient_fates};
+pub(crate) use history::sending_provider;
 pub use history::{HistoryItem, Recipient, history, recipients};
 pub use matching::matching_recipients;
 pub use pending_reason::is_scheduled;

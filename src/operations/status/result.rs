@@ -7,13 +7,18 @@ use postrider_email::{
 use postrider_intake::RefusalCode;
 use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
-use super::{Fate, fate::outcome_reason, recipient_fates, recipients};
+use super::{
+    Fate,
+    arrival::{Arrival, arrival},
+    fate::outcome_reason,
+    recipient_fates, recipients,
+};
 
 named_enum! {
     /// Whether an email has arrived, worst first. Callers rely on there being no other values.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum EmailResult {
-        /// Nothing has arrived and nothing is to come, so the caller may send it again.
+        /// Nothing has arrived, and nothing is to come unless an operator acts.
         NotArrived = "NOT_ARRIVED",
         Unknown = "UNKNOWN",
         Sent = "SENT",
@@ -116,11 +121,16 @@ pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, PersonResult)> 
     let has_unnamed_bounce = has_unnamed_bounce(message);
     let mut results = Vec::new();
     for ((fate, recipient), index) in recipient_fates(message).into_iter().zip(recipients(message)).zip(indexes()) {
+        let arrival = arrival(&message.delivery_events, index);
         let result = match EmailResult::of_fate(fate.fate) {
             _ if is_key_reused => key_reused(),
+            _ if arrival == Some(Arrival::Delivered) => PersonResult::new(EmailResult::Delivered, ""),
             // A bounce can precede the end of its attempt, and another attempt may follow.
             EmailResult::NotArrived if recipient.state == RecipientState::Open && message.status.is_queued() => {
                 PersonResult::new(EmailResult::Pending, fate.reason)
+            }
+            _ if arrival == Some(Arrival::Disputed) => {
+                PersonResult::new(EmailResult::Unknown, "it was reported both as delivered and as bounced")
             }
             EmailResult::NotArrived if has_unresolved_lost_reply(message, index) => {
                 PersonResult::new(EmailResult::Unknown, outcome_reason(OutcomeClass::OutcomeUnknown))

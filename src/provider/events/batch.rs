@@ -10,7 +10,7 @@ use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
     EventRequest,
-    bounce_reason::{self, cause::cause_of_reply},
+    bounce_reason::{self, ClassifiedBounce, cause::cause_of_reply},
     reply_text::{SmtpStatus, addresses},
 };
 
@@ -47,6 +47,10 @@ pub(crate) enum RawEventKind {
     BounceWithHint(Bounce),
     /// A bounce whose reason needs no classification, such as an email that the provider did not send.
     BounceWithFinalReason(Bounce),
+    /// A bounce at an address that the recipient forwards to, perhaps one of several.
+    ForwardedBounce {
+        permanent: bool,
+    },
     Complained,
     Unsubscribed,
 }
@@ -188,17 +192,23 @@ impl RawEvent {
         let code = self.code.unwrap_or_default();
         let detail = self.detail.unwrap_or_default();
         let status = SmtpStatus::find(&code, &detail);
-        let (kind, mut bounce) = match self.kind {
+        let (kind, classified) = match self.kind {
             RawEventKind::Delivered => (DeliveryEventKind::Delivered, None),
             RawEventKind::Delayed => (DeliveryEventKind::Delayed, None),
             RawEventKind::BounceWithHint(category) => (
                 DeliveryEventKind::Bounced,
                 Some(bounce_reason::classify(category, status, &detail, recipient.as_ref())),
             ),
-            RawEventKind::BounceWithFinalReason(bounce) => (DeliveryEventKind::Bounced, Some(bounce)),
+            RawEventKind::BounceWithFinalReason(bounce) => {
+                (DeliveryEventKind::Bounced, Some(ClassifiedBounce { bounce, is_about_other_address: false }))
+            }
+            RawEventKind::ForwardedBounce { permanent } => {
+                (DeliveryEventKind::Bounced, Some(bounce_reason::classify_forwarded(permanent, status, &detail)))
+            }
             RawEventKind::Complained => (DeliveryEventKind::Complained, None),
             RawEventKind::Unsubscribed => (DeliveryEventKind::Unsubscribed, None),
         };
+        let mut bounce = classified.as_ref().map(|classified| classified.bounce);
 
         let is_about_mailbox = bounce
             .is_some_and(|bounce| matches!(bounce.reason, BounceReason::NoSuchAddress | BounceReason::MailboxFull));
@@ -223,6 +233,7 @@ impl RawEvent {
             deduplication_key: self.deduplication_key,
             message_id: self.message_id.and_then(|id| id.parse().ok()),
             provider_message_id: self.provider_message_id.filter(|id| !id.is_empty()),
+            is_about_other_address: classified.is_some_and(|classified| classified.is_about_other_address),
         };
         // Otherwise a receiver's reply would suspend the account whenever its event happens to name no email.
         if incoming.suspends_account() && !matches!(self.cause, CauseSource::Suspension) {

@@ -35,7 +35,7 @@ use crate::smtp::{refusal_reason::RefusalReason, reply::Reply};
 
 /// Classifies a bounce for which the provider gives no category.
 pub fn bounce_of_reply(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
-    classify(Bounce { permanent: true, reason: Other }, SmtpStatus::find(code, reply), reply, recipient)
+    classify(Bounce { permanent: true, reason: Other }, SmtpStatus::find(code, reply), reply, recipient).bounce
 }
 
 /// Whether a refusal that our provider gave while we were sending says that the mailbox does not exist. The rules for a
@@ -72,18 +72,30 @@ pub(super) fn gives_reason(text: &str) -> bool {
 }
 
 /// Combines the provider's category with the reply.
-pub(super) fn classify(category: Bounce, status: SmtpStatus, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
+pub(super) fn classify(
+    category: Bounce,
+    status: SmtpStatus,
+    reply: &str,
+    recipient: Option<&EmailAddress>,
+) -> ClassifiedBounce {
     let evidence = Evidence::new(status, reply, recipient);
-    let reason = match (evidence.reason(), category.reason) {
-        (Some(NoSuchAddress | Other), MailboxFull | Blocked | Content) => category.reason,
-        (Some(reason), _) => reason,
-        // Providers label many other refusals as hard bounces, so the label is not trusted if the reply gives a reason
-        // that we do not recognize.
-        (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
-        (None, reason) => reason,
-    };
-    let is_uncertain = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
-    Bounce { permanent: category.permanent && !status.has_class(4), reason: if is_uncertain { Other } else { reason } }
+    let reason = evidence.reason_in_category(category.reason);
+    let is_about_other_address = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
+    let permanent = category.permanent && !status.has_class(4);
+    let bounce = Bounce { permanent, reason: if is_about_other_address { Other } else { reason } };
+    ClassifiedBounce { bounce, is_about_other_address }
+}
+
+/// Classifies the bounce of an address that our recipient forwards to. Its reason is not the recipient's.
+pub(super) fn classify_forwarded(permanent: bool, status: SmtpStatus, reply: &str) -> ClassifiedBounce {
+    let is_about_other_address = Evidence::new(status, reply, None).reason() == Some(NoSuchAddress);
+    ClassifiedBounce { bounce: Bounce { permanent, reason: Other }, is_about_other_address }
+}
+
+pub(super) struct ClassifiedBounce {
+    pub(super) bounce: Bounce,
+    /// Whether the reply says that another address than the recipient does not exist.
+    pub(super) is_about_other_address: bool,
 }
 
 /// The parts of a reply that the rules examine.
@@ -156,6 +168,17 @@ impl Evidence {
     fn is_filler(&self, word: &str) -> bool {
         let unquoted = word.trim_matches(['\'', '"', '(', ')']);
         is_among(word, FILLERS) || self.mailboxes.iter().any(|name| name == unquoted)
+    }
+
+    fn reason_in_category(&self, category: BounceReason) -> BounceReason {
+        match (self.reason(), category) {
+            (Some(NoSuchAddress | Other), MailboxFull | Blocked | Content) => category,
+            (Some(reason), _) => reason,
+            // Providers label many other refusals as hard bounces, so the label is not trusted if the reply gives a
+            // reason that we do not recognize.
+            (None, NoSuchAddress) if !self.gives_no_reason() => Other,
+            (None, reason) => reason,
+        }
     }
 
     /// Finds the bounce reason. The first matching rule wins. The text outranks the code, since some servers give 5.1.1

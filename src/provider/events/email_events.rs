@@ -246,8 +246,7 @@ fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent
 
 fn bounce_kind(permanent: bool, is_about_another_address: bool, explanation: Option<&Explanation>) -> RawEventKind {
     if is_about_another_address || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
-        // The reply is about an address that our recipient forwards to, perhaps one of several.
-        RawEventKind::BounceWithFinalReason(Bounce { permanent, reason: BounceReason::Other })
+        RawEventKind::ForwardedBounce { permanent }
     } else if explanation.is_some_and(|explanation| explanation.refuses_sender) {
         RawEventKind::BounceWithHint(Bounce { permanent, reason: BounceReason::Blocked })
     } else {

@@ -112,6 +112,7 @@ impl EventLog {
                 select
                     message_id, recipient_index, received_at,
                     kind::text as "kind!",
+                    is_about_other_address is true as "is_about_other_address!",
                     bounce_reason::text, permanent, cause, occurred_at, recipient, provider, code, detail
                 from delivery_event
                 where message_id = any ($1)
@@ -137,8 +138,13 @@ impl EventLog {
                 detail: row.detail,
             };
             let recipient_index = row.recipient_index.and_then(|index| index.try_into().ok()).map(RecipientIndex);
-            let received_at = row.received_at;
-            (row.message_id, stored.into_event().map(|event| RecordedEvent { event, recipient_index, received_at }))
+            let recorded = stored.into_event().map(|event| RecordedEvent {
+                event,
+                recipient_index,
+                received_at: row.received_at,
+                is_about_other_address: row.is_about_other_address,
+            });
+            (row.message_id, recorded)
         });
         Ok(events.collect())
     }

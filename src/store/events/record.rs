@@ -357,6 +357,7 @@ struct EventColumns<'a> {
     code: Vec<String>,
     detail: Vec<String>,
     cause: Vec<Option<&'static str>>,
+    is_about_other_address: Vec<bool>,
 }
 
 struct StoredCount {
@@ -396,6 +397,7 @@ impl<'a> EventColumns<'a> {
         self.kind.push(event.kind.as_str());
         self.bounce_reason.push(event.bounce.map(|bounce| bounce.reason.as_str()));
         self.permanent.push(event.bounce.map(|bounce| bounce.permanent));
+        self.is_about_other_address.push(matched.incoming.is_about_other_address);
         self.cause.push(event.cause.map(EventCause::as_str));
         self.recipient_index.push(matched.recipient_index.and_then(|index| index.try_into().ok()));
         self.client.push(matched.message.map(|message| message.client.as_str()));
@@ -427,7 +429,8 @@ impl<'a> EventColumns<'a> {
             &suppressions.fingerprint,
             &suppressions.address,
             &suppressions.client as _,
-            &suppressions.reason as _
+            &suppressions.reason as _,
+            &self.is_about_other_address
         );
         statement.fetch_all(tx).await
     }

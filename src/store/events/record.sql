@@ -8,6 +8,7 @@
 --
 --  $1 … $13   the columns of the events
 --  $14 … $17  the suppressions: the fingerprint of the event, address, client and reason
+--  $18        for each event, whether it is about another address
 with incoming as not materialized (
     -- In the select list, `unnest` passes its rows on without storing them first.
     select
@@ -23,16 +24,17 @@ with incoming as not materialized (
         unnest($10::text[]) as provider,
         unnest($11::text[]) as code,
         unnest($12::text[]) as detail,
-        unnest($13::text[]) as cause
+        unnest($13::text[]) as cause,
+        unnest($18::boolean[]) as is_about_other_address
 ),
 stored as (
     insert into delivery_event (
         message_id, fingerprint, occurred_at, kind, bounce_reason, permanent, recipient_index, client, recipient,
-        provider, code, detail, cause
+        provider, code, detail, cause, is_about_other_address
     )
     select
         message_id, fingerprint, occurred_at, kind, bounce_reason, permanent, recipient_index, client, recipient,
-        provider, code, detail, cause
+        provider, code, detail, cause, nullif(is_about_other_address, false)
     from incoming
     on conflict do nothing
     returning message_id, fingerprint, occurred_at, received_at, kind, bounce_reason, client, provider, code, detail

@@ -41,20 +41,26 @@ reached as materialized (
     ) as copy
     cross join unnest(copy.recipients) with ordinality as listed (address, ordinal)
     cross join lateral (
-        select
-            min(received_at) filter (where kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED')) as known_since,
-            -- The order is that of `delivery::latest_event`.
-            (array_agg(
-                kind
-                order by kind in ('COMPLAINED', 'UNSUBSCRIBED') desc, occurred_at desc, kind = 'BOUNCED' desc
-            ))[1] as latest
+        -- The first provider that has delivered it. A bounce at another one does not undo that.
+        select min(received_at) filter (where kind in ('DELIVERED', 'COMPLAINED', 'UNSUBSCRIBED')) as known_since
         from delivery_event
         where message_id = link.first_id
             and lower(recipient) = lower(listed.address)
             and kind <> 'DELAYED'
+        group by provider
+        -- The order is that of `delivery::latest_event`.
+        having (array_agg(
+            kind
+            order by
+                kind in ('COMPLAINED', 'UNSUBSCRIBED') desc,
+                permanent is true and is_about_other_address is not true desc,
+                occurred_at desc,
+                kind = 'BOUNCED' desc
+        ))[1] <> 'BOUNCED'
+        order by known_since
+        limit 1
     ) as delivery
     where link.copy_id <> link.first_id
-        and delivery.latest <> 'BOUNCED'
         and (link.is_exclusive or delivery.known_since > copy.accepted_at)
     group by link.copy_id, copy.recipient_count
     -- Rows are locked in the order of their ids, to avoid deadlocks.

@@ -196,7 +196,13 @@ async fn an_event_finds_its_test_email_by_the_id_of_the_provider_too() {
             detail: String::new(),
         };
         let provider_message_id = provider_message_id.clone();
-        let incoming = IncomingEvent { event, deduplication_key: "1".into(), message_id: None, provider_message_id };
+        let incoming = IncomingEvent {
+            event,
+            deduplication_key: "1".into(),
+            message_id: None,
+            provider_message_id,
+            is_about_other_address: false,
+        };
         recorder.record(vec![incoming]).await.unwrap();
         assert_eq!(app.database.count("test_email where delivered").await, delivered, "{provider}");
     }

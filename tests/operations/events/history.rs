@@ -58,6 +58,7 @@ fn event(id: &str, recipient: &str, kind: DeliveryEventKind, second: u64) -> Inc
         deduplication_key: second.to_string(),
         message_id: id.parse().ok(),
         provider_message_id: None,
+        is_about_other_address: false,
     }
 }
 

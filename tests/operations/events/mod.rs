@@ -3,6 +3,7 @@
 mod demotion_check;
 mod figures;
 mod history;
+mod lost_replies;
 mod metadata;
 mod receive;
 pub(super) mod reports;

@@ -10,7 +10,11 @@ use postrider_proto::v1::{
     BatchGetStatusRequest, EmailResult, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient,
 };
 use postrider_store::ResendingClients;
-use postrider_test_support::events::reports::{event, record};
+use postrider_test_support::{
+    events::reports::{event, record},
+    process::Process,
+    setup::Setup,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -127,13 +131,50 @@ async fn a_blocked_invoice_is_pending_while_it_may_get_an_automatic_copy() {
     blocked.event.cause = Some(EventCause::Ip);
     let events = &shop.app.database.store.events;
     let everybody = ResendingClients { resends_by_default: true, exceptions: Vec::new() };
-    events.claim_resend_run(Duration::from_hours(1)).await.unwrap();
+    events.claim_resend_run(Duration::from_hours(1), &everybody).await.unwrap();
     record(&shop.app.database, vec![blocked]).await;
     assert_result(&shop, &id, EmailResult::Pending).await;
     events.queue_blocked(&everybody).await.unwrap();
     assert_result(&shop, &id, EmailResult::Pending).await;
     events.dequeue_blocked(id.parse().unwrap(), &[RecipientIndex(0)], None).await.unwrap();
     assert_result(&shop, &id, EmailResult::NotArrived).await;
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_blocked_invoice_that_gets_no_automatic_copy_has_not_arrived_immediately() {
+    let shop = shop().await;
+    let database = &shop.app.database;
+    let other_process = Process::start(database, &Setup::new().set("process.roles", vec!["api"])).await;
+    for (number, (sensitive, client)) in [(true, "default"), (false, "another")].into_iter().enumerate() {
+        let id = send(&shop, SendEmailRequest { sensitive, ..invoice(number, Further::Nobody) }).await;
+        let clients = ResendingClients { resends_by_default: false, exceptions: vec![client] };
+        database.execute("delete from resend_cursor").await;
+        database.store.events.claim_resend_run(Duration::from_hours(1), &clients).await.unwrap();
+        let mut blocked = event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, &customer(number));
+        blocked.event.cause = Some(EventCause::Ip);
+        record(database, vec![blocked]).await;
+        assert_eq!(other_process.status(&id).await.result(), EmailResult::NotArrived, "{client}");
+    }
+    other_process.finish().await;
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_cancellation_says_that_a_copy_may_have_been_sent() {
+    let shop = shop().await;
+    let id = refused_invoice(&shop, Further::Nobody).await;
+    let other_process = Process::start(&shop.app.database, &Setup::new().set("process.roles", vec!["api"])).await;
+    assert!(!other_process.cancel(&id).await.may_have_been_sent);
+
+    let copy = resend(&shop, &id, "").await;
+    let answer = other_process.cancel(&id).await;
+    assert_eq!((answer.status(), answer.may_have_been_sent), (Status::Canceled, true));
+    assert!(shop.run(&format!("cancel {id}")).await.expect_success().contains("CANCELED  a copy may have been sent"));
+
+    bounce(&shop, &copy, &customer(0)).await;
+    assert!(!other_process.cancel(&id).await.may_have_been_sent);
+    other_process.finish().await;
     shop.app.finish().await;
 }
 

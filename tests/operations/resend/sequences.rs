@@ -1,6 +1,6 @@
-//! Holds the promises of sending again against generated sequences of refusals, bounces, lost replies and actions of
-//! operators. Each sequence has one original, and is judged by what the provider has received. `make sequences` runs
-//! 2,000.
+//! Holds the promises of sending again against generated sequences of refusals, bounces, lost replies, reports that
+//! disagree, and actions of operators. Each sequence has one original, and is judged by what the provider has received.
+//! Reports come late and in any order. `make sequences` runs 2,000.
 //!
 //! To look at one: `POSTRIDER_TEST_SEQUENCES=17..18 cargo test --test operations generated_sequences -- --ignored`.
 
@@ -15,7 +15,11 @@ use std::{
 use axum::{Json, Router, extract::State};
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
-use postrider_email::delivery::DeliveryEventKind::{Bounced, Delivered};
+use postrider_email::delivery::{
+    Bounce, BounceReason,
+    DeliveryEventKind::{Bounced, Delivered},
+    IncomingEvent,
+};
 use postrider_proto::v1::{self as pb, message_selection::Selection, operator_service_client::OperatorServiceClient};
 use postrider_test_support::{
     caller::{PATIENCE, email_to},
@@ -24,7 +28,11 @@ use postrider_test_support::{
     process::Process,
     setup::Setup,
 };
-use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random, seq::IndexedRandom};
+use rand::{
+    RngExt, SeedableRng,
+    rngs::Xoshiro256PlusPlus as Random,
+    seq::{IndexedRandom, SliceRandom},
+};
 use serde_json::{Value, json};
 use tokio::{
     net::TcpListener,
@@ -37,6 +45,43 @@ const ANSWERS: [&str; 6] = ["delivers", "delivers", "bounces", "rejected", "reje
 
 /// The provider takes the email or not, and tells nothing about it, neither in its reply nor in an event.
 const LOST_REPLIES: [&str; 2] = ["delivers silently", "drops silently"];
+
+/// The provider accepts the email, and the reports about it disagree. `reports` has them.
+const DISAGREEMENTS: [&str; 5] = [
+    "delivers beside a bounce",
+    "delivers after a bounce",
+    "bounces after a delivery",
+    "bounces by its clock",
+    "disputed",
+];
+
+/// The answers after which a delivery stands.
+const DELIVERIES: [&str; 3] = ["delivers", "delivers beside a bounce", "delivers after a bounce"];
+
+/// The events that follow an answer, if it is an acceptance.
+fn reports(answer: &str, id: &str, address: &str) -> Vec<IncomingEvent> {
+    let report = |provider, kind, second| {
+        let mut report = event(id.parse().unwrap(), provider, kind, address);
+        report.event.at += Duration::from_secs(second);
+        report
+    };
+    let temporary_bounce = |code: &str, second| {
+        let mut report = report("gateway", Bounced, second);
+        report.event.bounce = Some(Bounce { permanent: false, reason: BounceReason::Other });
+        report.event.code = code.to_owned();
+        report
+    };
+    match answer {
+        "delivers" => vec![report("gateway", Delivered, 0)],
+        "bounces" => vec![report("gateway", Bounced, 0)],
+        "delivers beside a bounce" => vec![report("other", Delivered, 0), report("gateway", Bounced, 1)],
+        "delivers after a bounce" => vec![temporary_bounce("452 4.2.2", 0), report("gateway", Delivered, 1)],
+        "bounces after a delivery" => vec![report("gateway", Delivered, 0), temporary_bounce("452 4.2.2", 1)],
+        "bounces by its clock" => vec![report("gateway", Bounced, 0), report("gateway", Delivered, 1)],
+        "disputed" => vec![report("gateway", Delivered, 0), temporary_bounce("", 1), report("other", Bounced, 2)],
+        _ => Vec::new(),
+    }
+}
 
 /// The person in Bcc. All others are in To.
 const ARCHIVE: &str = "archive";
@@ -54,8 +99,7 @@ struct Mailbox {
     offered: BTreeMap<String, bool>,
     /// The message and the answer of each call.
     calls: Vec<(String, &'static str)>,
-    /// The message, the address and whether it has arrived, for each event that is still to be reported.
-    unreported: Vec<(String, String, bool)>,
+    unreported: Vec<IncomingEvent>,
 }
 
 type Mailboxes = Arc<Mutex<BTreeMap<String, Mailbox>>>;
@@ -68,10 +112,11 @@ async fn answer(State(mailboxes): State<Mailboxes>, Json(request): Json<Value>) 
         let address = recipient["address"].as_str().unwrap();
         let mailbox = mailboxes.get_mut(person_of(address)).unwrap();
         let arrives = mailbox.answer == "delivers";
-        let is_accepted = arrives || mailbox.answer == "bounces";
+        let reports = reports(mailbox.answer, id, address);
+        let is_accepted = !reports.is_empty();
         mailbox.calls.push((id.to_owned(), mailbox.answer));
         mailbox.offered.insert(id.to_owned(), arrives);
-        mailbox.unreported.extend(is_accepted.then(|| (id.to_owned(), address.to_owned(), arrives)));
+        mailbox.unreported.extend(reports);
         results.push(
             json!({"index": recipient["index"], "status": if is_accepted { "accepted" } else { mailbox.answer }}),
         );
@@ -140,7 +185,8 @@ impl<'a> Sequence<'a> {
 
     async fn run(mut self) -> Result<(), String> {
         let lost_replies: &[&str] = if self.seed % 2 == 1 { &LOST_REPLIES } else { &[] };
-        let answers = [&ANSWERS, lost_replies].concat();
+        let disagreements: &[&str] = if self.has_disagreements() { &DISAGREEMENTS } else { &[] };
+        let answers = [&ANSWERS, lost_replies, disagreements].concat();
         self.choose_answers(&answers[1..]);
         let mut request = email_to(&format!("{}@example.net", self.persons[0]));
         request.correlation_id = self.filter().correlation_id;
@@ -154,15 +200,17 @@ impl<'a> Sequence<'a> {
         self.settle().await;
         for step in 0..self.random.random_range(1..=6) {
             // Some events arrive only after the next action.
-            if self.random.random_bool(0.8) {
-                self.report().await;
-            }
+            self.report(0.8).await;
             self.choose_answers(&answers);
             self.act(step).await;
             self.settle().await;
         }
-        self.report().await;
+        self.report(1.0).await;
         self.judge().await.map_err(|breach| format!("seed {}: {breach}: {}", self.seed, self.log.join("; ")))
+    }
+
+    fn has_disagreements(&self) -> bool {
+        self.seed % 4 >= 2
     }
 
     fn filter(&self) -> pb::MessageFilter {
@@ -199,12 +247,15 @@ impl<'a> Sequence<'a> {
         }
     }
 
-    async fn report(&self) {
+    /// Reports this share of the events that are due, in any order.
+    async fn report(&mut self, share: f64) {
         for person in &self.persons {
-            let unreported = std::mem::take(&mut self.mailboxes.lock().get_mut(person).unwrap().unreported);
-            for (id, address, has_arrived) in unreported {
-                let kind = if has_arrived { Delivered } else { Bounced };
-                record(self.database, vec![event(id.parse().unwrap(), "gateway", kind, &address)]).await;
+            let mut due = std::mem::take(&mut self.mailboxes.lock().get_mut(person).unwrap().unreported);
+            due.shuffle(&mut self.random);
+            let (reported, late): (Vec<_>, Vec<_>) = due.into_iter().partition(|_| self.random.random_bool(share));
+            self.mailboxes.lock().get_mut(person).unwrap().unreported.extend(late);
+            for event in reported {
+                record(self.database, vec![event]).await;
             }
         }
     }
@@ -261,8 +312,24 @@ impl<'a> Sequence<'a> {
 
     async fn judge(&mut self) -> Result<(), String> {
         self.judge_result().await?;
+        if self.has_disagreements() {
+            return self.judge_preview().await;
+        }
         // The list leaves out unknown outcomes, and a retry after a lost reply may double an email.
         if self.with_lost_reply().is_empty() { self.judge_list().await } else { Ok(()) }
+    }
+
+    /// The list shows a bounce even if the result overrules it, but a resend must not select that recipient.
+    async fn judge_preview(&mut self) -> Result<(), String> {
+        let preview = self.resend_all(pb::ResendMessagesRequest { dry_run: true, ..Default::default() }).await;
+        for to in preview.resent_recipients {
+            let recipients = self.service.status(&to.message_id).await.recipients;
+            let result = recipients.iter().find(|recipient| recipient.address == to.address).unwrap().result();
+            if result != pb::EmailResult::NotArrived {
+                return Err(format!("{} is {result:?}, and would get a copy", to.address));
+            }
+        }
+        Ok(())
     }
 
     /// The messages for which a reply was lost.
@@ -279,10 +346,12 @@ impl<'a> Sequence<'a> {
         for recipient in &status.recipients {
             let calls = self.counting_calls(&recipient.address).await;
             let has_answered = |wanted: &str| calls.iter().any(|(_, answer)| *answer == wanted);
+            let is_delivered = DELIVERIES.into_iter().any(has_answered);
+            let has_lost_reply = calls.iter().any(|(id, _)| with_lost_reply.contains(id));
             let is_right = match recipient.result() {
-                Delivered => has_answered("delivers"),
-                NotArrived => !has_answered("delivers") && !has_answered("delivers silently"),
-                Unknown => !has_answered("delivers") && calls.iter().any(|(id, _)| with_lost_reply.contains(id)),
+                Delivered => is_delivered,
+                NotArrived => !is_delivered && !has_answered("delivers silently") && !has_answered("disputed"),
+                Unknown => !is_delivered && (has_lost_reply || has_answered("disputed")),
                 // Nothing is queued, and each acceptance has its event.
                 _ => false,
             };

@@ -41,7 +41,13 @@ async fn bounce(system: &System, id: &str) {
         detail: "over <b>quota</b>".into(),
     };
     let message_id = Some(id.parse().unwrap());
-    let incoming = IncomingEvent { event, deduplication_key: "1".into(), message_id, provider_message_id: None };
+    let incoming = IncomingEvent {
+        event,
+        deduplication_key: "1".into(),
+        message_id,
+        provider_message_id: None,
+        is_about_other_address: false,
+    };
     let recorder = EventRecorder::new(system.app.database.store.events.clone(), &config::Suppression::default());
     recorder.record(vec![incoming]).await.unwrap();
 }

@@ -113,8 +113,13 @@ async fn report(server: &Postgres, id: &str, code: &str) {
         code: code.into(),
         detail: String::new(),
     };
-    let event =
-        IncomingEvent { event, deduplication_key: code.into(), message_id: id.parse().ok(), provider_message_id: None };
+    let event = IncomingEvent {
+        event,
+        deduplication_key: code.into(),
+        message_id: id.parse().ok(),
+        provider_message_id: None,
+        is_about_other_address: false,
+    };
     let recorder = EventRecorder::new(store_on(server).await.events, &config::Suppression::default());
     recorder.record(vec![event]).await.unwrap();
 }

@@ -51,6 +51,7 @@ pub fn delays(message_id: &str, numbers: Range<usize>) -> Vec<IncomingEvent> {
         deduplication_key: number.to_string(),
         message_id: Some(message_id.parse().expect("an ID")),
         provider_message_id: None,
+        is_about_other_address: false,
     };
     numbers.map(delay).collect()
 }
@@ -77,5 +78,6 @@ pub fn event(id: MessageId, provider: &str, kind: DeliveryEventKind, address: &s
         deduplication_key: String::new(),
         message_id: Some(id),
         provider_message_id: None,
+        is_about_other_address: false,
     }
 }

@@ -12,9 +12,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config::Settings;
 use postrider_email::{
-    delivery::{
-        Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, Status, latest_event,
-    },
+    delivery::{Bounce, BounceReason, DeliveryEvent, EventCause, ProviderName, Status},
     message::{MessageId, RecipientIndex},
 };
 use postrider_monitoring::telemetry::log;
@@ -81,10 +79,11 @@ impl Operator {
     #[boxed]
     pub async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
         let events = &self.store.events;
-        let Some(next_run_at) = events.claim_resend_run(period).await? else { return Ok(()) };
+        let clients = resending_clients(settings);
+        let Some(next_run_at) = events.claim_resend_run(period, &clients).await? else { return Ok(()) };
         // Add the recipients of new bounces to a queue in the database, then read those that have waited longest. Here,
         // a `BlockedMessage` is a message with such recipients.
-        events.queue_blocked(&resending_clients(settings)).await?;
+        events.queue_blocked(&clients).await?;
         let blocked = events.blocked_recipients().await?;
         let (lease_end, stop_at) = (self.store.outbox.clock().now() + LEASE, Instant::now() + LEASE / 2);
         if blocked.messages.is_empty() || !events.move_resend_run(next_run_at, lease_end).await? {
@@ -184,15 +183,10 @@ impl Run<'_> {
         if first_attempt_at + MAX_AGE < self.now {
             return Err("it is older than a day");
         }
-        let mut events = first.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
-        if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
-            return Err("it was reported as delivered");
-        }
-        let bounce = latest_event(&first.delivery_events, recipient)
-            .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
-            .ok_or("a later event does not blame the provider")?;
-        let accepted_by = status::recipients(first).get(usize::from(recipient.0)).and_then(|entry| entry.provider);
-        let provider = accepted_by.unwrap_or(&bounce.provider);
+        let bounce = status::blocking_bounce(first, recipient)?;
+        let recipients = status::recipients(first);
+        let sent_by = recipients.get(usize::from(recipient.0)).and_then(|entry| status::sending_provider(first, entry));
+        let provider = sent_by.unwrap_or(&bounce.provider);
         let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
         let mut others = chain.providers().filter(|other| *other != provider.as_str());
         if others.any(|other| self.is_alternative(other, sender_domain, domain)) {

@@ -62,7 +62,7 @@ const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such 
 pub struct BulkResendRequest {
     /// Selects the messages, and also which of their recipients get a copy.
     pub filter: Filter,
-    /// The provider to avoid. With `None`, each copy avoids the provider that accepted its first message, if the chain
+    /// The provider to avoid. With `None`, each copy avoids the provider that sent its first message, if the chain
     /// has another provider. With the filter NOT_ARRIVED, it does so only if that provider was at fault.
     pub not_through: Option<ProviderName>,
     pub dry_run: bool,
@@ -205,7 +205,7 @@ impl Operator {
             }
             match result {
                 Ok(copy) => {
-                    let sent = Candidate { first: candidate.first, recipients: copy.recipients.clone() };
+                    let sent = Candidate::new(candidate.first, copy.recipients.clone());
                     page.add_sent(&sent);
                     page.subjects.extend(request.dry_run.then_some(subject));
                     if let Some(warning) = provider_warning(&sent, &copy, &settings, &providers) {
@@ -232,10 +232,13 @@ impl Operator {
         if !filter.is_not_arrived() {
             return Ok(candidates);
         }
-        // A recipient with a copy must not hide why the others are skipped.
         let ids: Vec<MessageId> = messages.iter().map(|first| first.id).collect();
         let links = self.store.outbox.copy_links(&ids).await?;
-        for Candidate { first, recipients } in &mut candidates {
+        let copies = self.statuses.copies(&Vec::from_iter(messages)).await?;
+        for candidate in &mut candidates {
+            candidate.skip_unless_not_arrived(&copies.result(candidate.first), &links);
+            // A recipient with a copy must not hide why the others are skipped.
+            let Candidate { first, recipients, .. } = candidate;
             if !recipients.iter().all(|index| links.is_sent_again(first.id, *index)) {
                 recipients.retain(|index| !links.is_sent_again(first.id, *index));
             }
@@ -336,6 +339,8 @@ impl ResendCounts {
             | ResendSkip::Canceled
             | ResendSkip::NeedsRetry
             | ResendSkip::MaybeSent
+            | ResendSkip::MayHaveArrived(_)
+            | ResendSkip::Pending
             | ResendSkip::Suppressed
             | ResendSkip::Complained
             | ResendSkip::Unreadable
@@ -365,7 +370,7 @@ fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<
     let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
     let recipients: Vec<RecipientIndex> =
         indexed.filter(|(address, _)| matching.contains(address)).map(|(_, index)| index).collect();
-    (!recipients.is_empty()).then_some(Candidate { first, recipients })
+    (!recipients.is_empty()).then(|| Candidate::new(first, recipients))
 }
 
 /// Warns if the copy may go through the same provider again, or if all its providers are off or draining. A process
@@ -381,8 +386,8 @@ fn provider_warning(
     let is_in_chain = |name: &str| chain.is_none_or(|chain| chain.providers().any(|other| other == name));
     let recipients = sent.accepted_recipients();
     let avoidable = recipients.iter().filter(|recipient| !recipient.delivery.is_some_and(is_about_mailbox));
-    let mut accepted_by = avoidable.filter_map(|recipient| recipient.provider);
-    if accepted_by.any(|provider| !is_excluded(provider.as_str()) && is_in_chain(provider.as_str())) {
+    let mut sent_by = avoidable.filter_map(|recipient| status::sending_provider(sent.first, recipient));
+    if sent_by.any(|provider| !is_excluded(provider.as_str()) && is_in_chain(provider.as_str())) {
         return Some(SAME_PROVIDER);
     }
 

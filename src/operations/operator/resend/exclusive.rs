@@ -16,7 +16,7 @@ use postrider_store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, N
 use super::ResendRefusal;
 use crate::{
     operator::{Error, MAX_PAGE_SIZE, Operator},
-    status::{self, Recipient},
+    status::{self, EmailResult, MessageResult, Recipient},
 };
 
 /// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the
@@ -28,6 +28,8 @@ const ADDRESSES_PER_LOOKUP: usize = MAX_PAGE_SIZE / 2;
 pub(super) struct Candidate<'a> {
     pub first: &'a MessageStatus,
     pub recipients: Vec<RecipientIndex>,
+    /// The recipients whose result rules out a copy.
+    pub skips: BTreeMap<RecipientIndex, ResendSkip>,
 }
 
 /// The options that apply to all copies of a call.
@@ -55,7 +57,7 @@ pub(super) enum Eligible {
 #[derive(Clone, Copy)]
 pub(super) enum Avoid<'a> {
     Provider(&'a ProviderName),
-    /// The provider that accepted the first message, if the chain has another.
+    /// The provider that sent the first message, if the chain has another.
     FirstIfPossible,
     /// The same, but only if the email has bounced through that provider's fault.
     FirstIfAtFault,
@@ -81,6 +83,11 @@ pub(crate) enum ResendSkip {
     FailedCopy,
     #[error("it is reported as delivered")]
     Delivered,
+    #[error("it is still on its way, or may get an automatic copy")]
+    Pending,
+    /// With the reason why its result is unknown.
+    #[error("it may have arrived: {0}")]
+    MayHaveArrived(&'static str),
     #[error("its expire_at has passed")]
     Expired,
     #[error("it is marked as sensitive")]
@@ -118,7 +125,7 @@ impl Operator {
         recipients: &[RecipientIndex],
         avoid: Avoid<'_>,
     ) -> Result<Result<MessageId, ResendSkip>, Error> {
-        let candidates = [Candidate { first, recipients: recipients.to_vec() }];
+        let candidates = [Candidate::new(first, recipients.to_vec())];
         let resend = ResendOptions { eligible: Eligible::Accepted, avoid, priority: None, dry_run: false };
         let result = Box::pin(self.send_copies(&candidates, resend)).await?.pop().ok_or_else(Error::panicked)?;
         Ok(result.map(|copy| copy.id))
@@ -159,7 +166,7 @@ impl Operator {
         let mut chosen = Vec::new();
         for candidate in candidates {
             match candidate.allowed_recipients(eligible, &links, &suppressed) {
-                Ok(recipients) => chosen.push(Candidate { first: candidate.first, recipients }),
+                Ok(recipients) => chosen.push(Candidate::new(candidate.first, recipients)),
                 Err(skip) => {
                     results.insert(candidate.first.id, Err(skip));
                 }
@@ -264,7 +271,7 @@ impl Operator {
             if is_for_all { CopyRecipients::All } else { CopyRecipients::Among(candidate.recipients.clone()) };
         let not_through = match resend.avoid {
             Avoid::Provider(provider) => Some(ProviderExclusion::Required(provider.clone())),
-            Avoid::FirstIfPossible => candidate.accepted_by().map(ProviderExclusion::IfPossible),
+            Avoid::FirstIfPossible => candidate.sent_by().map(ProviderExclusion::IfPossible),
             Avoid::FirstIfAtFault => candidate.provider_at_fault().map(ProviderExclusion::IfPossible),
             Avoid::Nothing => None,
         };
@@ -281,7 +288,27 @@ impl Operator {
     }
 }
 
-impl Candidate<'_> {
+impl<'a> Candidate<'a> {
+    pub(super) fn new(first: &'a MessageStatus, recipients: Vec<RecipientIndex>) -> Self {
+        Self { first, recipients, skips: BTreeMap::new() }
+    }
+
+    /// Skips the recipients without a copy whose result is not `NOT_ARRIVED`, although their latest event is a bounce.
+    pub(super) fn skip_unless_not_arrived(&mut self, result: &MessageResult, links: &CopyLinks) {
+        for &index in self.recipients.iter().filter(|index| !links.is_sent_again(self.first.id, **index)) {
+            let Some(recipient) = result.recipients.get(usize::from(index.0)) else { continue };
+            let skip = match recipient.result {
+                EmailResult::NotArrived => continue,
+                // `check_unsent` skips the whole message, with a step that suits a lost reply.
+                EmailResult::Unknown if may_have_been_sent(self.first, &[index]) => continue,
+                EmailResult::Unknown | EmailResult::Sent => ResendSkip::MayHaveArrived(recipient.reason),
+                EmailResult::Pending => ResendSkip::Pending,
+                EmailResult::Delivered => ResendSkip::Delivered,
+            };
+            self.skips.insert(index, skip);
+        }
+    }
+
     /// Returns the recipients that may get a copy. If there are none, returns why one of them was skipped.
     fn allowed_recipients(
         &self,
@@ -298,6 +325,8 @@ impl Candidate<'_> {
         for (index, recipient) in self.requested_recipients() {
             if recipient.delivery.is_some_and(|event| event.kind.shows_delivery()) {
                 skips.push(ResendSkip::Delivered);
+            } else if let Some(skip) = self.skips.get(&index) {
+                skips.push(skip.clone());
             } else if links.is_sent_again(self.first.id, index) {
                 skips.push(ResendSkip::AlreadySent);
             } else if recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint) {
@@ -324,10 +353,10 @@ impl Candidate<'_> {
         Err(skips.into_iter().find(|skip| *skip != ResendSkip::Delivered).unwrap_or(ResendSkip::Delivered))
     }
 
-    /// The provider that has accepted the message. If the requested recipients had different providers, the earliest
+    /// The provider that has sent the message. If the requested recipients had different providers, the earliest
     /// recipient in the list decides.
-    fn accepted_by(&self) -> Option<ProviderName> {
-        self.accepted_recipients().into_iter().find_map(|recipient| recipient.provider.cloned())
+    fn sent_by(&self) -> Option<ProviderName> {
+        self.accepted_recipients().iter().find_map(|recipient| status::sending_provider(self.first, recipient).cloned())
     }
 
     fn provider_at_fault(&self) -> Option<ProviderName> {

@@ -69,6 +69,8 @@ pub enum ResendStep {
     ResendLater,
     /// Only the application can send another email.
     AskApplication,
+    /// The email has arrived or is on its way, as its history shows.
+    ReadHistory,
 }
 
 impl Operator {
@@ -94,6 +96,7 @@ impl Operator {
                     });
                     continue;
                 }
+                _ if candidate.skips.contains_key(&index) => &candidate.skips[&index],
                 _ if recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint) => &ResendSkip::Complained,
                 // Every other reason applies to the whole message.
                 Ok(_) => &ResendSkip::Suppressed,
@@ -193,6 +196,7 @@ impl Operator {
         match skip {
             ResendSkip::AlreadySent => return Ok((reason(skip), ResendStep::Cancel)),
             ResendSkip::Unreadable => return Ok((reason(skip), ResendStep::AskApplication)),
+            ResendSkip::Delivered | ResendSkip::Pending => return Ok((reason(skip), ResendStep::ReadHistory)),
             _ => {}
         }
         let entries = self.find_suppressions(&first.client, std::slice::from_ref(address)).await?;

@@ -64,7 +64,7 @@ fn report(kind: DeliveryEventKind, recipient: RecipientIndex) -> RecordedEvent {
         code: "5.1.1".into(),
         detail: "says ada@example.org".into(),
     };
-    RecordedEvent { event, recipient_index: Some(recipient), received_at: NOW }
+    RecordedEvent { event, recipient_index: Some(recipient), received_at: NOW, is_about_other_address: false }
 }
 
 fn sentence(message: &MessageStatus, disclosure: Disclosure) -> String {

@@ -7,7 +7,7 @@ fn anna() -> EmailAddress {
 }
 
 fn hard_bounce(reply: &str) -> Bounce {
-    classify(Bounce { permanent: true, reason: NoSuchAddress }, SmtpStatus::find("", reply), reply, None)
+    classify(Bounce { permanent: true, reason: NoSuchAddress }, SmtpStatus::find("", reply), reply, None).bounce
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn the_status_is_taken_from_the_reply_before_the_code() {
 /// Whether a hard bounce with this reply puts anna@example.org on the suppression list.
 fn suppresses(reply: &str) -> bool {
     let unknown = Bounce { permanent: true, reason: NoSuchAddress };
-    classify(unknown, SmtpStatus::find("", reply), reply, Some(&anna())) == unknown
+    classify(unknown, SmtpStatus::find("", reply), reply, Some(&anna())).bounce == unknown
 }
 
 #[test]

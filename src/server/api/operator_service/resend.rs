@@ -93,6 +93,7 @@ fn skipped_recipient(
         ResendStep::UnsuppressAndRetry => pb::ResendStep::UnsuppressAndRetry,
         ResendStep::Cancel => pb::ResendStep::Cancel,
         ResendStep::ResendLater => pb::ResendStep::ResendLater,
+        ResendStep::ReadHistory => pb::ResendStep::ReadHistory,
         ResendStep::AskApplication => pb::ResendStep::AskApplication,
     };
     pb::SkippedRecipient {

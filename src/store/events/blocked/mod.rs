@@ -68,19 +68,27 @@ impl EventLog {
     /// Claims the job's next run, which is due once per `period`. If this process got it, returns when the run after it
     /// is due. The very first run starts after the newest event. Runs one SQL statement.
     #[boxed]
-    pub async fn claim_resend_run(&self, period: Duration) -> Result<Option<OffsetDateTime>, StoreError> {
+    pub async fn claim_resend_run(
+        &self,
+        period: Duration,
+        clients: &ResendingClients<'_>,
+    ) -> Result<Option<OffsetDateTime>, StoreError> {
         let statement = || {
             query_with_newest_position!(
                 "
-                insert into resend_cursor as known (position, due_at)
-                select coalesce(newest.position, 0), now() + $1::interval
+                insert into resend_cursor as known (position, due_at, resends_by_default, exceptions)
+                select coalesce(newest.position, 0), now() + $1::interval, $2::boolean, $3::text[]
                 from newest
                 on conflict (is_only) do update
-                set due_at = excluded.due_at
+                set due_at = excluded.due_at,
+                    resends_by_default = excluded.resends_by_default,
+                    exceptions = excluded.exceptions
                 where known.due_at <= now()
                 returning due_at
                 ",
-                interval(period)
+                interval(period),
+                clients.resends_by_default,
+                &clients.exceptions as _
             )
             .fetch_optional(&self.database.slow_query_pool)
         };

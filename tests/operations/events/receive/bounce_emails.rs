@@ -135,6 +135,7 @@ async fn reports_are_read_in_the_forms_that_servers_give_them() {
         bounce_of(&account, &alias).replace("Final-", "Final-Recipient: rfc822; left@example.org\r\nOriginal-");
     account.report(&[forwarded.into()]).await;
     assert_eq!(account.latest(&alias.id).await, ["Bounced Other"]);
+    assert_eq!(account.app.database.count("delivery_event where is_about_other_address").await, 1);
     account.app.finish().await;
 }
 

@@ -3,6 +3,7 @@
 mod bounce_emails;
 mod by_machine;
 mod conformance;
+mod disagreeing;
 mod listener;
 mod mailbox;
 mod mapped;

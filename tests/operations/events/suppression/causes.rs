@@ -28,7 +28,7 @@ fn event(id: &str, recipient: Option<&str>, bounce: Option<BounceReason>) -> Inc
         detail: "the server's text".into(),
     };
     let (deduplication_key, message_id) = (format!("{bounce:?}"), Some(id.parse().unwrap()));
-    IncomingEvent { event, deduplication_key, message_id, provider_message_id: None }
+    IncomingEvent { event, deduplication_key, message_id, provider_message_id: None, is_about_other_address: false }
 }
 
 /// Records events as another process does.

@@ -121,7 +121,13 @@ async fn report(app: &TestApp, id: &str, kind: DeliveryEventKind, minutes: i64) 
     };
     let (deduplication_key, message_id) = (minutes.to_string(), Some(id.parse().unwrap()));
     let settings = Suppression { complaints: ComplaintScope::All, ..Suppression::default() };
-    let incoming = IncomingEvent { event, deduplication_key, message_id, provider_message_id: None };
+    let incoming = IncomingEvent {
+        event,
+        deduplication_key,
+        message_id,
+        provider_message_id: None,
+        is_about_other_address: false,
+    };
     EventRecorder::new(app.database.store.events.clone(), &settings).record(vec![incoming]).await.unwrap();
 }
 

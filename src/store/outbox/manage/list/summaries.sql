@@ -129,6 +129,8 @@ latest_event as not materialized (
         recipient_index,
         kind in ('COMPLAINED', 'UNSUBSCRIBED') desc,
         kind <> 'DELAYED' desc,
+        kind = 'DELIVERED' and bool_or(permanent is true and is_about_other_address is not true)
+            over (partition by message_id, recipient_index, provider),
         occurred_at desc,
         kind in ('BOUNCED', 'COMPLAINED') desc,
         position desc

@@ -53,6 +53,7 @@ pub struct RequestFields {
     pub idempotency_key: Option<String>,
     /// `TO`, `CC` or `BCC` for each recipient. The list is empty if the content is gone.
     pub roles: Vec<&'static str>,
+    pub is_sensitive: bool,
 }
 
 struct TextsRow {
@@ -155,7 +156,7 @@ impl TextsRow {
             values,
             subject: (!self.prefix.is_empty()).then_some(subject),
             unmasked_subject,
-            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles },
+            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles, is_sensitive },
         }
     }
 }
