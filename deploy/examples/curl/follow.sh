@@ -1,9 +1,11 @@
 #!/bin/sh
-# Polls until a message is not pending, and prints its result: sh follow.sh MESSAGE_ID
+# Polls until a message is not pending, for about five minutes at most, and prints its result: sh follow.sh MESSAGE_ID
 set -eu
 request=$(jq -n --arg id "${1:?usage: sh follow.sh MESSAGE_ID}" '{messageId: $id}')
 answer=$(mktemp)
 trap 'rm -f "$answer"' EXIT
+deadline=$(($(date +%s) + 300))
+delay=1
 while true; do
   status=$(curl -sS "$POSTRIDER_ADDRESS/postrider.v1.EmailService/GetStatus" -o "$answer" -w '%{http_code}' \
     --max-time 20 --retry 4 --retry-all-errors --retry-max-time 60 \
@@ -14,9 +16,11 @@ while true; do
   fi
   result=$(jq -r 'if .code then error("\(.code): \(.message)") else .result end' "$answer")
   case $result in
-    EMAIL_RESULT_PENDING) sleep 1 ;;
+    EMAIL_RESULT_PENDING) [ "$(date +%s)" -lt "$deadline" ] || { echo "$result"; exit 1; } ;;
     EMAIL_RESULT_SENT | EMAIL_RESULT_DELIVERED) echo "$result"; exit 0 ;;
     EMAIL_RESULT_NOT_ARRIVED | EMAIL_RESULT_UNKNOWN) echo "$result"; exit 1 ;;
     *) echo 'the answer has no result' >&2; exit 1 ;;
   esac
+  sleep "$delay"
+  delay=$((delay < 15 ? delay * 2 : 30))
 done

@@ -34,6 +34,11 @@ var serviceConfig string
 // callTimeout covers the wait for a connection, and all attempts.
 const callTimeout = 20 * time.Second
 
+// pollFor limits the wait for a result, since an email can be pending for hours while its providers are down.
+const pollFor = 5 * time.Minute
+
+const maxPollDelay = 30 * time.Second
+
 // apiKey is sent with every call.
 type apiKey string
 
@@ -99,19 +104,20 @@ func send(emails postriderv1.EmailServiceClient, request *postriderv1.SendEmailR
 	return response.GetMessageId(), err
 }
 
-// follow polls until the message is not pending.
+// follow polls until the message is not pending, or pollFor has passed. A pending email can still be sent.
 func follow(emails postriderv1.EmailServiceClient, messageID string) (postriderv1.EmailResult, error) {
-	for {
+	deadline := time.Now().Add(pollFor)
+	for delay := time.Second; ; delay = min(2*delay, maxPollDelay) {
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		message, err := emails.GetStatus(ctx, &postriderv1.GetStatusRequest{MessageId: messageID})
 		cancel()
 		if err == nil && message.Result == postriderv1.EmailResult_EMAIL_RESULT_UNSPECIFIED {
 			err = errors.New("the answer has no result; upgrade Postrider")
 		}
-		if message.GetResult() != postriderv1.EmailResult_EMAIL_RESULT_PENDING {
+		if message.GetResult() != postriderv1.EmailResult_EMAIL_RESULT_PENDING || time.Now().After(deadline) {
 			return message.GetResult(), err
 		}
-		time.Sleep(time.Second)
+		time.Sleep(delay)
 	}
 }
 

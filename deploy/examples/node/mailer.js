@@ -23,6 +23,9 @@ const CHANNEL_OPTIONS = {
 };
 // It covers the wait for a connection, and all attempts.
 const TIMEOUT_MS = 20_000;
+// An email can be pending for hours while its providers are down.
+const POLL_FOR_MS = 300_000;
+const MAX_POLL_DELAY_MS = 30_000;
 
 /** One mailer serves the whole application. It reconnects and retries by itself. */
 export class Mailer {
@@ -67,17 +70,18 @@ export class Mailer {
   }
 
   /**
-   * Polls until the message is not pending.
+   * Polls until the message is not pending, or POLL_FOR_MS have passed. A pending email can still be sent.
    * @param {string} messageId
    * @returns {Promise<string>} its result, such as EMAIL_RESULT_SENT
    */
   async follow(messageId) {
     const getStatus = promisify(this.#client.getStatus).bind(this.#client);
-    while (true) {
+    const pollUntil = Date.now() + POLL_FOR_MS;
+    for (let delay = 1000; ; delay = Math.min(2 * delay, MAX_POLL_DELAY_MS)) {
       const { result } = await getStatus({ messageId }, this.#metadata, { deadline: Date.now() + TIMEOUT_MS });
       if (result === "EMAIL_RESULT_UNSPECIFIED") throw new Error("the answer has no result; upgrade Postrider");
-      if (result !== "EMAIL_RESULT_PENDING") return result;
-      await sleep(1000);
+      if (result !== "EMAIL_RESULT_PENDING" || Date.now() >= pollUntil) return result;
+      await sleep(delay);
     }
   }
 

@@ -16,11 +16,15 @@ def main(address: str) -> None:
     emails = EmailServiceStub(grpc.insecure_channel(address))
     email = {"from": {"address": "shop@example.com"}, "to": [{"address": "ada@example.org"}],
              "subject": "Your order", "text": "Thank you."}
-    emails.SendEmail(SendEmailRequest(idempotency_key="order-4711", email=email), timeout=20)
+    sent = emails.SendEmail(SendEmailRequest(idempotency_key="order-4711", email=email), timeout=20)
 
-    request = GetStatusRequest(idempotency_key="order-4711")
+    request = GetStatusRequest(message_id=sent.message_id)
+    deadline, delay = time.monotonic() + 300, 1
     while (result := emails.GetStatus(request, timeout=20).result) == EMAIL_RESULT_PENDING:
-        time.sleep(1)
+        if time.monotonic() >= deadline:
+            break
+        time.sleep(delay)
+        delay = min(2 * delay, 30)
     assert result != EMAIL_RESULT_UNSPECIFIED, "the answer has no result; upgrade Postrider"
     print(EmailResult.Name(result))
 

@@ -21,6 +21,9 @@ from postrider.v1.email_service_pb2_grpc import EmailServiceStub
 SERVICE_CONFIG = Path(__file__).parent / "proto/service-config.json"
 # It covers the wait for a connection, and all attempts.
 TIMEOUT_SECONDS = 20
+# An email can be pending for hours while its providers are down.
+POLL_FOR_SECONDS = 300
+MAX_POLL_DELAY_SECONDS = 30
 
 Detail = TypeVar("Detail", bound=Message)
 
@@ -67,15 +70,18 @@ def send(emails: EmailServiceStub, request: SendEmailRequest) -> str:
 
 
 def follow(emails: EmailServiceStub, message_id: str) -> email_pb2.EmailResult:
-    """Polls until the message is not pending."""
+    """Polls until the message is not pending, or POLL_FOR_SECONDS have passed. A pending email can still be sent."""
     request = GetStatusRequest(message_id=message_id)
+    deadline = time.monotonic() + POLL_FOR_SECONDS
+    delay = 1
     while True:
         result = emails.GetStatus(request, timeout=TIMEOUT_SECONDS, metadata=authorization()).result
         if result == email_pb2.EMAIL_RESULT_UNSPECIFIED:
             raise RuntimeError("the answer has no result; upgrade Postrider")
-        if result != email_pb2.EMAIL_RESULT_PENDING:
+        if result != email_pb2.EMAIL_RESULT_PENDING or time.monotonic() >= deadline:
             return result
-        time.sleep(1)
+        time.sleep(delay)
+        delay = min(2 * delay, MAX_POLL_DELAY_SECONDS)
 
 
 def detail(error: grpc.RpcError, kind: type[Detail]) -> Detail:

@@ -28,6 +28,9 @@ mod postrider {
 const RETRY_FOR: Duration = Duration::from_secs(20);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BACKOFF: Duration = Duration::from_secs(2);
+/// An email can be pending for hours while its providers are down.
+const POLL_FOR: Duration = Duration::from_secs(300);
+const MAX_POLL_DELAY: Duration = Duration::from_secs(30);
 /// Without pings, calls keep using the connection to a machine that has vanished.
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -77,16 +80,19 @@ async fn send(emails: &Emails, email: &SendEmailRequest) -> Result<String, Statu
     }
 }
 
-/// Polls until the message is not pending.
+/// Polls until the message is not pending, or `POLL_FOR` has passed. A pending email can still be sent.
 async fn follow(emails: &Emails, message_id: String) -> Result<EmailResult, Status> {
     let query = GetStatusRequest { message_id, ..Default::default() };
+    let start = Instant::now();
+    let mut delay = Duration::from_secs(1);
     loop {
         let message = with_retries(&query, |request| async { emails.clone().get_status(request).await }).await?;
         match message.result() {
             EmailResult::Unspecified => return Err(Status::unimplemented("the answer has no result; upgrade Postrider")),
-            EmailResult::Pending => tokio::time::sleep(Duration::from_secs(1)).await,
+            EmailResult::Pending if start.elapsed() < POLL_FOR => tokio::time::sleep(delay).await,
             result => return Ok(result),
         }
+        delay = MAX_POLL_DELAY.min(delay * 2);
     }
 }
 

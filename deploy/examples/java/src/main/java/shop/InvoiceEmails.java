@@ -43,11 +43,10 @@ public class InvoiceEmails {
     }
 
     private void advance(EmailState email) {
-        boolean isOld = email.emailRequestedAt().plus(MAX_AGE).isBefore(Instant.now());
         try {
             if (email.messageId() != null) {
                 storeResult(email, mailer.status(email.messageId(), email.traceparent()));
-            } else if (isOld) {
+            } else if (isOld(email)) {
                 fail(email, "UNKNOWN", "no call was confirmed in " + MAX_AGE.toDays() + " days");
             } else {
                 Invoice invoice = invoices.get(email.number());
@@ -60,7 +59,7 @@ public class InvoiceEmails {
             } else if (code == Code.NOT_FOUND && !"PENDING".equals(email.emailStatus())) {
                 // Postrider has removed the message, so its last result stands.
                 invoices.postponePoll(email);
-            } else if (code == Code.NOT_FOUND && isOld) {
+            } else if (code == Code.NOT_FOUND && isOld(email)) {
                 fail(email, "UNKNOWN", e.getStatus().getDescription());
             } else {
                 // This includes a wrong API key: the emails leave once it is corrected.
@@ -70,6 +69,12 @@ public class InvoiceEmails {
     }
 
     private void storeResult(EmailState email, GetStatusResponse message) {
+        boolean isPending = message.getResult() == EmailResult.EMAIL_RESULT_PENDING;
+        if (isPending && isOld(email)) {
+            fail(email, "UNKNOWN", "it is still pending after " + MAX_AGE.toDays() + " days");
+            invoices.postponePoll(email);
+            return;
+        }
         String result = message.getResult().name().replace("EMAIL_RESULT_", "");
         if (!result.equals(email.emailStatus())) {
             switch (message.getResult()) {
@@ -78,9 +83,15 @@ public class InvoiceEmails {
                 default -> invoices.setEmailStatus(email, result, null);
             }
         }
-        if (message.getResult() != EmailResult.EMAIL_RESULT_PENDING) {
+        if (isPending) {
+            invoices.postponePendingPoll(email);
+        } else {
             invoices.postponePoll(email);
         }
+    }
+
+    private static boolean isOld(EmailState email) {
+        return email.emailRequestedAt().plus(MAX_AGE).isBefore(Instant.now());
     }
 
     private void fail(EmailState email, String status, String error) {

@@ -65,6 +65,15 @@ public class Invoices {
                 """).params(status, error, claimed.number(), claimed.recipient(), claimed.emailStatus()).update();
     }
 
+    /** An outage can keep an email pending for hours. The time between polls grows with its age. */
+    void postponePendingPoll(EmailState claimed) {
+        jdbc.sql("""
+                update invoice
+                set email_due_at = now() + greatest(interval '30 seconds', (now() - email_requested_at) / 4)
+                where number = ? and message_id = ?
+                """).params(claimed.number(), claimed.messageId()).update();
+    }
+
     /** A bounce or a copy can come days later. The time between polls doubles, until the email is three days old. */
     void postponePoll(EmailState claimed) {
         jdbc.sql("""
