@@ -139,7 +139,7 @@ async fn check_single_runs(service: &Service, send: impl Fn() -> Command) -> Str
     sends_an_invoice_once_to_a_corrected_address(&send).await;
     let mut to_anna = send();
     to_anna.args(["4711", "anna@example.com"]);
-    Box::pin(fails_if_only_the_archive_gets_the_email(to_anna, "invoice-4711:anna@example.com")).await;
+    Box::pin(fails_if_only_the_archive_gets_the_email(to_anna, "invoice-4711:1")).await;
     id
 }
 
@@ -248,9 +248,12 @@ async fn calls_another_host_without_tls_only_if_told_to(send: impl Fn() -> Comma
 async fn sends_an_invoice_once_to_a_corrected_address(send: impl Fn() -> Command) {
     let (sink, settings) = gateway().await;
     let program = Program::serve(&settings).await;
-    for recipient in ["anan@example.com", "anna@example.com", "anna@example.com"] {
-        run_with(send(), &["4711", recipient], [&program.address, "", ""]).await.expect_success();
+    for arguments in [["4711", "anan@example.com"], ["4711:2", "anna@example.com"], ["4711:2", "anna@example.com"]] {
+        run_with(send(), &arguments, [&program.address, "", ""]).await.expect_success();
     }
+    // Erasure would delete a key that contains the address.
+    let keys: Vec<String> = program.database().scalar("select array(select key from idempotency order by key)").await;
+    assert_eq!(keys, ["invoice-4711:1", "invoice-4711:2"]);
     assert_eq!(
         (sink.inbox().by_recipient("anna@example.com").len(), program.database().count("message").await),
         (1, 2)

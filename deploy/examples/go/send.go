@@ -1,4 +1,4 @@
-// Sends the email of an invoice through Postrider, and follows it: shop INVOICE RECIPIENT [PDF]
+// Sends the email of an invoice through Postrider, and follows it: shop INVOICE[:REVISION] RECIPIENT [PDF]
 //
 // Reads POSTRIDER_ADDRESS, POSTRIDER_CA_FILE and POSTRIDER_API_KEY.
 package main
@@ -14,6 +14,7 @@ import (
 	"log"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -133,9 +134,13 @@ func violations(err error) []*errdetails.BadRequest_FieldViolation {
 
 func main() {
 	if len(os.Args) < 3 {
-		log.Fatal("usage: shop INVOICE RECIPIENT [PDF]")
+		log.Fatal("usage: shop INVOICE[:REVISION] RECIPIENT [PDF]")
 	}
-	invoice, recipient := os.Args[1], os.Args[2]
+	invoice, revision, _ := strings.Cut(os.Args[1], ":")
+	if revision == "" {
+		revision = "1"
+	}
+	recipient := os.Args[2]
 	connection, err := connect()
 	if err != nil {
 		log.Fatal(err)
@@ -143,8 +148,9 @@ func main() {
 	defer connection.Close()
 
 	request := &postriderv1.SendEmailRequest{
-		// With the recipient in the key, an invoice can be sent again to a corrected address.
-		IdempotencyKey: "invoice-" + invoice + ":" + recipient,
+		// No address in the key: erasing the person would delete such a key, and a retry would mail them again.
+		// To send an invoice to a corrected address, raise its revision.
+		IdempotencyKey: "invoice-" + invoice + ":" + revision,
 		Email: &postriderv1.Email{
 			From:         &postriderv1.Mailbox{Address: "billing@shop.example", Name: "Shop"},
 			To:           []*postriderv1.Mailbox{{Address: recipient}},

@@ -49,10 +49,10 @@ export class Mailer {
   }
 
   /**
-   * @param {{ number: string, recipient: string, pdf?: Buffer, sendAt?: Date }} invoice
+   * @param {{ number: string, revision?: string, recipient: string, pdf?: Buffer, sendAt?: Date }} invoice
    * @returns {Promise<string>} the message ID
    */
-  async sendInvoice({ number, recipient, pdf, sendAt }) {
+  async sendInvoice({ number, revision, recipient, pdf, sendAt }) {
     const link = `https://shop.example/invoices/${encodeURIComponent(number)}`;
     const email = {
       from: { address: "billing@shop.example", name: "Shop" },
@@ -65,8 +65,9 @@ export class Mailer {
     };
     // proto-loader would send a Date as an empty time, and the email would leave immediately.
     const time = sendAt && { seconds: Math.floor(sendAt.getTime() / 1000) };
-    // With the recipient in the key, an invoice can be sent again to a corrected address.
-    return this.#send({ idempotencyKey: `invoice-${number}:${recipient}`, email, sendAt: time });
+    // No address in the key: erasing the person would delete such a key, and a retry would mail them again.
+    // To send an invoice to a corrected address, raise its revision.
+    return this.#send({ idempotencyKey: `invoice-${number}:${revision || 1}`, email, sendAt: time });
   }
 
   /**

@@ -1,4 +1,4 @@
-"""Sends the email of an invoice through Postrider, and follows it: python send.py INVOICE RECIPIENT [PDF]
+"""Sends an invoice through Postrider, and follows its email: python send.py INVOICE[:REVISION] RECIPIENT [PDF]
 
 Reads POSTRIDER_ADDRESS, POSTRIDER_CA_FILE and POSTRIDER_API_KEY.
 """
@@ -94,17 +94,19 @@ def detail(error: grpc.RpcError, kind: type[Detail]) -> Detail:
 
 
 def main(invoice: str, recipient: str, pdf: str | None = None) -> None:
+    number, _, revision = invoice.partition(":")
     email = email_pb2.Email(
-        subject=f"Your invoice {invoice}",
+        subject=f"Your invoice {number}",
         text="It is attached.",
         document_type="INVOICE",
         to=[email_pb2.Mailbox(address=recipient)],
         **{"from": email_pb2.Mailbox(address="billing@shop.example", name="Shop")},
     )
     if pdf:
-        email.attachments.add(filename=f"{invoice}.pdf", content=Path(pdf).read_bytes())
-    # With the recipient in the key, an invoice can be sent again to a corrected address.
-    request = SendEmailRequest(idempotency_key=f"invoice-{invoice}:{recipient}", email=email)
+        email.attachments.add(filename=f"{number}.pdf", content=Path(pdf).read_bytes())
+    # No address in the key: erasing the person would delete such a key, and a retry would mail them again.
+    # To send an invoice to a corrected address, raise its revision.
+    request = SendEmailRequest(idempotency_key=f"invoice-{number}:{revision or 1}", email=email)
 
     with connect() as channel:
         emails = EmailServiceStub(channel)
@@ -122,5 +124,5 @@ def main(invoice: str, recipient: str, pdf: str | None = None) -> None:
 
 if __name__ == "__main__":
     if len(sys.argv) not in (3, 4):
-        sys.exit("usage: python send.py INVOICE RECIPIENT [PDF]")
+        sys.exit("usage: python send.py INVOICE[:REVISION] RECIPIENT [PDF]")
     main(*sys.argv[1:])

@@ -1,4 +1,4 @@
-//! Sends the email of an invoice through Postrider, and follows it: send-invoice INVOICE RECIPIENT [PDF]
+//! Sends the email of an invoice through Postrider, and follows it: send-invoice INVOICE[:REVISION] RECIPIENT [PDF]
 //!
 //! Reads POSTRIDER_ADDRESS, POSTRIDER_CA_FILE and POSTRIDER_API_KEY.
 
@@ -132,14 +132,16 @@ fn is_retryable(status: &Status) -> bool {
 async fn main() -> Result<(), Box<dyn Error>> {
     let mut args = env::args().skip(1);
     let (Some(invoice), Some(recipient)) = (args.next(), args.next()) else {
-        return Err("send-invoice INVOICE RECIPIENT [PDF]".into());
+        return Err("send-invoice INVOICE[:REVISION] RECIPIENT [PDF]".into());
     };
+    let (invoice, revision) = invoice.split_once(':').unwrap_or((invoice.as_str(), "1"));
     let pdf = args.next().map(fs::read).transpose()?;
     let attachment =
         pdf.map(|content| Attachment { filename: format!("{invoice}.pdf"), content, ..Default::default() });
     let request = SendEmailRequest {
-        // With the recipient in the key, an invoice can be sent again to a corrected address.
-        idempotency_key: format!("invoice-{invoice}:{recipient}"),
+        // No address in the key: erasing the person would delete such a key, and a retry would mail them again.
+        // To send an invoice to a corrected address, raise its revision.
+        idempotency_key: format!("invoice-{invoice}:{revision}"),
         email: Some(Email {
             from: Some(Mailbox { address: "billing@shop.example".into(), name: "Shop".into() }),
             to: vec![Mailbox { address: recipient, name: String::new() }],

@@ -210,10 +210,10 @@ async fn loses_nothing(system: &System) {
 
 /// Leaves the lane paused.
 async fn decides_by_the_customer(system: &System, shop: &Shop, service: &Process) {
-    let id = service.send(invoice_with_archive("anna@example.org", "invoice-sent:anna@example.org")).await;
+    let id = service.send(invoice_with_archive("anna@example.org", "invoice-sent:1")).await;
     service.wait_for(&id, Status::SuccessSent).await;
     operate(service, &["suppressions", "add", "gone@example.org"]).await;
-    let partly = service.send(invoice_with_archive("gone@example.org", "invoice-partly:gone@example.org")).await;
+    let partly = service.send(invoice_with_archive("gone@example.org", "invoice-partly:1")).await;
     service.wait_for(&partly, Status::SuccessSent).await;
 
     // The archive gets a copy of one invoice, and a needless copy of the other is canceled.

@@ -10,7 +10,7 @@ use postrider_test_support::{
 
 use super::invoice_with_archive;
 
-/// A message with the idempotency key that the examples build from `number` and `customer`, so they follow it.
+/// A message with the idempotency key that the examples build from `number`, so they follow it.
 pub(super) struct Invoice {
     pub(super) number: &'static str,
     pub(super) customer: &'static str,
@@ -32,7 +32,7 @@ pub(super) async fn misleading_invoices(dev: &Dev) -> [Invoice; 5] {
 
 async fn bounced(dev: &Dev) -> Invoice {
     let (number, customer) = ("bounced", "bounce+first@example.org");
-    let id = dev.caller.send(invoice_with_archive(customer, &key(number, customer))).await;
+    let id = dev.caller.send(invoice_with_archive(customer, &key(number))).await;
     wait_for_events(dev, &id, &[DeliveryEventKind::Bounced, DeliveryEventKind::Delivered]).await;
     Invoice { number, customer, id, result: "NOT_ARRIVED" }
 }
@@ -40,14 +40,14 @@ async fn bounced(dev: &Dev) -> Invoice {
 async fn sent_only_to_the_archive(dev: &Dev) -> Invoice {
     let (number, customer) = ("suppressed", "suppressed@example.org");
     operate(dev, &["suppressions", "add", customer]).await;
-    let id = dev.caller.send(invoice_with_archive(customer, &key(number, customer))).await;
+    let id = dev.caller.send(invoice_with_archive(customer, &key(number))).await;
     wait_for_events(dev, &id, &[DeliveryEventKind::Delivered]).await;
     Invoice { number, customer, id, result: "NOT_ARRIVED" }
 }
 
 async fn delivered_while_the_archive_is_full(dev: &Dev) -> Invoice {
     let (number, customer) = ("archive-full", "grace@example.org");
-    let mut request = invoice_with_archive(customer, &key(number, customer));
+    let mut request = invoice_with_archive(customer, &key(number));
     request.email.as_mut().expect("an email").bcc[0].address = "full@shop.example".into();
     let id = dev.caller.send(request).await;
     wait_for_events(dev, &id, &[DeliveryEventKind::Delivered, DeliveryEventKind::Bounced]).await;
@@ -56,7 +56,7 @@ async fn delivered_while_the_archive_is_full(dev: &Dev) -> Invoice {
 
 async fn delivered_to_a_corrected_address(dev: &Dev) -> Invoice {
     let (number, customer) = ("corrected", "bounce+typo@example.org");
-    let id = dev.caller.send(invoice_with_archive(customer, &key(number, customer))).await;
+    let id = dev.caller.send(invoice_with_archive(customer, &key(number))).await;
     wait_for_events(dev, &id, &[DeliveryEventKind::Bounced, DeliveryEventKind::Delivered]).await;
     operate(dev, &["resend", &id, "--to", "corrected@example.org"]).await;
     let copy = dev.caller.status(&id).await.copies.remove(0);
@@ -67,7 +67,7 @@ async fn delivered_to_a_corrected_address(dev: &Dev) -> Invoice {
 async fn refused_and_sent_again(dev: &Dev) -> Invoice {
     let (number, customer) = ("refused", "ada@refusing.example");
     set_faults(dev, "reject:*@refusing.example").await;
-    let id = dev.caller.send(SendEmailRequest { idempotency_key: key(number, customer), ..email_to(customer) }).await;
+    let id = dev.caller.send(SendEmailRequest { idempotency_key: key(number), ..email_to(customer) }).await;
     dev.caller.wait_for(&id, Status::FailedNotRetryable).await;
     set_faults(dev, "stall").await;
     operate(dev, &["resend", &id, "--remove-suppression"]).await;
@@ -76,8 +76,8 @@ async fn refused_and_sent_again(dev: &Dev) -> Invoice {
     Invoice { number, customer, id, result: "SENT" }
 }
 
-fn key(number: &str, customer: &str) -> String {
-    format!("invoice-{number}:{customer}")
+fn key(number: &str) -> String {
+    format!("invoice-{number}:1")
 }
 
 /// Waits until the message is sent, and the recipients that have a delivery event have these.

@@ -4,6 +4,8 @@ create table if not exists invoice (
     pdf bytea not null,
     -- With it, even a late call continues the trace of the request that issued the invoice.
     traceparent text not null,
+    -- Part of the idempotency key. Raise it when you correct the recipient.
+    email_revision integer not null default 1,
     email_requested_at timestamptz not null default now(),
     -- Null until Postrider has accepted the email.
     message_id text,

@@ -40,9 +40,9 @@ public class GrpcMailer {
     }
 
     /** Returns the message ID. */
-    String send(Invoice invoice, String traceparent) {
+    String send(Invoice invoice, int revision, String traceparent) {
         SendEmailRequest request = SendEmailRequest.newBuilder()
-                .setIdempotencyKey(invoice.idempotencyKey())
+                .setIdempotencyKey(invoice.idempotencyKey(revision))
                 .setEmail(Email.newBuilder()
                         .setFrom(Mailbox.newBuilder().setAddress("billing@shop.example").setName("Shop"))
                         .addTo(Mailbox.newBuilder().setAddress(invoice.recipient()))

@@ -43,7 +43,7 @@ public class InvoiceController {
     @Transactional
     public void issueBySql(@RequestBody Invoice invoice) {
         invoices.add(invoice, traceparent());
-        invoices.setMessageId(invoice, sqlMailer.send(invoice, traceparent()));
+        invoices.setMessageId(invoice.number(), Invoice.FIRST_REVISION, sqlMailer.send(invoice, traceparent()));
     }
 
     @GetMapping("/invoices/{number}")

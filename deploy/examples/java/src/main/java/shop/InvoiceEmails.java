@@ -49,8 +49,10 @@ public class InvoiceEmails {
             } else if (isOld(email)) {
                 fail(email, "UNKNOWN", "no call was confirmed in " + MAX_AGE.toDays() + " days");
             } else {
-                Invoice invoice = invoices.get(email.number());
-                invoices.setMessageId(invoice, mailer.send(invoice, email.traceparent()));
+                // The address and the revision come from one read, since a correction changes both.
+                Invoice invoice = new Invoice(email.number(), email.recipient(), invoices.pdf(email.number()));
+                String messageId = mailer.send(invoice, email.emailRevision(), email.traceparent());
+                invoices.setMessageId(email.number(), email.emailRevision(), messageId);
             }
         } catch (StatusRuntimeException e) {
             Code code = e.getStatus().getCode();

@@ -8,11 +8,11 @@ import org.springframework.stereotype.Repository;
 /** The table of invoices. Outside a transaction, each method holds a connection only for its one statement. */
 @Repository
 public class Invoices {
-    public record EmailState(String number, String recipient, Instant emailRequestedAt, String traceparent,
-            String messageId, String emailStatus, String emailError) {}
+    public record EmailState(String number, String recipient, int emailRevision, Instant emailRequestedAt,
+            String traceparent, String messageId, String emailStatus, String emailError) {}
 
     private static final String EMAIL_STATE =
-            "number, recipient, email_requested_at, traceparent, message_id, email_status, email_error";
+            "number, recipient, email_revision, email_requested_at, traceparent, message_id, email_status, email_error";
 
     private final JdbcClient jdbc;
 
@@ -25,9 +25,9 @@ public class Invoices {
                 .params(invoice.number(), invoice.recipient(), invoice.pdf(), traceparent).update();
     }
 
-    Invoice get(String number) {
-        return jdbc.sql("select number, recipient, pdf from invoice where number = ?")
-                .param(number).query(Invoice.class).single();
+    byte[] pdf(String number) {
+        return jdbc.sql("select pdf from invoice where number = ?")
+                .param(number).query((row, index) -> row.getBytes("pdf")).single();
     }
 
     Optional<EmailState> emailState(String number) {
@@ -50,19 +50,19 @@ public class Invoices {
     }
 
     /** Most emails are sent within moments, so the first poll is due soon. A row corrected during the call is kept. */
-    void setMessageId(Invoice invoice, String messageId) {
+    void setMessageId(String number, int revision, String messageId) {
         jdbc.sql("""
                 update invoice set message_id = ?, email_due_at = now() + interval '2 seconds'
-                where number = ? and recipient = ?
-                """).params(messageId, invoice.number(), invoice.recipient()).update();
+                where number = ? and email_revision = ?
+                """).params(messageId, number, revision).update();
     }
 
     /** Does nothing if the row has been corrected or given another status since it was claimed. */
     void setEmailStatus(EmailState claimed, String status, String error) {
         jdbc.sql("""
                 update invoice set email_status = ?, email_error = ?
-                where number = ? and recipient = ? and email_status = ?
-                """).params(status, error, claimed.number(), claimed.recipient(), claimed.emailStatus()).update();
+                where number = ? and email_revision = ? and email_status = ?
+                """).params(status, error, claimed.number(), claimed.emailRevision(), claimed.emailStatus()).update();
     }
 
     /** An outage can keep an email pending for hours. The time between polls grows with its age. */

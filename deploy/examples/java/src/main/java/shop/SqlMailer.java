@@ -26,8 +26,8 @@ public class SqlMailer {
                 "text", "It is attached.",
                 "documentType", "INVOICE",
                 "attachments", List.of(Map.of("filename", "invoice.pdf", "content", invoice.pdf())));
-        Map<String, Object> request =
-                Map.of("idempotencyKey", invoice.idempotencyKey(), "traceparent", traceparent, "email", email);
+        String key = invoice.idempotencyKey(Invoice.FIRST_REVISION);
+        Map<String, Object> request = Map.of("idempotencyKey", key, "traceparent", traceparent, "email", email);
         return jdbc.queryForObject(
                 "select postrider_intake.send_email(?)", String.class, json.valueToTree(request).toString());
     }
