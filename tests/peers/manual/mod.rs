@@ -46,7 +46,7 @@ async fn all_examples_work_one_after_the_other() {
     while bounce.json()["type"] != "email.bounced" {
         bounce = endpoint.request().await;
     }
-    receivers::check(word_after("signed with", &dev.printed), &bounce).await;
+    receivers::check(word_after("signed with", &dev.printed), &bounce, dev.caller.url()).await;
     assert!(terminate(&mut dev.process).await.success());
 }
 

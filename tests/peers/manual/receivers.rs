@@ -4,12 +4,12 @@ use postrider_primitives::webhook_secret::WebhookSecret;
 use postrider_test_support::{
     caller::PATIENCE,
     documents::{blocks, read},
-    http_peer::Received,
+    http_peer::{Behaviour, HttpPeer, Received, response},
     installed::PYTHON,
     json_caller::client_builder,
     program::run,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 use time::OffsetDateTime;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, Lines},
@@ -35,17 +35,49 @@ fn the_page_links_to_each_receiver() {
     }
 }
 
-/// Checks each receiver with a real request that is signed with this secret, and with the events of the page.
-pub(super) async fn check(secret: &str, real: &Received) {
+#[tokio::test]
+#[ignore = "needs python and node"]
+async fn after_an_event_a_receiver_asks_for_the_original_until_it_is_not_pending() {
+    let secret = "A".repeat(32);
+    let key = WebhookSecret::parse(&secret).expect("a secret");
+    let event = json!({"type": "email.bounced", "data": {"message_id": "copy", "metadata": {"order": "4711"}}});
+    let answer = |status: Value| Behaviour::Answer(response(200, "", &status.to_string()));
+    let copy = answer(json!({"messageId": "copy", "copyOf": "original", "result": "EMAIL_RESULT_NOT_ARRIVED"}));
+    let original = |result: &str| answer(json!({"messageId": "original", "copyOf": "", "result": result}));
+    let answers = [
+        Behaviour::Answer(response(503, "", "")),
+        copy.clone(),
+        original("EMAIL_RESULT_PENDING"),
+        copy,
+        original("EMAIL_RESULT_DELIVERED"),
+    ];
+    for (language, words, file) in RECEIVERS {
+        let mut postrider = HttpPeer::start(&answers).await;
+        let mut command = receiver_command(words, file, &secret, &postrider.base());
+        command.env("POSTRIDER_API_KEY", "the-key");
+        let mut receiver = Receiver::start(command).await;
+        receiver.expect_accepted(&Request::signed(&key, 0, &event.to_string())).await;
+        assert_eq!(receiver.line().await, "original EMAIL_RESULT_DELIVERED", "{language}");
+
+        for id in ["copy", "copy", "original", "copy", "original"] {
+            let call = postrider.request().await;
+            assert_eq!(call.line, "POST /postrider.v1.EmailService/GetStatus HTTP/1.1", "{language}");
+            assert_eq!(call.header("authorization"), Some("Bearer the-key"), "{language}");
+            assert_eq!(call.json(), json!({"messageId": id}), "{language}");
+        }
+        receiver.process.kill().await.expect("it runs");
+    }
+}
+
+/// Checks each receiver with a real bounce that is signed with this secret, and with the events of the page. `address`
+/// is that of the Postrider which has posted the bounce.
+pub(super) async fn check(secret: &str, real: &Received, address: &str) {
+    let bounced_id = real.json()["data"]["message_id"].as_str().expect("an ID").to_owned();
     let key = WebhookSecret::parse(secret).expect("a secret");
     let headers = HEADERS.map(|name| real.header(name).expect(name).to_owned());
     let real = Request { headers, body: String::from_utf8(real.body.clone()).expect("UTF-8") };
     for (language, words, file) in RECEIVERS {
-        let command = |secret: &str| {
-            let mut command = foreign(words[0]);
-            command.args(&words[1..]).arg(read(file)).env("PORT", "0").env("WEBHOOK_SECRET", secret);
-            command
-        };
+        let command = |secret: &str| receiver_command(words, file, secret, address);
         let without_secret = run(command("")).await;
         assert!(without_secret.code != 0 && without_secret.err.contains("is empty"), "{without_secret:?}");
 
@@ -54,6 +86,8 @@ pub(super) async fn check(secret: &str, real: &Received) {
             assert_eq!(receiver.post(&request).await, 401, "{language}: {fault}");
         }
         receiver.expect_accepted(&real).await;
+        assert_eq!(receiver.line().await, format!("{bounced_id} EMAIL_RESULT_NOT_ARRIVED"), "{language}");
+        // Postrider does not know the message of these events, so no result is printed.
         for event in blocks(PAGE, "json") {
             // While a key is replaced, a request has two signatures.
             let mut request = Request::signed(&key, 0, &event.replace("no such user", "Empfänger unbekannt"));
@@ -62,6 +96,13 @@ pub(super) async fn check(secret: &str, real: &Received) {
         }
         receiver.process.kill().await.expect("it runs");
     }
+}
+
+fn receiver_command(words: [&str; 3], file: &str, secret: &str, address: &str) -> Command {
+    let mut command = foreign(words[0]);
+    command.args(&words[1..]).arg(read(file)).env("PORT", "0").env("WEBHOOK_SECRET", secret);
+    command.env("POSTRIDER_ADDRESS", address).env_remove("POSTRIDER_API_KEY").env("no_proxy", "*");
+    command
 }
 
 fn wrong_requests(key: &WebhookSecret, body: &str) -> [(&'static str, Request); 9] {
