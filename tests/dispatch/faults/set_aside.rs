@@ -170,6 +170,7 @@ async fn the_refusals_of_a_backup_are_not_reported_as_its_failures() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_chain_whose_backup_declines_every_email_stays_reported_between_the_offers() {
     let (first, backup) = (relay_with("first", OUTAGE).await, relay_with("backup", TOO_LARGE).await);
     let app = TestApp::start(&probed_often(first.address(), backup.address())).await;

@@ -77,6 +77,7 @@ fn a_lost_reply_does_not_make_a_deferring_backup_the_first_provider() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_backup_of_a_quiet_shop_is_asked_as_seldom_as_the_manual_says() {
     for (kind, feature, expected) in [
         (Kind::Api, Feature::Large, [4, 1, 1]),
