@@ -4,8 +4,8 @@
 -- that shows this. A permanent bounce overrules a delivery that its provider has stamped later by another clock. A
 -- process that answers a caller must know for which clients the job in another process sends copies.
 --
--- Safe while an older version runs: it leaves the columns null, which means what that version does. The view keeps its
--- columns. No row is rewritten.
+-- Safe while an older version runs: it does not write the columns. So its bounces count as the recipient's own, and the
+-- cursor keeps the clients that this version last stored. The view keeps its columns. No row is rewritten.
 
 alter table delivery_event add column is_about_other_address boolean;
 

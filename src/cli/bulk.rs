@@ -189,7 +189,7 @@ impl Cancel {
             v1::Status::SuccessSent if unsent.is_none() => "  it was sent to at least one recipient",
             v1::Status::SuccessSent => "  it was sent",
             v1::Status::Canceled | v1::Status::Expired if may_have_been_sent => {
-                "  a copy may have been sent, or is on its way; `postrider status` names it"
+                "  it may still arrive or have arrived, as by a copy; see `postrider status`"
             }
             _ if may_have_been_sent => "  it may have been sent; no further attempt starts",
             _ => "",

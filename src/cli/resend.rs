@@ -56,7 +56,7 @@ pub(super) struct Resend {
     extra: bool,
     /// Send through any provider but this one.
     ///
-    /// With filters, the default is the provider that has accepted the first message, if the chain has another. With
+    /// With filters, the default is the provider that has sent the first message, if the chain has another. With
     /// --delivery not-arrived, that provider is avoided only if it was at fault. With
     /// the ID of a copy, it is the provider that this copy avoids.
     #[arg(long, value_name = "PROVIDER", value_parser = not_blank)]

@@ -15,13 +15,13 @@ use postrider_monitoring::telemetry::log;
 use postrider_provider::{CallProgress, SendRequest};
 use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage};
 use time::OffsetDateTime;
-use tokio::time::Instant;
 
 use super::{leases::LeaseState, sender::Sender};
 use postrider_chain::{AttemptLog, Chain, Proceed};
 
-/// If a message has waited longer for its first attempt, as at a rate limit, it may have been canceled since its claim.
-const LONGEST_UNCHECKED_WAIT: Duration = Duration::from_millis(50);
+/// If a message has waited longer since its claim, as at a rate limit or for memory, its first attempt is preceded by a
+/// look for a cancellation.
+const LONGEST_UNCHECKED_WAIT: Duration = Duration::from_millis(100);
 
 /// Why a round was stopped before the next provider was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +42,6 @@ pub(crate) struct LeasedAttemptLog {
     pub(crate) lease: Arc<LeaseState>,
     pub(crate) chain: Chain,
     pub(crate) round: u32,
-    pub(crate) round_began_at: Instant,
     pub(crate) expire_at: Option<OffsetDateTime>,
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
     pub(crate) recorded_provider: Option<ProviderName>,
@@ -245,7 +244,7 @@ impl LeasedAttemptLog {
         let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
         let unwritten = &finished[self.progress.recorded_count()..];
         if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
-            if self.round_began_at.elapsed() <= LONGEST_UNCHECKED_WAIT {
+            if self.lease.held_since.elapsed() <= LONGEST_UNCHECKED_WAIT {
                 return Ok(());
             }
             self.sender.leases.refresh(&self.lease).await;

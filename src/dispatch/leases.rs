@@ -16,7 +16,7 @@ use postrider_monitoring::telemetry::{self, log};
 use postrider_provider::CallProgress;
 use postrider_store::{Lease, LeaseStatus, Outbox, StoreError};
 use time::OffsetDateTime;
-use tokio::{sync::Notify, task::JoinHandle};
+use tokio::{sync::Notify, task::JoinHandle, time::Instant};
 
 /// The leases of this process. Clones share them.
 #[derive(Clone)]
@@ -30,6 +30,7 @@ pub(crate) struct Leases {
 /// The last known state of a lease.
 pub(crate) struct LeaseState {
     pub(crate) lease: Lease,
+    pub(crate) held_since: Instant,
     until: Mutex<OffsetDateTime>,
     lost: AtomicBool,
     cancel_requested: AtomicBool,
@@ -96,6 +97,7 @@ impl Leases {
     pub(crate) fn hold(&self, lease: Lease, until: OffsetDateTime) -> RenewalGuard {
         let state = Arc::new(LeaseState {
             lease,
+            held_since: Instant::now(),
             until: Mutex::new(until),
             lost: AtomicBool::new(false),
             cancel_requested: AtomicBool::new(false),

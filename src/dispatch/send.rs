@@ -358,7 +358,6 @@ impl Sender {
             lease: renewal.lease().clone(),
             chain,
             round: claimed.state.rounds + 1,
-            round_began_at: Instant::now(),
             expire_at: claimed.state.expire_at,
             // Normally the claim has already recorded the start of the first attempt. It has not done so with
             // `UnknownOutcome::Hold` (the caller accepts no duplicate), or for a reclaimed message. Then even the first

@@ -172,7 +172,6 @@ impl CommitQueue {
     /// must get the answer of the first request.
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
-        // The query's future is large. Boxing it keeps the future of every commit small.
         let results = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?;
         let earlier = results.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))

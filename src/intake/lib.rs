@@ -336,7 +336,6 @@ impl Intake {
         answers: &mut [Option<Answer>],
     ) -> Indexed<NewMessage> {
         let keys: Vec<&IdempotencyKey> = requests.iter().filter_map(|(_, request)| request.key.as_ref()).collect();
-        // The query's future is large. Boxing it keeps the future of every call small.
         let lookup = if keys.is_empty() { Ok(Vec::new()) } else { self.outbox.find_by_key(client, &keys).await };
         // The lookup has one result for each request that has a key.
         let mut lookup = lookup.map(Vec::into_iter);

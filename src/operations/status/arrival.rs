@@ -8,6 +8,7 @@ use postrider_email::{
     delivery::{DeliveryEventKind, ProviderName, RecordedEvent},
     message::RecipientIndex,
 };
+use postrider_store::MessageStatus;
 
 /// What the reports about a recipient show, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +26,11 @@ pub(super) fn arrival(events: &[RecordedEvent], recipient: RecipientIndex) -> Op
     providers.sort_unstable();
     providers.dedup();
     providers.into_iter().filter_map(|provider| arrival_at(provider, &events)).max()
+}
+
+/// Whether a delivery stands, although the latest event may be another provider's bounce.
+pub(crate) fn is_delivered(message: &MessageStatus, recipient: RecipientIndex) -> bool {
+    arrival(&message.delivery_events, recipient) == Some(Arrival::Delivered)
 }
 
 fn arrival_at(provider: &ProviderName, events: &[&RecordedEvent]) -> Option<Arrival> {

@@ -98,8 +98,8 @@ pub(crate) fn blocking_bounce(
 async fn read_awaiting(outbox: &Outbox, ids: &[MessageId]) -> Result<HashSet<(MessageId, RecipientIndex)>, StoreError> {
     let mut awaiting = outbox.awaiting_copy(ids).await?;
     if !awaiting.is_empty() {
-        let summaries = outbox.summaries(ids).await?;
-        awaiting.retain(|(id, _)| !summaries.get(id).is_some_and(|summary| summary.request.is_sensitive));
+        let sensitive = outbox.sensitive_among(ids).await?;
+        awaiting.retain(|(id, _)| !sensitive.contains(id));
     }
     Ok(HashSet::from_iter(awaiting))
 }

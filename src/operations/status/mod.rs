@@ -22,6 +22,7 @@ use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{MessageStatus, Outbox, StoreError};
 use time::OffsetDateTime;
 
+pub(crate) use arrival::is_delivered;
 pub use copies::Copies;
 pub(crate) use copies::blocking_bounce;
 pub use fate::{Fate, RecipientFate, recipient_fates};

@@ -224,17 +224,14 @@ fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent
         let permanent = !is_delay && is_permanent(&explanation.text);
         // If the bounce names no recipient, any address in its text is our own. And "no such address" may then be about
         // a member of a list (see above). In both cases our recipient must not be suppressed.
-        let is_about_another_address = named.is_none()
+        let may_be_forwarded = named.is_none()
             && (addresses(&explanation.text).next().is_some()
                 || reason_in(&explanation.text) == Some(BounceReason::NoSuchAddress));
-        let kind = if is_delay {
-            RawEventKind::Delayed
-        } else {
-            bounce_kind(permanent, is_about_another_address, Some(&explanation))
-        };
+        let kind =
+            if is_delay { RawEventKind::Delayed } else { bounce_kind(permanent, may_be_forwarded, Some(&explanation)) };
         RawEvent {
             kind,
-            cause: cause_source(kind, is_about_another_address, Some(&explanation)),
+            cause: cause_source(kind, may_be_forwarded, Some(&explanation)),
             deduplication_key: deduplication_key(permanent),
             recipient: explanation.forwarded_by.or(named),
             detail: Some(explanation.text),
@@ -244,8 +241,8 @@ fn free_text_events(email: &ReportEmail, text: &BounceText<'_>, event: &RawEvent
     events.collect()
 }
 
-fn bounce_kind(permanent: bool, is_about_another_address: bool, explanation: Option<&Explanation>) -> RawEventKind {
-    if is_about_another_address || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
+fn bounce_kind(permanent: bool, may_be_forwarded: bool, explanation: Option<&Explanation>) -> RawEventKind {
+    if may_be_forwarded || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
         RawEventKind::ForwardedBounce { permanent }
     } else if explanation.is_some_and(|explanation| explanation.refuses_sender) {
         RawEventKind::BounceWithHint(Bounce { permanent, reason: BounceReason::Blocked })
@@ -256,9 +253,8 @@ fn bounce_kind(permanent: bool, is_about_another_address: bool, explanation: Opt
 
 /// The bounce of a forwarded email is never the provider's fault: the reply is about the forwarding server, not about
 /// our provider.
-fn cause_source(kind: RawEventKind, is_about_another_address: bool, explanation: Option<&Explanation>) -> CauseSource {
-    let is_forwarded =
-        is_about_another_address || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
+fn cause_source(kind: RawEventKind, may_be_forwarded: bool, explanation: Option<&Explanation>) -> CauseSource {
+    let is_forwarded = may_be_forwarded || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
     if is_forwarded { CauseSource::Never } else { CauseSource::for_kind(kind) }
 }
 

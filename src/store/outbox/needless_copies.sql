@@ -48,7 +48,7 @@ reached as materialized (
             and lower(recipient) = lower(listed.address)
             and kind <> 'DELAYED'
         group by provider
-        -- The order is that of `delivery::latest_event`.
+        -- At one provider, this is the order of `delivery::latest_event`.
         having (array_agg(
             kind
             order by

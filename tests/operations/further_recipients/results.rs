@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::{
     ARCHIVE, Further, Shop, customer, invoice,
-    not_arrived::{bounce, send},
+    not_arrived::{RESEND, bounce, send},
     operator::{refused_invoice, shop},
 };
 
@@ -161,6 +161,25 @@ async fn a_blocked_invoice_that_gets_no_automatic_copy_has_not_arrived_immediate
 }
 
 #[tokio::test]
+async fn a_resend_gives_each_skipped_recipient_its_own_reason() {
+    let shop = shop().await;
+    let id = send(&shop, invoice(0, Further::Bcc)).await;
+    shop.report_delivery(&id, "first", &customer(0)).await;
+    let mut out_of_office = event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, &customer(0));
+    out_of_office.event.bounce.as_mut().unwrap().permanent = false;
+    record(&shop.app.database, vec![out_of_office]).await;
+    bounce(&shop, &id, ARCHIVE).await;
+    shop.suppress(ARCHIVE).await;
+
+    let printed = shop.run(RESEND).await.out;
+    let disputed =
+        format!("to {}: it may have arrived: it was reported both as delivered and as bounced\n", customer(0));
+    let suppressed = format!("to {ARCHIVE}: the recipient is on the suppression list\n");
+    assert!(printed.starts_with("0 will") && printed.contains(&disputed) && printed.contains(&suppressed), "{printed}");
+    shop.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_cancellation_says_that_a_copy_may_have_been_sent() {
     let shop = shop().await;
     let id = refused_invoice(&shop, Further::Nobody).await;
@@ -170,7 +189,7 @@ async fn a_cancellation_says_that_a_copy_may_have_been_sent() {
     let copy = resend(&shop, &id, "").await;
     let answer = other_process.cancel(&id).await;
     assert_eq!((answer.status(), answer.may_have_been_sent), (Status::Canceled, true));
-    assert!(shop.run(&format!("cancel {id}")).await.expect_success().contains("CANCELED  a copy may have been sent"));
+    assert!(shop.run(&format!("cancel {id}")).await.expect_success().contains("CANCELED  it may still arrive"));
 
     bounce(&shop, &copy, &customer(0)).await;
     assert!(!other_process.cancel(&id).await.may_have_been_sent);

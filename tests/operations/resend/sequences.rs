@@ -185,7 +185,7 @@ impl<'a> Sequence<'a> {
 
     async fn run(mut self) -> Result<(), String> {
         let lost_replies: &[&str] = if self.seed % 2 == 1 { &LOST_REPLIES } else { &[] };
-        let disagreements: &[&str] = if self.has_disagreements() { &DISAGREEMENTS } else { &[] };
+        let disagreements: &[&str] = if self.seed % 4 >= 2 { &DISAGREEMENTS } else { &[] };
         let answers = [&ANSWERS, lost_replies, disagreements].concat();
         self.choose_answers(&answers[1..]);
         let mut request = email_to(&format!("{}@example.net", self.persons[0]));
@@ -209,8 +209,10 @@ impl<'a> Sequence<'a> {
         self.judge().await.map_err(|breach| format!("seed {}: {breach}: {}", self.seed, self.log.join("; ")))
     }
 
-    fn has_disagreements(&self) -> bool {
-        self.seed % 4 >= 2
+    fn has_disagreed(&self) -> bool {
+        let mailboxes = self.mailboxes.lock();
+        let mut calls = self.persons.iter().flat_map(|person| &mailboxes[person].calls);
+        calls.any(|(_, answer)| DISAGREEMENTS.contains(answer))
     }
 
     fn filter(&self) -> pb::MessageFilter {
@@ -312,7 +314,7 @@ impl<'a> Sequence<'a> {
 
     async fn judge(&mut self) -> Result<(), String> {
         self.judge_result().await?;
-        if self.has_disagreements() {
+        if self.has_disagreed() {
             return self.judge_preview().await;
         }
         // The list leaves out unknown outcomes, and a retry after a lost reply may double an email.

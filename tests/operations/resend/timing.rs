@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use postrider_email::delivery::DeliveryEventKind;
 use postrider_proto::v1::{
-    MessageFilter, ProviderMode, ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, Status,
+    EmailResult, MessageFilter, ProviderMode, ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, Status,
 };
 use postrider_test_support::{
     caller::{email_to, until},
@@ -62,6 +62,24 @@ async fn a_delivery_cancels_a_single_copy_only_if_that_was_to_replace_the_email(
     report(&system, &first, DeliveryEventKind::Delivered, ADA).await;
     set_mode(&system, ProviderMode::On).await;
     system.app.wait_for_all(&[redirected, deliberate], Status::SuccessSent).await;
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_late_report_of_a_delivery_cancels_a_copy_only_if_it_stands() {
+    let system = System::start().await;
+    let (elsewhere, overruled) = (system.sent(email_to(ADA)).await, system.sent(email_to(BOB)).await);
+    set_mode(&system, ProviderMode::Off).await;
+    for (id, address, provider, seconds, expected) in
+        [(&elsewhere, ADA, "other", -5, EmailResult::NotArrived), (&overruled, BOB, "relay", 5, EmailResult::Pending)]
+    {
+        report(&system, id, DeliveryEventKind::Bounced, address).await;
+        let copy = resend(&system.app, "", again(id, "")).await.unwrap().message_id;
+        let mut delivery = event(id.parse().unwrap(), provider, DeliveryEventKind::Delivered, address);
+        delivery.event.at += time::Duration::seconds(seconds);
+        record(&system.app.database, vec![delivery]).await;
+        assert_eq!(system.app.status(&copy).await.result(), expected, "{provider}");
+    }
     system.app.finish().await;
 }
 

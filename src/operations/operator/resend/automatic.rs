@@ -1,9 +1,10 @@
 //! The job behind `policy.resend_blocked`. After a bounce that is the provider's fault, it sends a copy through another
 //! provider. A bounce event has a `cause` only if it is the provider's fault.
 //!
-//! The bounce shows that the first provider has stopped trying, so the recipient does not get the email twice. But the
-//! receiver may be blocking the sender rather than the provider, and then the copies bounce too. So a recipient domain
-//! gets only a few copies at first, and no copies once the other providers are also demoted for that domain.
+//! The bounce shows that this provider has stopped trying. So the recipient gets the email twice only if another provider
+//! has it too, after a lost reply. But the receiver may be blocking the sender rather than the provider, and then the
+//! copies bounce too. So a recipient domain gets only a few copies at first, and no copies once the other providers are
+//! also demoted for that domain.
 //!
 //! An email that the provider has dropped itself, as for a quota, may also go through the same provider. It gets only
 //! one copy, so it stays in the queue until that provider sends again.

@@ -323,7 +323,7 @@ impl<'a> Candidate<'a> {
         }
         let (mut allowed, mut skips) = (Vec::new(), Vec::new());
         for (index, recipient) in self.requested_recipients() {
-            if recipient.delivery.is_some_and(|event| event.kind.shows_delivery()) {
+            if status::is_delivered(self.first, index) {
                 skips.push(ResendSkip::Delivered);
             } else if let Some(skip) = self.skips.get(&index) {
                 skips.push(skip.clone());
@@ -349,8 +349,11 @@ impl<'a> Candidate<'a> {
             }
             return Ok(allowed);
         }
-        // Prefer any reason over `Delivered`, which would not explain why the other recipients get no copy.
-        Err(skips.into_iter().find(|skip| *skip != ResendSkip::Delivered).unwrap_or(ResendSkip::Delivered))
+        // One recipient's result would not explain why the others get no copy, so any other reason comes first.
+        let is_result = |skip: &ResendSkip| {
+            matches!(skip, ResendSkip::Delivered | ResendSkip::Pending | ResendSkip::MayHaveArrived(_))
+        };
+        Err(skips.into_iter().min_by_key(is_result).unwrap_or(ResendSkip::Delivered))
     }
 
     /// The provider that has sent the message. If the requested recipients had different providers, the earliest

@@ -69,7 +69,7 @@ pub enum ResendStep {
     ResendLater,
     /// Only the application can send another email.
     AskApplication,
-    /// The email has arrived or is on its way, as its history shows.
+    /// The email has arrived, as its history shows.
     ReadHistory,
 }
 
@@ -196,7 +196,7 @@ impl Operator {
         match skip {
             ResendSkip::AlreadySent => return Ok((reason(skip), ResendStep::Cancel)),
             ResendSkip::Unreadable => return Ok((reason(skip), ResendStep::AskApplication)),
-            ResendSkip::Delivered | ResendSkip::Pending => return Ok((reason(skip), ResendStep::ReadHistory)),
+            ResendSkip::Delivered => return Ok((reason(skip), ResendStep::ReadHistory)),
             _ => {}
         }
         let entries = self.find_suppressions(&first.client, std::slice::from_ref(address)).await?;

@@ -1,6 +1,10 @@
 //! A provider reports both a delivery and a bounce for one recipient.
 
-use postrider_proto::v1::EmailResult::{self, Delivered, NotArrived, Unknown};
+use postrider_proto::v1::{
+    EmailResult::{self, Delivered, NotArrived, Unknown},
+    ListMessagesRequest, MessageFilter,
+    operator_service_client::OperatorServiceClient,
+};
 use postrider_test_support::{
     events::{
         bodies::{Fact, merge},
@@ -39,6 +43,10 @@ async fn check_rows(kind: Kind, rows: &[Row]) {
 
             let in_view = format!("select delivery[1] from outbox where id = '{}'", sent.id);
             assert_eq!(account.app.database.scalar::<String>(&in_view).await, *latest, "{reply} {patch}");
+            let filter = MessageFilter { recipient: address.clone(), ..Default::default() };
+            let request = ListMessagesRequest { filter: Some(filter), ..Default::default() };
+            let list = OperatorServiceClient::new(account.app.channel()).list_messages(request).await.unwrap();
+            assert!(list.get_ref().messages[0].delivery().as_str_name().ends_with(latest));
             let before = process.status(&sent.id).await.result();
             let mut erase = postrider(["erase", address.as_str()]);
             erase.env("POSTRIDER_ADDRESS", process.url());

@@ -177,6 +177,7 @@ mod tests {
             values: Vec::new(),
             subject: Some("Your invoice 4711 (100%)".into()),
             unmasked_subject: None,
+            is_sensitive: false,
             request: Default::default(),
         }
     }

@@ -1,7 +1,8 @@
 //! Reads the texts that a search compares. The sender, the subject, the recipients' names and the file names are in the
 //! head of the content.
 
-use postrider_email::message::{BlanketMark, mask_codes};
+use postrider_email::message::{BlanketMark, MessageId, mask_codes};
+use postrider_primitives::boxed;
 use postrider_proto::stored;
 use prost::{
     Message as _,
@@ -10,7 +11,11 @@ use prost::{
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{ERASED_ADDRESS, Metadata, database::Tx, day::id_range};
+use crate::{
+    ERASED_ADDRESS, Metadata, Outbox, StoreError,
+    database::{BY_INDEX, Tx},
+    day::id_range,
+};
 
 /// How many bytes of each message's content the first statement reads. This includes the head if there are few
 /// recipients and attachments.
@@ -42,6 +47,7 @@ pub(crate) struct MessageTexts {
     pub subject: Option<String>,
     /// The subject with its codes, if `subject` masks them. It must be neither shown nor searched.
     pub unmasked_subject: Option<String>,
+    pub is_sensitive: bool,
     pub request: RequestFields,
 }
 
@@ -53,7 +59,6 @@ pub struct RequestFields {
     pub idempotency_key: Option<String>,
     /// `TO`, `CC` or `BCC` for each recipient. The list is empty if the content is gone.
     pub roles: Vec<&'static str>,
-    pub is_sensitive: bool,
 }
 
 struct TextsRow {
@@ -72,6 +77,22 @@ struct TextsRow {
     now: OffsetDateTime,
     metadata: Option<Vec<u8>>,
     prefix: Vec<u8>,
+}
+
+impl Outbox {
+    /// Which of these messages are sensitive. Reads only the heads of their contents, in one transaction.
+    #[boxed]
+    pub async fn sensitive_among(&self, ids: &[MessageId]) -> Result<Vec<MessageId>, StoreError> {
+        let statement = || async {
+            let mut tx = self.database.general_pool.begin(BY_INDEX).await?;
+            let texts = read(&mut tx, ids.iter().map(|id| id.as_uuid()).collect()).await?;
+            tx.commit().await?;
+            Ok(texts)
+        };
+        let texts = self.database.general_pool.with_retries("query", statement).await?;
+        let sensitive = texts.into_iter().filter(|texts| texts.is_sensitive);
+        Ok(sensitive.filter_map(|texts| MessageId::from_uuid(texts.id).ok()).collect())
+    }
 }
 
 /// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a head is long.
@@ -156,7 +177,8 @@ impl TextsRow {
             values,
             subject: (!self.prefix.is_empty()).then_some(subject),
             unmasked_subject,
-            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles, is_sensitive },
+            is_sensitive,
+            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles },
         }
     }
 }
