@@ -28,7 +28,7 @@ pub mod undelivered;
 
 use std::{collections::BTreeMap, fmt};
 
-use postrider_email::delivery::{HealthCause, ProviderName, Skip, SkipEnd, SkipReason, named_enum};
+use postrider_email::delivery::{HealthCause, ProviderName, Refusal, Skip, SkipEnd, SkipReason, named_enum};
 use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
@@ -347,6 +347,10 @@ pub fn skip_text(Skip { provider, reason, until, cause }: &Skip) -> String {
         SkipReason::Unavailable(
             state @ (CircuitOpen | BeingProbed | AskedToWait | Throttled | QuotaUsedUp | TurnedOff | Draining),
         ) => state.describe_for(provider),
+        // The kind of refusal depends on the provider's other emails, but the cause is the same.
+        SkipReason::SetAside(_) if *cause == Some(HealthCause::SENDER_NOT_VERIFIED) => {
+            format!("provider {provider} {}", SkipReason::SetAside(Refusal::Sender))
+        }
         SkipReason::SetAside(_) => format!("provider {provider} {reason}"),
         _ => format!("provider {provider}: {reason}"),
     };

@@ -42,13 +42,12 @@ const WAYS: [&str; 2] = ["grpc", "smtp"];
 const RELAY_MAX_BYTES: usize = 10_240_000;
 
 /// The emails that have no backup at these kinds, and the words with which they wait.
-const WITHOUT_BACKUP: [(&str, &[&str], &str); 6] = [
+const WITHOUT_BACKUP: [(&str, &[&str], &str); 5] = [
     ("60-recipients", &["postmark", "resend", "ses"], "provider backup: more recipients than the 50"),
     ("12-mb", &["postmark", "azure", "cloudflare", "mailjet"], "provider backup: message is larger than"),
     ("second-sender", &["brevo", "mailjet"], "provider backup: misconfigured (sender not verified)"),
     ("12-mb", &["smtp"], "provider backup declined it"),
-    ("second-sender", &["smtp"], "provider backup refuses its sender address"),
-    ("second-sender", &["graph"], "provider backup declined it"),
+    ("second-sender", &["smtp", "graph"], "provider backup refuses its sender address"),
 ];
 
 /// The limits that only an attempt shows: a mapping states no number of recipients. `docs/backup-provider.md` lists
