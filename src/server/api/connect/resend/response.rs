@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
+use postrider_operations::status::Fate;
 use postrider_proto::{v1 as pb, v1::send_email_batch_result::Result as ItemResult};
 use serde_json::{Value, json};
 use tonic::{Code, Status, body::Body};
@@ -116,7 +117,47 @@ fn email(status: &pb::GetStatusResponse, scheduled: Option<Scheduled>) -> Value 
     })
 }
 
+/// Follows the result. Resend has no word for an unknown one, and several for an email that was sent.
 fn last_event(status: &pb::GetStatusResponse) -> &'static str {
+    // The first of them is the recipient who decides.
+    let mut with_result = status.recipients.iter().filter(|recipient| recipient.result == status.result);
+    match status.result() {
+        pb::EmailResult::Pending => "queued",
+        pb::EmailResult::Delivered if with_result.any(|one| deciding_fate(one) == Some(Fate::Complained)) => {
+            "complained"
+        }
+        pb::EmailResult::Delivered => "delivered",
+        pb::EmailResult::NotArrived => with_result.next().map_or("failed", |one| failure_event(status, one)),
+        pb::EmailResult::Sent | pb::EmailResult::Unknown | pb::EmailResult::Unspecified => own_event(status),
+    }
+}
+
+fn failure_event(status: &pb::GetStatusResponse, recipient: &pb::RecipientStatus) -> &'static str {
+    // A message that is canceled when it is partly sent counts as sent, and its other recipients stay open.
+    let is_canceled = status.status() == pb::Status::Canceled
+        || (status.status() == pb::Status::SuccessSent && recipient.state() == pb::RecipientState::Open);
+    match deciding_fate(recipient) {
+        Some(Fate::Bounced) => "bounced",
+        Some(Fate::Canceled) => "canceled",
+        None if is_canceled => "canceled",
+        _ => "failed",
+    }
+}
+
+/// The fate of the copy that decides for a recipient. Without a copy, a bounce or a complaint that was reported.
+fn deciding_fate(recipient: &pb::RecipientStatus) -> Option<Fate> {
+    if let Some(copy) = &recipient.deciding_copy {
+        return Fate::parse(&copy.fate);
+    }
+    match recipient.delivery.as_ref()?.kind() {
+        pb::DeliveryEventKind::Bounced => Some(Fate::Bounced),
+        pb::DeliveryEventKind::Complained => Some(Fate::Complained),
+        _ => None,
+    }
+}
+
+/// The last event of the message itself, by its status and its delivery events.
+fn own_event(status: &pb::GetStatusResponse) -> &'static str {
     match status.status() {
         pb::Status::Unspecified | pb::Status::NotYetSent | pb::Status::InProcess | pb::Status::RequiredResend => {
             "queued"
