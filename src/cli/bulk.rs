@@ -16,7 +16,7 @@ use super::{
     connection::{ConnectionOptions, EmailClient, OperatorClient},
     filter::{FilterArgs, SelectedMessages, id_selection, subjects_table},
     output::{self, Format},
-    status_output::{self, PARTLY_SENT},
+    status_output,
     values::status_name,
 };
 
@@ -197,7 +197,7 @@ impl Cancel {
         let mut json = json!({ "message_id": id, "status": status, "may_have_been_sent": may_have_been_sent });
         if let Some(unsent @ [_, ..]) = unsent {
             json["unsent_recipients"] = json!(unsent);
-            let text = format!("{id}  {PARTLY_SENT}  not sent to {}\n", unsent.join(", "));
+            let text = format!("{id}  PARTLY_SENT  not sent to {}\n", unsent.join(", "));
             return self.options.format.print_line(&json, &text);
         }
         self.options.format.print_line(&json, &format!("{id}  {status}{remark}\n"))

@@ -138,7 +138,7 @@ impl FilterArgs {
     }
 }
 
-/// Reads a value of `--status`: a status, a group of them, or a fate as lists show it.
+/// Reads a value of `--status`: a status, a group of them, or a fate as exports show it.
 fn parse_statuses(text: &str) -> Result<Vec<Status>, CommandError> {
     filter::parse_statuses(text).map_err(|cause| match choose(text, &Fate::ALL, Fate::as_str) {
         Ok(Fate::PartlySent) => CommandError::usage("--delivery unsent selects partly sent messages"),

@@ -19,7 +19,7 @@ use super::{
     filter::{FilterArgs, ensure_filters_applied, not_blank, print_hint},
     output::{self, Format, FormatArg, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
-    status_output::delivery_json,
+    status_output::{delivery_json, result_name, unfinished_status},
     table::Table,
     values::{enum_name, or_null, status_name, time_cell, time_text},
 };
@@ -27,12 +27,12 @@ use super::{
 const MAX_PAGE_SIZE: usize = 1_000;
 
 /// The columns of the list.
-const HEADERS: [&str; 10] =
-    ["MESSAGE", "FATE", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "TO", "SUBJECT", "WHY", "DETAIL"];
+const HEADERS: [&str; 11] =
+    ["MESSAGE", "RESULT", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "TO", "SUBJECT", "WHY", "DETAIL"];
 
 /// The order in which the columns get room on a terminal.
-const BY_IMPORTANCE: [&str; 10] =
-    ["MESSAGE", "FATE", "TO", "SUBJECT", "WHY", "ACCEPTED", "PROVIDER", "DETAIL", "CLIENT", "ATTEMPTS"];
+const BY_IMPORTANCE: [&str; 11] =
+    ["MESSAGE", "RESULT", "TO", "SUBJECT", "WHY", "ACCEPTED", "STATUS", "PROVIDER", "DETAIL", "CLIENT", "ATTEMPTS"];
 
 const DEFAULT_LIMIT: usize = 50;
 
@@ -239,15 +239,14 @@ impl List {
         })
     }
 
-    fn print(&self, table: &mut Table<'_, 10>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
+    fn print(&self, table: &mut Table<'_, 11>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
         if self.format().is_json() {
             let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
             return output::print_part(&lines);
         }
-        // A damaged message has neither a fate nor a status.
-        if messages.iter().any(|message| message.status != 0) && messages.iter().all(|message| message.fate.is_empty())
-        {
-            output::print_note("the service is older than this command: FATE shows only the status, and no bounce")?;
+        // A damaged message has neither a result nor a status.
+        if messages.iter().any(|message| message.status != 0) && messages.iter().all(|message| message.result == 0) {
+            output::print_note("the service is older than this command: RESULT shows only the status, and no bounce")?;
         }
         output::print_part_colored(&table.format_rows(messages.iter().map(summary_row)))
     }
@@ -271,6 +270,10 @@ fn summary_json(message: &MessageSummary) -> Value {
         "message_id": message.message_id,
         "client": message.client,
         "status": status_name(message.status),
+        "result": or_null(result_name(message.result()).to_owned()),
+        "reason": or_null(message.reason.clone()),
+        "deciding_recipient": message.deciding_recipient,
+        "copy_of": or_null(message.copy_of.clone()),
         "accepted_at": or_null(time_text(message.accepted_at)),
         "next_attempt_at": or_null(time_text(message.next_attempt_at)),
         "finished_at": or_null(time_text(message.finished_at)),
@@ -302,6 +305,7 @@ fn recipient_json((address, recipient): (&String, &RecipientFate)) -> Value {
     json!({
         "address": address,
         "role": or_null(recipient.role.clone()),
+        "result": or_null(result_name(recipient.result()).to_owned()),
         "fate": recipient.fate,
         "reason": or_null(recipient.reason.clone()),
         "provider": or_null(recipient.provider.clone()),
@@ -317,23 +321,24 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
     enum_name(message.delivery().as_str_name(), DELIVERY_KIND_PREFIX)
 }
 
-fn summary_row(message: &MessageSummary) -> [String; 10] {
-    let fate = if message.fate.is_empty() { status_name(message.status) } else { &message.fate };
-    let index = message.shown_recipient as usize;
+fn summary_row(message: &MessageSummary) -> [String; 11] {
+    let result = if message.result == 0 { status_name(message.status) } else { result_name(message.result()) };
+    let index = message.deciding_recipient as usize;
     let shown = message.recipient_fates.get(index);
     // The cell names only the first recipient.
     let mut recipients = message.recipients.clone();
     recipients.rotate_left(index.min(message.recipients.len()));
     [
         message.message_id.clone(),
-        fate.to_owned(),
+        if message.copy_of.is_empty() { result.to_owned() } else { format!("{result} (copy)") },
+        cell(unfinished_status(message.result(), message.status())),
         time_cell(message.accepted_at),
         message.client.clone(),
         message.attempts.to_string(),
         cell(shown.map_or(&message.last_provider, |shown| &shown.provider)),
         recipients_cell(&recipients),
         one_line(&cell(&message.subject), SUBJECT_WIDTH),
-        cell(shown.map_or("", |shown| &shown.reason)),
+        cell(&message.reason),
         detail_cell(message),
     ]
 }
@@ -345,10 +350,12 @@ fn detail_cell(message: &MessageSummary) -> String {
         parts.push(format!("{} <{}>", one_line(&recipient.name, SUBJECT_WIDTH), recipient.address));
     }
     parts.push(one_line(&message.matched_value, REPLY_WIDTH));
-    if message.shown_as_sent_again {
+    let deciding = message.recipient_fates.get(message.deciding_recipient as usize);
+    if deciding.is_some_and(|recipient| recipient.sent_again) {
         parts.push("sent again".to_owned());
+    } else if message.shown_recipient == message.deciding_recipient && !message.reason.is_empty() {
+        parts.push(one_line(&message.shown_reply, REPLY_WIDTH));
     }
-    parts.push(one_line(&message.shown_reply, REPLY_WIDTH));
     parts.retain(|part| !part.is_empty());
     parts.join("; ")
 }

@@ -57,12 +57,13 @@ impl Format {
     }
 }
 
-/// Colors of statuses and fates (ECMA-48, section 8.3.117): green for sent, yellow for retrying, red for failed or
-/// bounced, faint for finished without being sent.
-const COLORS: [(&str, &str); 13] = [
+/// Colors of results, statuses and events (ECMA-48, section 8.3.117): green for sent, yellow for retrying or
+/// unknown, red for failed or bounced, faint for finished without being sent.
+const COLORS: [(&str, &str); 14] = [
     ("SENT", "32"),
     ("DELIVERED", "32"),
-    ("WAITING_TO_RETRY", "33"),
+    ("UNKNOWN", "33"),
+    ("NOT_ARRIVED", "31"),
     ("REJECTED", "31"),
     ("SUCCESS_SENT", "32"),
     ("REQUIRED_RESEND", "33"),

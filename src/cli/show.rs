@@ -136,7 +136,7 @@ fn message_text(message: &GetMessageResponse) -> String {
         status.waiting_for.clear();
     }
     let status = status.as_ref().map(status_output::to_text).unwrap_or_default();
-    // Insert the server's summary of the message below the first line, which has the ID and the status.
+    // Insert the server's summary of the message below the first line, which has the ID and the result.
     let (heading, status) = status.split_at(status.find('\n').map_or(0, |end| end + 1));
     let mut text = [heading, &field_line("summary", &message.summary), status].concat();
     text += &field_line("client", &message.client);

@@ -16,7 +16,7 @@ use super::{
     table::fit_lines,
 };
 
-/// Show the status and the history of a message.
+/// Show the result and the history of a message.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

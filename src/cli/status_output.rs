@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use postrider_monitoring::wording;
-use postrider_operations::status::Fate;
+use postrider_operations::status::{EmailResult, Headline};
 use postrider_proto::v1::{self, GetStatusResponse};
 use serde_json::{Value, json};
 
@@ -11,9 +11,6 @@ use super::{
     ExitStatus, output,
     values::{enum_name, or_null, status_name, time_cell, time_text},
 };
-
-/// What people are shown instead of the status if only some recipients got the email.
-pub(super) const PARTLY_SENT: &str = "PARTLY_SENT";
 
 pub(super) fn exit_status(status: v1::Status) -> ExitStatus {
     match status {
@@ -28,47 +25,41 @@ pub(super) fn exit_status(status: v1::Status) -> ExitStatus {
     }
 }
 
-/// The ID and the status. A status shows neither a bounce nor who got nothing, so people are shown these instead.
-fn headline(response: &GetStatusResponse) -> String {
-    let deliveries = response.recipients.iter().filter_map(|recipient| recipient.delivery.as_ref());
-    let bounces = deliveries.filter(|event| event.kind() == v1::DeliveryEventKind::Bounced).count();
-    let recipients = response.recipients.len();
+/// The ID, the result and one reason. A server that is too old to have a result gives only the status.
+fn first_line(response: &GetStatusResponse) -> String {
     let id = &response.message_id;
-    let unsent = response.unsent_recipients.join(", ");
-    let fate = Fate::parse(&response.fate);
-    let is_sent = response.status() == v1::Status::SuccessSent;
-
-    let mut parts = Vec::new();
-    if !unsent.is_empty() && matches!(fate, Some(Fate::PartlySent | Fate::Bounced)) {
-        let failure = if is_sent { "" } else { status_name(response.status) };
-        parts.push(format!("{PARTLY_SENT}{}  not sent to {unsent}", enclosed(" (", failure, ")")));
-    } else if fate != Some(Fate::Bounced) || !is_sent {
-        parts.push(status_name(response.status).to_owned());
-    }
-    if fate == Some(Fate::Bounced) {
-        let share =
-            if bounces == recipients { String::new() } else { format!(" for {bounces} of {recipients} recipients") };
-        parts.push(format!("BOUNCED{share}"));
-    }
-    format!("{id}  {}", parts.join("; "))
+    let Some(result) = EmailResult::parse(result_name(response.result())) else {
+        return format!("{id}  {}", status_name(response.status));
+    };
+    // The first recipient with the email's result is the one who decides.
+    let deciding = response.recipients.iter().find(|recipient| recipient.result == response.result);
+    let reason = deciding.map_or("", |recipient| &recipient.reason);
+    let address = deciding.map(|one| one.deciding_copy.as_ref().map_or(&one.address, |copy| &copy.address).as_str());
+    format!("{id}  {}", Headline { result, reason, address })
 }
 
 /// Empty if the server is too old to have a result.
-fn result_name(result: v1::EmailResult) -> &'static str {
+pub(super) fn result_name(result: v1::EmailResult) -> &'static str {
     if result == v1::EmailResult::Unspecified { "" } else { enum_name(result.as_str_name(), "EMAIL_RESULT_") }
 }
 
+/// The status that is shown beside a result: none once the message is finished.
+pub(super) fn unfinished_status(result: v1::EmailResult, status: v1::Status) -> &'static str {
+    let is_unfinished = matches!(exit_status(status), ExitStatus::Waiting | ExitStatus::Failed);
+    if is_unfinished && result != v1::EmailResult::Unspecified { status_name(status.into()) } else { "" }
+}
+
 pub(super) fn to_text(response: &GetStatusResponse) -> String {
-    let mut lines = vec![headline(response)];
+    let mut lines = vec![first_line(response)];
     let mut add_field = |name: &str, value: String| {
         if !value.is_empty() {
             lines.push(format!("  {name:<13} {value}"));
         }
     };
-    add_field("result", result_name(response.result()).to_owned());
+    add_field("status", unfinished_status(response.result(), response.status()).to_owned());
     let with_that_result = response.recipients.iter().filter(|recipient| recipient.result == response.result);
     for copy in with_that_result.filter_map(|recipient| recipient.deciding_copy.as_ref()) {
-        add_field("decided by", format!("copy {} to {}: {}", copy.message_id, copy.address, copy.fate));
+        add_field("decided by", format!("copy {} to {}", copy.message_id, copy.address));
     }
     add_field("duplicate of", response.duplicate_of.clone());
     add_field("copy of", response.copy_of.clone());
@@ -98,7 +89,7 @@ pub(super) fn to_text(response: &GetStatusResponse) -> String {
         .recipients
         .iter()
         .map(|recipient| (recipient_cells(recipient), recipient.delivery.iter().map(delivery_line)));
-    lines.extend(table_section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
+    lines.extend(table_section("recipients", ["ADDRESS", "RESULT", "WHY", "PROVIDER", "CODE", "REPLY"], recipients));
     let history = response.events.iter().map(|event| (event_cells(event), skipped_lines(event)));
     lines.extend(table_section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
     if !response.skipped.is_empty() {
@@ -123,14 +114,16 @@ pub(super) fn progress_lines(response: &GetStatusResponse) -> Vec<String> {
     lines
 }
 
-/// Formats the events that are not in `before`, followed by the current status.
+/// Formats the events that are not in `before`, followed by the current result.
 pub(super) fn change_text(before: Option<&GetStatusResponse>, message: &GetStatusResponse) -> String {
     // Compare events by value, not by position: a delivery event may be stored before the attempt that it follows.
     let printed_events = before.map(|before| before.events.as_slice()).unwrap_or_default();
     let new_events = message.events.iter().filter(|event| !printed_events.contains(event));
     let mut lines: Vec<String> = new_events.map(event_line).collect();
     let waiting = if message.waiting_for.is_empty() { String::new() } else { wording::waiting(&message.waiting_for) };
-    lines.push(headline(message) + &enclosed("  ", &waiting, ""));
+    let status = unfinished_status(message.result(), message.status());
+    let parts: [&str; 4] = [&first_line(message), &enclosed("copy of ", &message.copy_of, ""), status, &waiting];
+    lines.push(Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("  "));
     lines.join("\n") + "\n"
 }
 
@@ -158,10 +151,8 @@ fn table_section<const N: usize>(
 }
 
 fn recipient_cells(recipient: &v1::RecipientStatus) -> [String; 6] {
-    let state = enum_name(recipient.state().as_str_name(), "RECIPIENT_STATE_");
-    let outcome = enum_name(recipient.outcome().as_str_name(), "OUTCOME_CLASS_");
-    let v1::RecipientStatus { address, provider, code, detail, .. } = recipient;
-    [address.as_str(), state, outcome, provider.as_str(), code.as_str(), detail.as_str()].map(str::to_owned)
+    let v1::RecipientStatus { address, reason, provider, code, detail, .. } = recipient;
+    [address.as_str(), result_name(recipient.result()), reason, provider, code, detail].map(str::to_owned)
 }
 
 fn event_cells(event: &v1::Event) -> [String; 7] {

@@ -16,7 +16,7 @@ use super::{
 /// The delay before the stream is reopened, and between polls when watching as an operator.
 const WATCH_DELAY: Duration = Duration::from_millis(500);
 
-/// Show the status of a message, and each change, until it is finished.
+/// Show the result of a message, and each change, until it is finished.
 ///
 /// If the service stops meanwhile, the command tries to connect again. JSON output has one object per line.
 #[derive(Debug, Args)]

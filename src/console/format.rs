@@ -93,8 +93,8 @@ pub(crate) fn provider_badge(view: &ProviderView) -> Markup {
     Severity::for_provider(view.label).badge(&capitalized(view.label.text()))
 }
 
-pub(crate) fn fate_badge(fate: Fate) -> Markup {
-    Severity::for_fate(fate).badge(&label(fate.as_str()))
+pub(crate) fn result_badge(result: EmailResult) -> Markup {
+    Severity::for_result(result).badge(&label(result.as_str()))
 }
 
 /// Renders a date and time, to the second. The console's JavaScript converts it to the browser's time zone.

@@ -7,7 +7,7 @@ use axum::{body::to_bytes, extract::Request};
 use http::{HeaderMap, Method};
 use postrider_config::Settings;
 use postrider_email::message::may_hold_address;
-use postrider_operations::operator::Operator;
+use postrider_operations::{operator::Operator, status::Disclosure};
 use postrider_store::{Outbox, Store};
 use subtle::ConstantTimeEq as _;
 use time::OffsetDateTime;
@@ -94,6 +94,11 @@ impl PageContext {
     /// caller or a provider that normally contains no address.
     pub(crate) fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
         if may_hold_address(text) { self.hide_from_monitor(text) } else { text }
+    }
+
+    /// Whether texts for this user may have addresses and replies.
+    pub(crate) fn disclosure(&self) -> Disclosure {
+        if self.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous }
     }
 
     /// The outbox, for reading only: changes are made by [`Operator`].

@@ -123,7 +123,7 @@ async fn watch_shows_each_change_until_the_end() {
     assert_eq!(told.last().expect("a line")["status"], "SUCCESS_SENT");
 
     let output = program.run(["watch", &id]).await;
-    assert!(output.expect_success().ends_with(&format!("{id}  SUCCESS_SENT\n")), "{output:?}");
+    assert!(output.expect_success().ends_with(&format!("{id}  SENT\n")), "{output:?}");
     assert!(output.out.contains("ATTEMPT  gateway  ACCEPTED"), "{output:?}");
 
     let output = program.run(["watch", "01a231ab-bfb8-7e39-84bf-7aabb408eade"]).await;
@@ -165,13 +165,13 @@ async fn watch_continues_with_another_process_when_one_stops() {
     let mut watching = postrider(["watch", "--address", &url, &id]).spawn().expect("the program starts");
     let mut lines = BufReader::new(watching.stdout.take().expect("its answer")).lines();
     let mut line = async || lines.next_line().await.expect("it can be read").expect("a line");
-    assert!(line().await.starts_with(&format!("{id}  NOT_YET_SENT  waiting for ")));
+    assert!(line().await.starts_with(&format!("{id}  PENDING  NOT_YET_SENT  waiting for ")));
     *target.lock().expect("the target") = listens_at(&second);
     first.finish().await;
     assert_eq!(second.cancel(&id).await.status(), Status::Canceled);
     let happened = line().await;
     assert!(happened.contains("  CANCELED  "), "{happened}");
-    assert_eq!(line().await, format!("{id}  CANCELED"));
+    assert_eq!(line().await, format!("{id}  NOT_ARRIVED: it was canceled before it was sent (ada@example.net)"));
     assert_eq!(watching.wait().await.expect("it ends").code(), Some(12));
     second.finish().await;
     forwarding.abort();

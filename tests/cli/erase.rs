@@ -31,7 +31,7 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
 
     let output = program.run(["show", &id]).await;
     assert!(output.expect_success().contains("the content of the message was erased"), "{output:?}");
-    assert!(output.out.contains("SUCCESS_SENT") && !output.out.contains("Invoice 7"), "{output:?}");
+    assert!(output.out.contains("  SENT\n") && !output.out.contains("Invoice 7"), "{output:?}");
     let output = program.run(["show", "--json", &id]).await;
     assert!(serde_json::from_str::<Value>(output.expect_success()).expect("JSON")["request"].is_null());
     let output = program.run(["show", "--eml", &id]).await;
@@ -67,7 +67,7 @@ async fn content_of_sent_messages_is_removed_if_configured() {
     let with_content = "message where content <> ''";
     until("the content is removed", || async { program.database().count(with_content).await == 0 }).await;
     let output = program.run(["show", &id]).await;
-    assert!(output.expect_success().contains("anna@example.com  ACCEPTED"), "{output:?}");
+    assert!(output.expect_success().contains("anna@example.com  SENT"), "{output:?}");
     assert!(output.out.contains("the content of the message was erased"), "{output:?}");
     program.stop().await;
 }

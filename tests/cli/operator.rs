@@ -27,10 +27,10 @@ async fn messages_are_listed_shown_and_retried() {
 
     let output = program.run(["list"]).await;
     let shown = lines(output.expect_success());
-    let heads = "MESSAGE FATE ACCEPTED CLIENT ATTEMPTS PROVIDER TO SUBJECT WHY DETAIL";
+    let heads = "MESSAGE RESULT STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER TO SUBJECT WHY DETAIL";
     assert_eq!(shown[0].join(" "), heads);
-    assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SENT", "gateway"));
-    assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "REJECTED"));
+    assert_eq!((shown[1][0], shown[1][1], shown[1][6]), (sent.as_str(), "SENT", "gateway"));
+    assert_eq!((shown[2][0], shown[2][1], shown[2][2]), (refused.as_str(), "NOT_ARRIVED", "FAILED_NOT_RETRYABLE"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["message_id"], &told["finished_at"]), (&refused.as_str().into(), &Value::Null));
@@ -54,7 +54,7 @@ async fn messages_are_listed_shown_and_retried() {
     let output = program.run(["retry", "--json", &refused]).await;
     assert_eq!(output.expect_success(), "{\"count\":1,\"dry_run\":false}\n");
     let output = program.run(["watch", &refused]).await;
-    assert!(output.expect_success().ends_with(&format!("{refused}  SUCCESS_SENT\n")), "{output:?}");
+    assert!(output.expect_success().ends_with(&format!("{refused}  SENT\n")), "{output:?}");
     assert_eq!(gateway.inbox().count(), 2);
     program.stop().await;
 }
@@ -81,7 +81,10 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     let output = program.run(["list", "--search", "Anna INVOICE #7"]).await;
     assert!(output.err.contains("kept for 7 days") && output.err.lines().count() == 1, "{output:?}");
     let shown = lines(output.expect_success());
-    assert_eq!((shown.len(), shown[1][0], shown[1][1]), (2, sent.as_str(), "BOUNCED"));
+    assert_eq!((shown.len(), shown[1][0], shown[1][1]), (2, sent.as_str(), "SENT"));
+    let output = program.run(["list", "--search", "Bob INVOICE #7"]).await;
+    let shown = lines(output.expect_success());
+    assert_eq!((shown.len(), shown[1][0], shown[1][1]), (2, sent.as_str(), "NOT_ARRIVED"));
     let detail = "the receiver objects to the provider's IP address 550 IP listed";
     let end = format!("bob@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
     assert!(shown[1].join(" ").ends_with(&end), "{output:?}");

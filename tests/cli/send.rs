@@ -84,7 +84,7 @@ async fn an_email_is_built_from_options() {
         "--correlation-id", "order 4711", "--priority", "HIGH", "--hold", "--client", "shop", "--wait",
     ]).await;
     let id = output.expect_success().split(' ').next().and_then(|id| Uuid::parse_str(id).ok());
-    assert!(id.is_some() && output.out.contains("SUCCESS_SENT"), "{output:?}");
+    assert!(id.is_some() && output.out.contains("  SENT\n"), "{output:?}");
     assert_eq!(arrived(&gateway), invoice());
     let kept: String = program
         .database()
@@ -237,7 +237,7 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
     let soon = soon.format(&time::format_description::well_known::Rfc3339).expect("a time");
     let expired = program.run([&EMAIL[..], &["--expire-at", &soon, "--wait"]].concat()).await;
     assert_eq!(expired.code, 12, "{expired:?}");
-    assert!(expired.out.contains("  EXPIRED\n"), "{expired:?}");
+    assert!(expired.out.contains("  NOT_ARRIVED: it expired before it could be sent ("), "{expired:?}");
 
     gateway.set_fault("reject:*".parse().expect("a fault")).expect("a fault");
     let failed = send(&["--wait", "--subject", "two"]).await;
@@ -245,7 +245,7 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
     assert!(failed.out.contains("FAILED_NOT_RETRYABLE") && failed.out.contains("550 5.1.1"), "{failed:?}");
     gateway.set_fault(Fault::None).expect("no fault");
     let sent = send(&["--wait"]).await;
-    assert!(sent.expect_success().contains("SUCCESS_SENT"), "{sent:?}");
+    assert!(sent.expect_success().contains("  SENT\n"), "{sent:?}");
     program.stop().await;
 }
 

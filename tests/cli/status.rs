@@ -57,26 +57,27 @@ async fn a_message_is_shown_as_text_and_as_json() {
 
     let people = program.run(["status", &id]).await;
     let lines: Vec<&str> = people.expect_success().lines().collect();
-    assert_eq!(lines[0], format!("{id}  SUCCESS_SENT"));
+    assert_eq!(lines[0], format!("{id}  SENT"));
     let provider_id = format!("{} (gateway)", last["provider_message_id"].as_str().expect("an ID"));
     assert_eq!(people.out.matches("provider's ID").count(), 1, "{lines:?}");
     for (name, value) in [("correlation", "order 4711"), ("document type", "INVOICE"), ("provider's ID", &provider_id)]
     {
         assert!(lines.contains(&format!("  {name:<13} {value}").as_str()), "{lines:?}");
     }
-    assert!(lines.iter().any(|line| line.contains("anna@example.com  ACCEPTED")), "{lines:?}");
+    assert!(lines.iter().any(|line| line.contains("anna@example.com  SENT")), "{lines:?}");
     let attempts = lines.iter().filter(|line| line.contains("  ATTEMPT  gateway  ")).count();
     assert_eq!(attempts, events.len());
     program.stop().await;
 }
 
 #[tokio::test]
-async fn a_bounce_heads_the_text_and_changes_neither_the_json_nor_the_exit_code() {
+async fn a_bounce_in_to_heads_the_text_and_changes_neither_the_status_nor_the_exit_code() {
     let (_gateway, program) = service().await;
     let send = [&EMAIL[..], &["--cc", "bob@example.com", "--idempotency-key", "4711", "--wait"]].concat();
     let sent = program.run(&send).await;
     let id = sent.expect_success().split(' ').next().expect("an ID");
-    for (recipient, headline) in ["BOUNCED for 1 of 2 recipients", "BOUNCED"].into_iter().enumerate() {
+    let not_arrived = "NOT_ARRIVED: the receiver objects to the provider's IP address (anna@example.com)";
+    for (recipient, headline) in [(1, "SENT"), (0, not_arrived)] {
         let bounce = format!(
             "insert into delivery_event (
                 message_id, fingerprint, occurred_at, kind, bounce_reason, cause, recipient_index, provider, code, detail

@@ -211,7 +211,7 @@ async fn the_page_leads_from_a_few_variables_to_a_bounce_in_the_console_and_a_fa
             platform.post_bounce().await;
             browser.open(&platform.proxy.url).await;
             browser.search("invoice 4711").await;
-            browser.sees("Bounced").await;
+            browser.sees("Not arrived").await;
         } else if block.contains("Failover drill") {
             until("main is a problem", || platform.is_main_failing()).await;
             browser.open(&platform.proxy.url).await;

@@ -186,7 +186,7 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
         &out,
         &[
             &["ready"],
-            &["SUCCESS_SENT"],
+            &["  SENT"],
             &["ATTEMPT", "primary", "ACCEPTED"],
             &["<title>Sign in"],
             &["DELIVERED", "you@example.org"],
@@ -233,7 +233,7 @@ async fn the_certificate_for_smtp_can_be_added_behind_caddy() {
     let steps = [&commands[start..start + 2], &checks[..]].concat();
     let (output, ()) =
         tokio::join!(machine.follow(&steps), machine.report_alert("SMTP", || at_postmark.lock().clone()));
-    assert_lines(&output.out, &[&["ready"], &["SUCCESS_SENT"], &["<title>Sign in"], &["STATUS_SUCCESS_SENT"]]);
+    assert_lines(&output.out, &[&["ready"], &["  SENT"], &["<title>Sign in"], &["STATUS_SUCCESS_SENT"]]);
     assert!(output.err.contains("the proxy of server.public_url must connect to it with https://"), "{}", output.err);
 }
 

@@ -57,7 +57,7 @@ struct Fault {
     problems: &'static [&'static str],
     /// Whether a warning says that the invoices were rerouted.
     are_rerouted: bool,
-    /// The state of the invoice on the customer's page.
+    /// The result of the invoice on the customer's page.
     badge: &'static str,
     /// The commands after which each customer has the invoice, once the provider works again.
     remedy: &'static [&'static str],
@@ -77,7 +77,7 @@ const DELIVERED: Fault = Fault {
 };
 
 const REJECTED: Fault =
-    Fault { received: 0, problems: &["MANY_WRONG_ADDRESSES"], badge: "Rejected", remedy: UNDO, ..DELIVERED };
+    Fault { received: 0, problems: &["MANY_WRONG_ADDRESSES"], badge: "Not arrived", remedy: UNDO, ..DELIVERED };
 
 const FAILED_OVER: Fault =
     Fault { backup: Some(Kind::Postmark), problems: &["NO_SECOND_PROVIDER", "PROVIDER_FAILING"], ..DELIVERED };
@@ -119,7 +119,6 @@ faults! {
         refusal: Some(GREYLISTED),
         settings: |setup| setup.set("retry.max_rounds", 1),
         problems: &["MESSAGES_FAILED"],
-        badge: "Failed: retries exhausted",
         remedy: RESEND,
         ..REJECTED
     },
@@ -128,7 +127,6 @@ faults! {
         settings: |setup| setup.set("retry.pause", "30m"),
         are_canceled: true,
         problems: &[],
-        badge: "Canceled",
         remedy: &["resend --delivery unsent --status canceled,sent"],
         ..REJECTED
     },
@@ -203,13 +201,13 @@ async fn check_result(shop: &Shop, fault: &Fault, further: Further, id: &str, ru
     assert_eq!(shop.badge(&format!("address?address={}", customer(0))).await, fault.badge, "{run}");
 
     let is_partly_sent = fault.received == 0 && further != Further::Nobody;
-    let badge = if is_partly_sent { "Partly sent" } else { fault.badge };
-    assert_eq!(shop.badge(&format!("message?id={id}")).await, badge, "{run}");
+    assert_eq!(shop.badge(&format!("message?id={id}")).await, fault.badge, "{run}");
     let unsent = shop.run("list --delivery unsent").await;
     for number in 0..INVOICES {
         assert_eq!(unsent.expect_success().contains(&customer(number)), fault.received == 0, "{run}: {unsent:#?}");
     }
-    assert_eq!(unsent.out.contains("PARTLY_SENT"), is_partly_sent, "{run}: {unsent:#?}");
+    assert_eq!(unsent.out.contains("NOT_ARRIVED"), fault.received == 0, "{run}: {unsent:#?}");
+    assert_eq!(shop.app.status(id).await.fate == "PARTLY_SENT", is_partly_sent, "{run}");
     assert!(!unsent.out.contains("DELIVERED"), "{run}: {unsent:#?}");
 }
 

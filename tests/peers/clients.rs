@@ -45,7 +45,7 @@ async fn a_second_attempt_sends_the_same_bytes() {
     let program = Program::serve(&relay(&server, "plain")).await;
     let arguments = ["send", "--from", "a@shop.example", "--to", "again@example.com", "--text", "Hello", "--wait"];
     let output = program.run(arguments).await;
-    assert!(output.expect_success().contains("SUCCESS_SENT"), "{output:?}");
+    assert!(output.expect_success().contains("  SENT\n"), "{output:?}");
     assert!(output.out.contains("451 4.3.0"), "the first attempt is on record: {output:?}");
     let (first, second) = (server.received().await, server.received().await);
     assert_eq!(first.to, second.to);

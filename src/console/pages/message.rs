@@ -1,16 +1,13 @@
-//! The page of one message: its status, history and recipients. `content.rs` shows the email itself.
+//! The page of one message: its result, history and recipients. `content.rs` shows the email itself.
 
 use maud::{Markup, html};
 use postrider_email::{
-    delivery::{
-        DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecipientState, RecordedEvent, Skip, Status,
-        text_after_code,
-    },
+    delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status, text_after_code},
     message::EmailAddress,
 };
 use postrider_operations::{
     operator::MessageContent,
-    status::{self, Disclosure, EmailResult, Fate, HistoryItem, MessageResult, Recipient},
+    status::{self, DecidingCopy, EmailResult, Headline, HistoryItem, MessageResult, Recipient},
 };
 use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
 
@@ -53,17 +50,17 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             }
         }
         div #state .stack data-live {
-            (result_notice(context, &message, &result)) (summary(context, &message, &addressees)) (suppressed)
+            (banner(context, &message, &result)) (suppressed)
         }
         div.message {
             section #history .card data-live { h2 { "History" } (history(context, &message)) }
             @if let Some(content) = &content { (content::section(context, &id, content)) }
             section #details .card data-live { h2 { "Details" } (details(context, &message, &acceptance)) }
         }
-        // The heading, the summary and the history say everything about a single recipient.
+        // The heading, the banner and the history say everything about a single recipient.
         div #recipients data-live {
             @if addressees.len() > 1 {
-                section.card { h2 { "Recipients" } (recipients(context, &message)) }
+                section.card { h2 { "Recipients" } (recipients(context, &message, &result)) }
             }
         }
     };
@@ -102,45 +99,32 @@ fn address(context: &PageContext, address: &EmailAddress) -> Markup {
     }
 }
 
-/// Says what the caller is told. It is left out if the summary begins with the same word.
-fn result_notice(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Markup {
-    if result.result.as_str() == Fate::of_message(message).as_str() && result.deciding_copies().next().is_none() {
-        return html! {};
-    }
-    let severity = Severity::for_result(result.result);
-    let answer = match result.result {
-        EmailResult::Pending => "The email has yet to be sent",
-        EmailResult::Sent => "A provider has accepted the email",
-        EmailResult::Delivered => "The email has arrived",
-        EmailResult::NotArrived => "The email has not arrived",
-        EmailResult::Unknown => "It is unknown whether the email has arrived",
+/// Says what the caller is told, and why. While the message is not finished, it also says what Postrider is doing.
+fn banner(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Markup {
+    let headline = Headline::of(message, result).disclosed(context.disclosure());
+    let text = match headline.result {
+        _ if !headline.reason.is_empty() => format::capitalized(&headline.why()),
+        EmailResult::Pending => "The email has yet to be sent".to_owned(),
+        EmailResult::Sent => "A provider has accepted the email, and has reported no delivery or bounce".to_owned(),
+        EmailResult::Delivered => "The email has arrived".to_owned(),
+        EmailResult::NotArrived => "The email has not arrived".to_owned(),
+        EmailResult::Unknown => "It is unknown whether the email has arrived".to_owned(),
     };
     html! {
-        p #result .notice.(severity.class()) {
-            (severity.badge(&format::label(result.result.as_str()))) " " (answer)
-            @if !result.reason.is_empty() { ": " (result.reason) } "."
-            @for copy in result.deciding_copies() {
-                br; "Its copy " (format::message_link(&copy.id.to_string())) " to " (address(context, &copy.address)) ": "
-                (format::fate_badge(copy.fate))
+        p #result .notice.(Severity::for_result(headline.result).class()) {
+            (format::result_badge(headline.result)) " " (text) "."
+            @if !message.status.is_finished() {
+                @let activity = context.operator().statuses.summary(message, context.now, context.disclosure());
+                br; (format::with_times(context.hide_if_address(&activity)))
             }
+            @for copy in result.deciding_copies() { br; (deciding_copy(context, copy)) }
+            @if let Some(first) = message.copy_of { br; "A copy of " (format::message_link(&first.to_string())) "." }
         }
     }
 }
 
-fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
-    let disclosure = if context.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous };
-    let sentence = context.operator().statuses.summary(message, context.now, disclosure);
-    let fate = Fate::of_message(message);
-    // A rejected recipient is worth a warning even while others still wait. (`min` picks the more serious severity.)
-    let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
-    let severity = Severity::for_fate(fate);
-    let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
-    html! {
-        p #summary .notice.(severity.class()) {
-            (format::fate_badge(fate)) " "
-            (format::with_times(context.hide_if_address(&sentence)))
-        }
-    }
+fn deciding_copy(context: &PageContext, copy: &DecidingCopy) -> Markup {
+    html! { "Sent again as " (format::message_link(&copy.id.to_string())) " to " (address(context, &copy.address)) "." }
 }
 
 fn resend_link(context: &PageContext, id: &str, status: Status) -> Markup {
@@ -242,7 +226,7 @@ fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderNam
 }
 
 fn entry(context: &PageContext, entry: &HistoryEntry) -> Markup {
-    let (severity, headline) = headline(entry);
+    let (severity, headline) = entry_headline(entry);
     let [code, detail, id_at_provider] =
         [&entry.code, &entry.detail, &entry.provider_message_id].map(|text| text.as_deref().unwrap_or_default());
     html! {
@@ -261,7 +245,7 @@ fn entry(context: &PageContext, entry: &HistoryEntry) -> Markup {
     }
 }
 
-fn headline(entry: &HistoryEntry) -> (Severity, String) {
+fn entry_headline(entry: &HistoryEntry) -> (Severity, String) {
     let outcome = format::label(entry.class.map_or("UNSPECIFIED", OutcomeClass::as_str));
     let severity = match entry.class {
         Some(OutcomeClass::Accepted) => Severity::Good,
@@ -313,18 +297,24 @@ pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup 
     }
 }
 
-fn recipients(context: &PageContext, message: &MessageStatus) -> Markup {
+fn recipients(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Markup {
+    let rows = message.recipients.iter().zip(&result.recipients).zip(status::recipient_fates(message));
     html! {
         table.rows {
-            thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Reason" } } }
+            thead { tr { th { "Address" } th { "Result" } th { "Provider" } th { "Reason" } } }
             tbody {
-                @for (recipient, result) in message.recipients.iter().zip(status::recipient_fates(message)) {
+                @for ((recipient, person), own) in rows {
                     tr {
                         td data-label="Address" { (address(context, recipient)) }
-                        td data-label="State" { (format::fate_badge(result.fate)) }
-                        td data-label="Provider" { @if let Some(provider) = &result.provider { (provider) } }
+                        td data-label="Result" { (format::result_badge(person.result)) }
+                        td data-label="Provider" { @if let (Some(provider), None) = (&own.provider, &person.copy) { (provider) } }
                         td data-label="Reason" {
-                            (format::capitalized(result.reason)) " " small { (answer(context, &result.code, &result.detail)) }
+                            (format::capitalized(person.reason)) " "
+                            @if let Some(copy) = &person.copy {
+                                small { (deciding_copy(context, copy)) }
+                            } @else if !person.reason.is_empty() {
+                                small { (answer(context, &own.code, &own.detail)) }
+                            }
                         }
                     }
                 }

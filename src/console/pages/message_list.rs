@@ -88,14 +88,13 @@ impl MessageList {
     /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
     pub(crate) fn may_have_undelivered(&self) -> bool {
         let mut recipients = self.messages.iter().flat_map(listed_recipients);
-        self.has_next_page()
-            || recipients.any(|one| matches!(one.result.fate, Fate::Sent | Fate::Delayed | Fate::Bounced))
+        self.has_next_page() || recipients.any(|one| matches!(one.own.fate, Fate::Sent | Fate::Delayed | Fate::Bounced))
     }
 
     /// Whether this page has a recipient who got nothing, and should have.
     pub(crate) fn has_unsent(&self) -> bool {
         let mut recipients = self.messages.iter().flat_map(listed_recipients);
-        recipients.any(|one| !one.is_sent_again && matches!(one.result.fate, Fate::Rejected | Fate::RetriesExhausted))
+        recipients.any(|one| !one.is_sent_again && matches!(one.own.fate, Fate::Rejected | Fate::RetriesExhausted))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -159,7 +158,7 @@ impl MessageList {
             table.messages {
                 thead { tr {
                     @if rows == Rows::Selectable { th { span.visually-hidden { "Select" } } }
-                    th { "State" }
+                    th { "Result" }
                     @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
                     th { "Client" } th { "Accepted" } th { "Way" }
                 } }
@@ -208,18 +207,15 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
                     }
                 }
             }
-            td data-label="State" {
-                (row.fate.map_or_else(|| Severity::Neutral.badge("Unknown"), format::fate_badge))
-                @if row.is_sent_again() { " " small { "Sent again" } }
-            }
+            td data-label="Result" { (result(row)) }
             @if context.may(Access::Inspect) {
                 td data-label="Subject" {
                     (subject(&id, message.subject.as_deref()))
                     @if let Some(value) = &message.matched.value { " " small.reply { (value) } }
                 }
-                td data-label="To" { (recipients(row)) (reason(row)) }
+                td data-label="To" { (recipients(row)) (reason(context, row)) }
             } @else {
-                td data-label="Message" { (format::message_link(&id)) (reason(row)) }
+                td data-label="Message" { (format::message_link(&id)) (reason(context, row)) }
             }
             td data-label="Client" {
                 (message.client)
@@ -251,11 +247,22 @@ pub(super) fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-/// Shows one recipient, and counts the rest. If nothing has gone wrong, it is the one that a search has found.
+/// The result, what Postrider is doing if the message is not finished, and whether it is a copy or has one.
+fn result(row: &ListRow) -> Markup {
+    let status = row.summary.status.filter(|status| row.headline().is_none() || !status.is_finished());
+    let is_sent_again = row.recipients.get(row.deciding).is_some_and(|recipient| recipient.is_sent_again);
+    html! {
+        (row.headline().map_or_else(|| Severity::Neutral.badge("Unreadable"), |headline| format::result_badge(headline.result)))
+        @if let Some(status) = status { " " small { (format::label(status.as_str())) } }
+        @if row.copy_of().is_some() { " " small { "Copy" } }
+        @if is_sent_again { " " small { "Sent again" } }
+    }
+}
+
+/// Shows the recipient whose result the row has, and counts the rest.
 fn recipients(row: &ListRow) -> Markup {
     let Summary { recipients, matched, .. } = &row.summary;
-    let found = matched.address.as_ref().filter(|_| row.named.is_none() && row.trouble().is_none());
-    let shown = found.or(recipients.get(row.shown));
+    let shown = recipients.get(row.deciding);
     let name = matched.name.as_ref().filter(|_| shown == matched.address.as_ref());
     html! {
         @if let Some(shown) = shown {
@@ -266,13 +273,15 @@ fn recipients(row: &ListRow) -> Markup {
     }
 }
 
-fn reason(row: &ListRow) -> Markup {
-    let Some(result) = row.trouble() else { return Markup::default() };
-    let role = row.recipients[row.shown].role;
+fn reason(context: &PageContext, row: &ListRow) -> Markup {
+    let role = row.recipients.get(row.deciding).map_or("", |recipient| recipient.role);
+    let why = row.headline().map(|headline| headline.disclosed(context.disclosure()).why()).unwrap_or_default();
     html! {
-        " " span.reason {
-            (format::capitalized(result.reason))
-            @if matches!(role, "CC" | "BCC") { " (" (format::label(role)) ")" }
+        @if !why.is_empty() {
+            " " span.reason {
+                (format::capitalized(&why))
+                @if matches!(role, "CC" | "BCC") { " (" (format::label(role)) ")" }
+            }
         }
     }
 }

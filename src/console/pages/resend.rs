@@ -348,11 +348,11 @@ impl ResendForm<'_> {
         }
     }
 
-    /// Renders a recipient's address, with a badge that says whether the first message reached it.
+    /// Renders a recipient's address, with a badge that says whether the email has reached it.
     fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
-        let mut fates = self.first.recipients.iter().zip(status::recipient_fates(&self.first));
+        let mut persons = self.first.recipients.iter().zip(self.copies.result(&self.first).recipients);
         let badge =
-            fates.find(|(address, _)| *address == recipient.address).map(|(_, one)| format::fate_badge(one.fate));
+            persons.find(|(address, _)| *address == recipient.address).map(|(_, one)| format::result_badge(one.result));
         html! { (recipient.address.as_str()) " " (badge.unwrap_or_default()) }
     }
 

@@ -7,11 +7,14 @@ use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{Error, ListRow, MAX_ROWS, Operator, audit::target};
-use crate::{formulas::escape_formulas, status::Fate};
+use crate::{
+    formulas::escape_formulas,
+    status::{EmailResult, Fate},
+};
 
 /// Without the byte order mark, Excel reads the file in a legacy encoding.
 const HEADER: &str = "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id,\
-     original_idempotency_key\r\n";
+     original_idempotency_key,result\r\n";
 
 /// Whoever writes the file adds this line if it cannot get the rest.
 pub const INCOMPLETE_EXPORT: &str = "INCOMPLETE: the export was cut short here. Export the list again.\r\n";
@@ -91,13 +94,13 @@ impl Operator {
 
 fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Option<&Summary>) {
     let summary = &row.summary;
-    let origin = row.status.as_ref().and_then(|status| status.copy_of).map(|first| format!("a copy of {first}"));
+    let origin = row.copy_of().map(|first| format!("a copy of {first}"));
     for (index, address) in addresses(&summary.recipients).enumerate() {
         let recipient = row.recipients.get(index);
-        let result = recipient.map(|recipient| &recipient.result);
-        let reason = result.map(|result| result.reason).filter(|reason| !reason.is_empty());
+        let own = recipient.map(|recipient| &recipient.own);
+        let reason = own.map(|own| own.reason).filter(|reason| !reason.is_empty());
         let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
-        let cells: [&str; 12] = [
+        let cells: [&str; 13] = [
             &time_cell(summary.accepted_at),
             &summary.request.sender,
             address,
@@ -105,23 +108,30 @@ fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Opt
             summary.subject.as_deref().unwrap_or_default(),
             summary.document_type.as_deref().unwrap_or_default(),
             summary.request.idempotency_key.as_deref().unwrap_or_default(),
-            result.map(|result| result.fate).or(row.fate).map_or("", Fate::as_str),
+            own.map(|own| own.fate).or(row.fate).map_or("", Fate::as_str),
             &Vec::from_iter(reason.into_iter().chain(origin.as_deref()).chain(copy)).join("; "),
-            result.and_then(|result| result.provider.as_ref()).map_or("", |provider| provider.as_str()),
+            own.and_then(|own| own.provider.as_ref()).map_or("", |provider| provider.as_str()),
             &summary.id.to_string(),
             original.and_then(|original| original.request.idempotency_key.as_deref()).unwrap_or_default(),
+            recipient
+                .map(|recipient| recipient.result)
+                .or(row.headline().map(|headline| headline.result))
+                .map_or("", EmailResult::as_str),
         ];
         write_row(writer, cells);
     }
 }
 
-/// The message ID is that under which the email was accepted after all, if it was.
+/// The message ID is that under which the email was accepted after all, if it was. Only a message has a result.
 fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
     let RefusedEmail { sender, subject, idempotency_key, detail, .. } = email;
     let time = time_cell(email.refused_at);
     let id = email.accepted_as.map(|id| id.to_string()).unwrap_or_default();
     for address in addresses(&email.recipients) {
-        write_row(writer, [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id, ""]);
+        write_row(
+            writer,
+            [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id, "", ""],
+        );
     }
 }
 
@@ -130,7 +140,7 @@ fn addresses(recipients: &[String]) -> impl Iterator<Item = &str> {
     recipients.iter().map(String::as_str).chain(recipients.is_empty().then_some(""))
 }
 
-fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; 12]) {
+fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; 13]) {
     writer.write_record(cells.map(as_text)).expect("rows of equal length can be written to a vector");
 }
 

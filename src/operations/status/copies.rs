@@ -55,6 +55,10 @@ impl Copies {
         self.links.latest_copy(message, &[recipient])
     }
 
+    pub(crate) fn links(&self) -> &CopyLinks {
+        &self.links
+    }
+
     fn later_copies(&self, message: &MessageStatus, recipient: RecipientIndex) -> Vec<LaterCopy> {
         let mut copies = Vec::new();
         for link in self.links.copies_for(message.id, recipient) {

@@ -1,4 +1,4 @@
-//! Decides what has become of an email for each recipient, and why. Badges, commands and exports all show this.
+//! Decides what has become of an email for each recipient, and why. The result builds on this.
 //!
 //! The filters `ARRIVED` and `NOT_ARRIVED` select by the same rules in SQL. `tests/operations/further_recipients/fates.rs`
 //! compares the two.

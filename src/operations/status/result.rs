@@ -32,6 +32,8 @@ pub struct MessageResult {
     pub result: EmailResult,
     /// The reason of the recipient who decides.
     pub reason: &'static str,
+    /// The index of that recipient, who is the first one with this result; `None` without recipients.
+    pub deciding: Option<usize>,
     pub recipients: Vec<PersonResult>,
 }
 
@@ -87,7 +89,7 @@ impl PersonResult {
         Self { result, reason, copy: None }
     }
 
-    pub(super) fn copy_address(&self) -> Option<&EmailAddress> {
+    pub(crate) fn copy_address(&self) -> Option<&EmailAddress> {
         self.copy.as_ref().map(|copy| &copy.address)
     }
 }
@@ -100,19 +102,27 @@ impl LaterCopy {
 
 /// `copies_for` returns the copies of a recipient, oldest first.
 pub(super) fn decide(message: &MessageStatus, copies_for: impl Fn(RecipientIndex) -> Vec<LaterCopy>) -> MessageResult {
-    let mut persons = Vec::new();
-    let mut main = Vec::new();
-    for (((_, own), address), index) in own_results(message).into_iter().zip(&message.recipients).zip(indexes()) {
-        let person = best(own, address, copies_for(index));
-        if index.is_main(message.to_count) {
-            main.push(person.clone());
-        }
-        persons.push(person);
-    }
-    let pending = main.iter().find(|person| person.result == EmailResult::Pending);
-    let deciding = pending.or_else(|| main.iter().min_by_key(|person| person.result)).cloned();
-    let PersonResult { result, reason, .. } = deciding.unwrap_or_else(|| without_recipients(message));
-    MessageResult { result, reason, recipients: persons }
+    let own = own_results(message).into_iter().zip(&message.recipients).zip(indexes());
+    let persons = Vec::from_iter(own.map(|(((_, own), address), index)| best(own, address, copies_for(index))));
+    let deciding = deciding_recipient(message, &persons, |_| true);
+    let PersonResult { result, reason, .. } =
+        deciding.map_or_else(|| without_recipients(message), |index| persons[index].clone());
+    MessageResult { result, reason, deciding, recipients: persons }
+}
+
+/// The index of the one who decides for the selected recipients: the first who is pending, or else the first with the
+/// worst result. A Cc or Bcc decides only if nobody in To is selected.
+pub(crate) fn deciding_recipient(
+    message: &MessageStatus,
+    persons: &[PersonResult],
+    is_selected: impl Fn(usize) -> bool,
+) -> Option<usize> {
+    let selected = indexes().zip(persons).filter(|(index, _)| is_selected(index.0.into()));
+    let (main, further): (Vec<_>, Vec<_>) = selected.partition(|(index, _)| index.is_main(message.to_count));
+    let counting = if main.is_empty() { further } else { main };
+    let pending = counting.iter().find(|(_, person)| person.result == EmailResult::Pending);
+    let deciding = pending.or_else(|| counting.iter().min_by_key(|(_, person)| person.result));
+    deciding.map(|(index, _)| index.0.into())
 }
 
 /// The fate of each recipient, and the result that it would have without copies.

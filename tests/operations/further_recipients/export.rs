@@ -9,7 +9,7 @@ use super::{Further, Kind, Shop, UNKNOWN_USER, customer, invoice};
 use crate::events::reports::command;
 
 const HEADER: &str = "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id,\
-     original_idempotency_key\r\n";
+     original_idempotency_key,result\r\n";
 
 async fn shop() -> Shop {
     Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await

@@ -1,4 +1,4 @@
-//! The badge, the tabs, the command's table, its JSON and the export agree on every fate.
+//! The badge, the tabs, the command's table, its JSON, the export and Resend's API agree on the result of every fate.
 
 use std::time::{Duration, SystemTime};
 
@@ -31,9 +31,25 @@ const CASES: [(Fate, &str, Fate); Fate::ALL.len() - 1] = [
     (Fate::InProcess, DEFERRED, Fate::InProcess),
 ];
 
+/// The result of an email whose customer has this fate, and its `last_event` in Resend's API.
+fn result_of(fate: Fate) -> (&'static str, &'static str) {
+    match fate {
+        Fate::Delivered | Fate::Unsubscribed => ("DELIVERED", "delivered"),
+        Fate::Complained => ("DELIVERED", "complained"),
+        Fate::Sent => ("SENT", "sent"),
+        Fate::Delayed => ("SENT", "delivery_delayed"),
+        Fate::Bounced => ("NOT_ARRIVED", "bounced"),
+        Fate::Rejected | Fate::RetriesExhausted | Fate::Expired | Fate::PartlySent => ("NOT_ARRIVED", "failed"),
+        Fate::Canceled => ("NOT_ARRIVED", "canceled"),
+        Fate::OutcomeUnknown => ("UNKNOWN", "failed"),
+        Fate::WaitingToRetry | Fate::InProcess => ("PENDING", "queued"),
+        Fate::NotYetSent => ("PENDING", "scheduled"),
+    }
+}
+
 #[tokio::test]
 #[ignore = "slow"]
-async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
+async fn every_view_shows_the_same_result_alone_and_with_a_bcc() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
         for (number, (fate, reason, with_bcc)) in CASES.into_iter().enumerate() {
@@ -41,10 +57,12 @@ async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
             let of_email = if further == Further::Bcc { with_bcc } else { fate };
             let run = format!("{fate:?}, {further:?}");
             let to = customer(number);
+            let (result, last_event) = result_of(fate);
 
-            assert_eq!(shop.badge("messages").await, label(of_email.as_str()), "{run}");
-            assert_eq!(shop.badge(&format!("message?id={id}")).await, label(of_email.as_str()), "{run}");
-            assert_eq!(shop.badge(&format!("address?address={to}")).await, label(fate.as_str()), "{run}");
+            assert_eq!(shop.badge("messages").await, label(result), "{run}");
+            assert_eq!(shop.badge(&format!("message?id={id}")).await, label(result), "{run}");
+            assert_eq!(shop.badge(&format!("address?address={to}")).await, label(result), "{run}");
+            assert_eq!(shop.last_event(&id).await, last_event, "{run}");
             let is_missing = matches!(with_bcc, Fate::Bounced | Fate::PartlySent);
             assert_eq!(tab(&shop, "Did not arrive").await.contains(&to), is_missing, "{run}");
             assert_eq!(tab(&shop, "Delivered").await.contains(&to), fate == Fate::Delivered, "{run}");
@@ -53,13 +71,13 @@ async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
 
             let list = format!("list --tag case{number}");
             let table = shop.run(&list).await.out;
-            assert!(table.contains(&format!("{id}  {} ", of_email.as_str())), "{run}: {table}");
+            assert!(table.contains(&format!("{id}  {result} ")), "{run}: {table}");
             assert!(table.contains(&to) && table.contains(reason), "{run}: {table}");
             let listed: Value = serde_json::from_str(&shop.run(&format!("{list} --output json")).await.out).unwrap();
             let provider = (fate != Fate::NotYetSent).then_some("first");
             let expected = json!({
                 "address": to, "role": "TO", "fate": fate.as_str(), "reason": (!reason.is_empty()).then_some(reason),
-                "provider": provider, "sent_again": false,
+                "provider": provider, "sent_again": false, "result": result,
             });
             assert_eq!(
                 (&listed["fate"], &listed["recipient_fates"][0]),
@@ -70,7 +88,7 @@ async fn every_view_shows_the_same_fate_alone_and_with_a_bcc() {
 
             let csv = shop.run(&format!("{list} --output csv")).await.out.replace('"', "");
             let cells = format!(
-                "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id},\r\n",
+                "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id},,{result}\r\n",
                 fate.as_str(),
                 provider.unwrap_or("")
             );
@@ -193,7 +211,8 @@ async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
 #[tokio::test]
 async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
-    let cases = [(GREYLISTED, "REQUIRED_RESEND"), (UNKNOWN_USER, "PARTLY_SENT")];
+    let cases =
+        [(GREYLISTED, "PENDING: the provider deferred it"), (UNKNOWN_USER, "NOT_ARRIVED: the address was rejected")];
     for (number, (refusal, headline)) in cases.into_iter().enumerate() {
         shop.first.set_refusal(Some(refusal));
         let id = shop.app.send(invoice(number, Further::Bcc)).await;
@@ -201,9 +220,9 @@ async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
         record(&shop.app.database, vec![event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, ARCHIVE)])
             .await;
         let shown = shop.run(&format!("show {id}")).await.out;
-        let first_line = shown.lines().next().unwrap();
-        assert!(first_line.starts_with(&format!("{id}  {headline}")), "{shown}");
-        assert!(first_line.ends_with("; BOUNCED for 1 of 2 recipients"), "{shown}");
+        assert!(shown.starts_with(&format!("{id}  {headline} ({})\n", customer(number))), "{shown}");
+        assert_eq!(shown.contains("\n  status        REQUIRED_RESEND\n"), number == 0, "{shown}");
+        assert!(shown.lines().any(|line| line.contains(ARCHIVE) && line.contains("  NOT_ARRIVED  ")), "{shown}");
     }
     shop.app.finish().await;
 }

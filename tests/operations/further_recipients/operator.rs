@@ -27,8 +27,11 @@ async fn the_console_sends_an_invoice_to_the_customer_who_got_nothing() {
     shop.suppress(&to).await;
     let line = format!("send --from shop@shop.example --to {to} --bcc {ARCHIVE} --subject Invoice --text Hi --wait");
     let sent = shop.run(&line).await;
-    assert!(sent.expect_success().contains(&format!("  PARTLY_SENT  not sent to {to}\n")), "{sent:#?}");
-    assert_eq!(shop.badge("messages").await, "Partly sent");
+    assert!(
+        sent.expect_success().contains(&format!("  NOT_ARRIVED: the address is on the suppression list ({to})\n")),
+        "{sent:#?}"
+    );
+    assert_eq!(shop.badge("messages").await, "Not arrived");
     assert_eq!(shop.badge(&format!("address?address={ARCHIVE}")).await, "Sent");
     let buttons = [
         ("messages?delivery=UNSENT".to_owned(), "Send what is unsent…"),
@@ -56,7 +59,7 @@ async fn the_console_sends_an_invoice_to_the_customer_who_got_nothing() {
 }
 
 #[tokio::test]
-async fn an_email_is_delivered_only_once_everybody_has_it() {
+async fn an_email_is_delivered_only_once_its_customer_has_it() {
     let shop = shop().await;
     let id = shop.app.send(invoice(0, Further::Bcc)).await;
     shop.wait_until_idle().await;
@@ -92,9 +95,10 @@ async fn an_expired_email_asks_only_for_actions_that_work() {
     shop.app.database.execute("update pending set expire_at = now(), due_at = now()").await;
     shop.app.wait_for(&id, Status::FailedRetriesExhausted).await;
     let page = shop.console.get(&format!("message?id={id}")).await;
-    page.assert(200, "Partly sent Needs manual action: it expired before it was sent to everybody; send it again");
+    page.assert(200, &format!("Not arrived It expired before it could be sent ({}). Needs", customer(0)));
+    page.assert(200, "Needs manual action: it expired before it was sent to everybody; send it again");
     assert!(!page.text().contains("Retry…"), "{}", page.text());
-    assert_eq!(shop.badge(&format!("address?address={}", customer(0))).await, "Expired");
+    assert_eq!(shop.badge(&format!("address?address={}", customer(0))).await, "Not arrived");
     assert!(shop.run("resend --delivery unsent").await.out.contains("1 skipped: expired"));
 
     shop.run(&format!("resend {id} --to {}", customer(0))).await.expect_success();
@@ -230,7 +234,7 @@ async fn a_canceled_copy_is_no_remedy() {
         shop.wait_until_idle().await;
     }
     listed(&shop.app, "MESSAGES_FAILED", |problem| problem.summary.contains("partly sent")).await;
-    assert!(shop.run("list --delivery unsent").await.out.contains("PARTLY_SENT"));
+    assert!(shop.run("list --delivery unsent --json").await.out.contains("PARTLY_SENT"));
     shop.app.finish().await;
 }
 

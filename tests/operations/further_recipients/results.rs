@@ -55,18 +55,62 @@ async fn the_archive_does_not_decide() {
     shop.report_delivery(&bounced, "first", ARCHIVE).await;
     bounce(&shop, &bounced, &customer(0)).await;
     assert_result(&shop, &bounced, EmailResult::NotArrived).await;
+    assert_eq!(shop.last_event(&bounced).await, "bounced");
 
     let delivered = send(&shop, invoice(1, Further::Bcc)).await;
     shop.report_delivery(&delivered, "first", &customer(1)).await;
     bounce(&shop, &delivered, ARCHIVE).await;
     assert_result(&shop, &delivered, EmailResult::Delivered).await;
     assert_eq!(shop.app.status(&delivered).await.recipients[1].result(), EmailResult::NotArrived);
+    assert_eq!(shop.last_event(&delivered).await, "delivered");
 
     shop.suppress(&customer(2)).await;
     let suppressed = send(&shop, invoice(2, Further::Bcc)).await;
     assert_result(&shop, &suppressed, EmailResult::NotArrived).await;
     let text = page(&shop, &suppressed).await;
-    assert!(text.contains("The email has not arrived: the address is on the suppression list."), "{text}");
+    let banner = format!("Not arrived The address is on the suppression list ({}).", customer(2));
+    assert!(text.contains(&banner), "{text}");
+    assert_eq!(shop.last_event(&suppressed).await, "failed");
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_row_has_the_result_of_the_recipients_that_its_list_selects() {
+    let shop = shop().await;
+    let mut request = invoice(0, Further::Nobody);
+    let archive = "invoices@shop.example";
+    request.email.as_mut().unwrap().bcc.push(Mailbox { address: archive.into(), name: "Ledger".into() });
+    let id = send(&shop, request).await;
+    shop.report_delivery(&id, "first", &customer(0)).await;
+    bounce(&shop, &id, archive).await;
+    for (query, badge) in [
+        ("", "Delivered"),
+        ("search=invoice", "Delivered"),
+        ("search=ledger+invoice", "Not arrived"),
+        ("search=invoices@shop.example", "Not arrived"),
+        ("recipient_domain=shop.example", "Not arrived"),
+        ("delivery=BOUNCED", "Not arrived"),
+        ("delivery=NOT_ARRIVED", "Not arrived"),
+    ] {
+        assert_eq!(shop.badge(&format!("messages?{query}")).await, badge, "{query}");
+    }
+    shop.app.finish().await;
+}
+
+#[tokio::test]
+async fn the_reason_names_the_address_that_it_is_about() {
+    let shop = shop().await;
+    let id = send(&shop, invoice_for_two(false)).await;
+    shop.report_delivery(&id, "first", &customer(0)).await;
+    bounce(&shop, &id, &customer(1)).await;
+    let banner = |address: &str| format!("Not arrived The receiving server did not take it ({address}).");
+    assert!(page(&shop, &id).await.contains(&banner(&customer(1))));
+
+    let copy = resend(&shop, &id, &format!("--to {RIGHT} --in-place-of {}", customer(1))).await;
+    bounce(&shop, &copy, RIGHT).await;
+    assert!(page(&shop, &id).await.contains(&banner(RIGHT)));
+    let row = format!("{} and 2 more The receiving server did not take it ({RIGHT})", customer(1));
+    shop.console.get("messages").await.assert(200, &row);
     shop.app.finish().await;
 }
 
@@ -80,8 +124,8 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     assert_result(&shop, &id, EmailResult::Delivered).await;
 
     let printed = shop.run(&format!("status {id}")).await.out;
-    let lines = format!("\n  result        DELIVERED\n  decided by    copy {copy} to {RIGHT}: DELIVERED\n");
-    assert!(printed.contains(&lines), "{printed}");
+    let lines = format!("{id}  DELIVERED\n  decided by    copy {copy} to {RIGHT}\n");
+    assert!(printed.starts_with(&lines), "{printed}");
     let status: Value = serde_json::from_str(&shop.run(&format!("status {id} --json")).await.out).unwrap();
     let deciding = json!({"message_id": copy, "address": RIGHT, "fate": "DELIVERED"});
     assert_eq!((&status["result"], &status["recipients"][0]["deciding_copy"]), (&json!("DELIVERED"), &deciding));
@@ -107,7 +151,7 @@ async fn a_refused_invoice_is_sent_by_a_copy_to_the_customer_but_not_by_an_extra
     assert_eq!(shop.app.status(&id).await.result(), EmailResult::NotArrived);
     let printed = shop.run(&format!("status {id}")).await.out;
     for text in [printed, page(&shop, &id).await, shop.console.get(&format!("resend?id={id}")).await.text()] {
-        assert!(!text.contains("sent again") && !text.contains("Its copy"), "{text}");
+        assert!(!text.contains("sent again") && !text.contains("support@shop.example"), "{text}");
     }
     let preview = shop.run(&format!("resend {id} --dry-run")).await;
     assert!(!format!("{preview:?}").contains("sent again before"), "{preview:?}");
@@ -117,7 +161,8 @@ async fn a_refused_invoice_is_sent_by_a_copy_to_the_customer_but_not_by_an_extra
     let status = shop.app.status(&id).await;
     assert_eq!(status.status(), Status::Canceled);
     assert_eq!(status.recipients[0].deciding_copy.as_ref().unwrap().message_id, copy);
-    let text = page(&shop, &id).await;
+    assert!(page(&shop, &id).await.contains("Sent A provider has accepted the email"));
+    let text = shop.run(&format!("show {id}")).await.out;
     assert!(text.contains("Not sent: no provider would take it (554 ") && !text.contains("Canceled before"), "{text}");
     shop.console.get(&format!("resend?id={id}")).await.assert(200, "It was already sent again");
     shop.app.finish().await;

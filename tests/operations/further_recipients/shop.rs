@@ -12,6 +12,7 @@ use postrider_test_support::{
     setup::Setup,
     visitor::Visitor,
 };
+use serde_json::Value;
 
 use super::{
     ARCHIVE, CUSTOMERS, Further,
@@ -83,10 +84,17 @@ impl Shop {
             .collect()
     }
 
+    /// What Resend's API says has become of an email.
+    pub async fn last_event(&self, id: &str) -> String {
+        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
+        let answer = client.get(format!("{}/emails/{id}", self.app.url())).send().await.unwrap();
+        answer.json::<Value>().await.unwrap()["last_event"].as_str().unwrap().to_owned()
+    }
+
     /// The badge on the page of a message, or in the first row of a list.
     pub async fn badge(&self, page: &str) -> String {
         let body = self.console.get(page).await.body;
-        let start = body.find(r#"id="summary""#).or_else(|| body.find(r#"data-label="State""#)).expect(page);
+        let start = body.find(r#"id="result""#).or_else(|| body.find(r#"data-label="Result""#)).expect(page);
         let (_, badge) = body[start..].split_once("badge").unwrap();
         badge.split(['>', '<']).nth(1).unwrap().to_owned()
     }

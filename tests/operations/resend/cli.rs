@@ -34,7 +34,12 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
         serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.expect_success()).unwrap();
     assert_eq!((&retried["message_id"], &retried["deduplicated"]), (&json!(copy), &json!(true)));
 
-    assert!(run_as(&app, "support", &format!("watch {copy}")).await.expect_success().contains("SUCCESS_SENT"));
+    assert!(
+        run_as(&app, "support", &format!("watch {copy}"))
+            .await
+            .expect_success()
+            .contains(&format!("{copy}  SENT  copy of {first}\n"))
+    );
     let status: Value =
         serde_json::from_str(run_as(&app, "inspect", &format!("status {copy} --json")).await.expect_success()).unwrap();
     assert_eq!(status["copy_of"], first);

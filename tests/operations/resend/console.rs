@@ -20,7 +20,7 @@ async fn the_recipient_that_was_not_reached_is_selected_and_a_double_click_sends
     let mut visitor = Visitor::signed_in(&app, "support").await;
     assert!(visitor.get(&format!("message?id={first}")).await.body.contains(&format!("href=\"resend?id={first}\"")));
     let form = visitor.get(&format!("resend?id={first}")).await;
-    form.assert(200, "ada@example.org Sent bob@example.org Rejected");
+    form.assert(200, "ada@example.org Sent bob@example.org Not arrived");
     assert!(form.body.contains("value=\"bob@example.org\" checked") && !form.body.contains("name=\"to\""));
 
     let (fields, elsewhere) = (format!("{}&recipient={BOB}", form.hidden_fields()), visitor.at(&beside));

@@ -4,6 +4,7 @@ mod api;
 mod bulk;
 mod cli;
 mod console;
+mod displays;
 mod sequences;
 mod submitted;
 mod timing;

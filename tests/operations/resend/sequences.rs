@@ -1,6 +1,6 @@
 //! Holds the promises of sending again against generated sequences of refusals, bounces, lost replies, reports that
 //! disagree, and actions of operators. Each sequence has one original, and is judged by what the provider has received.
-//! Reports come late and in any order. `make sequences` runs 2,000.
+//! Reports come late and in any order. Each display must show the result of each email. `make sequences` runs 2,000.
 //!
 //! To look at one: `POSTRIDER_TEST_SEQUENCES=17..18 cargo test --test operations generated_sequences -- --ignored`.
 
@@ -39,6 +39,8 @@ use tokio::{
     time::{Instant, sleep},
 };
 use tonic::{Code, transport::Channel};
+
+use super::displays::Displays;
 
 /// What the provider does with a recipient. A deferral is final, since a message has one round.
 const ANSWERS: [&str; 6] = ["delivers", "delivers", "bounces", "rejected", "rejected", "deferred"];
@@ -139,18 +141,20 @@ async fn generated_sequences_double_no_email_and_hide_nobody() {
     let setup = Setup::new().http("gateway", &format!("http://{}", listener.local_addr().unwrap()));
     let router = Router::new().fallback(answer).with_state(mailboxes.clone());
     tokio::spawn(async { axum::serve(listener, router).await });
-    let database = Database::new().await;
-    let service =
-        Process::start(&database, &setup.set("retry.max_rounds", 1).set("database.acquire_timeout", "30s")).await;
+    let database = Arc::new(Database::new().await);
+    let setup = setup.set("retry.max_rounds", 1).set("database.acquire_timeout", "30s");
+    let service = Process::start(&database, &setup).await;
+    let displays = Box::pin(Displays::start(database.clone(), setup)).await;
 
     let sequences =
-        stream::iter(seeds()).map(|seed| Box::pin(Sequence::new(seed, &service, &database, &mailboxes).run()));
+        stream::iter(seeds()).map(|seed| Box::pin(Sequence::new(seed, &service, &database, &mailboxes).run(&displays)));
     let results: Vec<_> = sequences.buffer_unordered(3).collect().await;
     let broken = Vec::from_iter(results.into_iter().filter_map(Result::err));
     assert!(broken.is_empty(), "{} of {} sequences:\n{}", broken.len(), seeds().count(), broken.join("\n"));
     let copies = database.count("copy_link").await;
     assert!(seeds().count() == 1 || copies as usize > seeds().count(), "only {copies} copies were made");
     service.finish().await;
+    displays.app.finish().await;
 }
 
 struct Sequence<'a> {
@@ -183,7 +187,7 @@ impl<'a> Sequence<'a> {
         }
     }
 
-    async fn run(mut self) -> Result<(), String> {
+    async fn run(mut self, displays: &Displays) -> Result<(), String> {
         let lost_replies: &[&str] = if self.seed % 2 == 1 { &LOST_REPLIES } else { &[] };
         let disagreements: &[&str] = if self.seed % 4 >= 2 { &DISAGREEMENTS } else { &[] };
         let answers = [&ANSWERS, lost_replies, disagreements].concat();
@@ -206,7 +210,7 @@ impl<'a> Sequence<'a> {
             self.settle().await;
         }
         self.report(1.0).await;
-        self.judge().await.map_err(|breach| format!("seed {}: {breach}: {}", self.seed, self.log.join("; ")))
+        self.judge(displays).await.map_err(|breach| format!("seed {}: {breach}: {}", self.seed, self.log.join("; ")))
     }
 
     fn has_disagreed(&self) -> bool {
@@ -312,8 +316,10 @@ impl<'a> Sequence<'a> {
         self.operator.retry_messages(pb::RetryMessagesRequest { selection, ..Default::default() }).await.unwrap();
     }
 
-    async fn judge(&mut self) -> Result<(), String> {
+    async fn judge(&mut self, displays: &Displays) -> Result<(), String> {
         self.judge_result().await?;
+        let ids = Vec::from_iter(self.messages.iter().map(|(id, _)| id.as_str()));
+        Box::pin(displays.check(&self.filter().correlation_id, &ids)).await?;
         if self.has_disagreed() {
             return self.judge_preview().await;
         }

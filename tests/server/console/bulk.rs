@@ -109,7 +109,7 @@ async fn selected_messages_are_retried_and_canceled() {
     browser.open(&format!("message?id={}", ids[4])).await;
     browser.press("Cancel…").await;
     browser.press("Cancel 1 message").await;
-    browser.sees_in(".badge", "Canceled").await;
+    browser.sees_in(".badge", "Not arrived").await;
     system.reach(&ids[2..5], Status::Canceled).await;
     system.reach(&ids[5..], Status::FailedNotRetryable).await;
     assert_eq!(system.inbox.count(), 2);

@@ -253,7 +253,7 @@ async fn emails_that_bounce_at_one_domain_go_from_the_overview_to_delivered_in_t
     until("all are sent", || async { system.count("pending").await == 0 }).await;
     browser.press("Show the copies and later messages").await;
 
-    assert_eq!(column(&browser, "State").await, ["Delivered"; 3]);
+    assert_eq!(browser.texts(".messages .badge").await, ["Delivered"; 3]);
     let mut recipients = column(&browser, "To").await;
     recipients.sort();
     assert_eq!(recipients, hit);

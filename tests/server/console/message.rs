@@ -61,15 +61,14 @@ async fn a_message_is_titled_and_says_what_became_of_it_but_nothing_personal_to_
     let id = system.sent(request).await;
     let (visitor, page) = (Visitor::signed_in(&system.app, KEY).await, format!("message?id={id}"));
     let update = Answer::to(visitor.request(Method::GET, &page).header("x-live-update", "1")).await;
-    update
-        .assert(200, "Sent Sent to ada@example.net through provider primary; no delivery or bounce has been reported.");
+    update.assert(200, "Sent A provider has accepted the email, and has reported no delivery or bounce.");
     assert!(!update.body.contains("Invoice") && system.count(VIEWS).await == 0);
 
     bounce(&system, &id).await;
     let shown = visitor.get(&page).await;
     shown.assert(200, "Invoice &lt;i&gt;7 to ada@example.net");
-    let sentence = "Bounced Not delivered to ada@example.net: it bounced because the mailbox is full";
-    shown.assert(200, &format!("{sentence} (552 5.2.2 over &lt;b&gt;quota&lt;/b&gt;)."));
+    shown.assert(200, "Not arrived The mailbox is full (ada@example.net). History");
+    shown.assert(200, "552 5.2.2 over &lt;b&gt;quota&lt;/b&gt;");
     shown.assert(200, "Send again…");
     assert!(!shown.body.contains("<table"), "one recipient needs no table");
     shown.assert(200, "Priority High");
@@ -78,8 +77,7 @@ async fn a_message_is_titled_and_says_what_became_of_it_but_nothing_personal_to_
 
     let beside = with_readers(&system).await;
     let shown = Visitor::signed_in(&beside, "monitor").await.get(&page).await;
-    shown.assert(200, "Message Not arrived The email has not arrived: the mailbox is full.");
-    shown.assert(200, "Bounced Not delivered to the recipient: it bounced because the mailbox is full.");
+    shown.assert(200, "Message Not arrived The mailbox is full. History");
     for hidden in ["Invoice", "example.net", "quota"] {
         assert!(!shown.body.contains(hidden), "{hidden}");
     }
@@ -177,7 +175,7 @@ async fn the_warning_before_a_retry_follows_the_list_as_it_is() {
     visitor.post("add-suppression", &format!("address={ADA}")).await;
     retry(0).await.assert(200, "A retry will fail again.");
     retry(1).await.assert(200, "A retry leaves out suppressed recipients.");
-    visitor.get(&format!("message?id={}", ids[1])).await.assert(200, "Recipients Address State Provider");
+    visitor.get(&format!("message?id={}", ids[1])).await.assert(200, "Recipients Address Result Provider");
     assert!(!retry(2).await.text().contains("suppression list"));
 
     system.app.retry(&ids[0]).await;

@@ -24,13 +24,14 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     let other = system.reported("full@example.org", "Welcome").await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let all = visitor.get("messages").await;
-    all.assert(200, "Bounced Invoice 8 full@example.net The mailbox is full shop");
+    all.assert(200, "Not arrived Invoice 8 full@example.net The mailbox is full shop");
     all.assert(200, "Delivered Invoice &lt;b&gt;7&lt;/b&gt; ada@example.net shop");
     assert!(!all.text().contains("4.2.2"), "{}", all.text());
     visitor.get(&format!("message?id={bounced}")).await.assert(200, "452 4.2.2");
     let copy =
         system.sent(SendEmailRequest { idempotency_key: "copy".into(), ..email_about("ada@example.net", "Copy") });
     let copy = copy.await;
+    system.app.wait(&copy, |status| status.fate == "DELIVERED").await;
     let block = format!(
         "update delivery_event set cause = 'IP', detail = 'private <i>' where message_id = '{other}';
         insert into copy_link (client, idempotency_key, first_id)
@@ -38,7 +39,7 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     );
     system.app.database.execute(&block).await;
     let blocked = visitor.get("messages?delivery=blocked").await;
-    blocked.assert(200, "Bounced Sent again Welcome");
+    blocked.assert(200, "Delivered Sent again Welcome");
     visitor.get(&format!("message?id={other}")).await.assert(200, "private &lt;i&gt;");
     assert!(!blocked.text().contains("primary: Accepted"), "{}", blocked.text());
     for (query, expected) in [
@@ -63,6 +64,8 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     }
     visitor.get(&format!("messages?search={}", "a".repeat(5_000))).await.assert(400, "Search: ");
 
+    // Without its copy, the blocked email has not arrived.
+    system.app.database.execute("delete from copy_link").await;
     let api = with_clients(&system).await;
     let for_monitor = Visitor::signed_in(&api, "monitor").await.get("messages?cause=ip").await;
     for_monitor.assert(200, "The receiver objects to the provider's IP address");

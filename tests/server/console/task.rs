@@ -68,7 +68,7 @@ async fn support_finds_a_bounced_invoice_sees_why_and_sends_it_again() {
     user.search("INVOICE 1042").await;
     assert_eq!(browser.texts(".messages .address").await, ["full@customer.example"]);
     assert_eq!(browser.texts(".messages .reason").await, ["The mailbox is full"]);
-    assert_eq!(column(&browser, "State").await, ["Bounced"]);
+    assert_eq!(column(&browser, "Result").await, ["Not arrived"]);
     user.press(INVOICE).await;
     browser.sees_in("h1", INVOICE).await;
     browser.sees_in(".notice", "mailbox is full").await;
@@ -92,7 +92,7 @@ async fn on_a_phone_a_bounced_invoice_is_found_and_sent_to_the_corrected_address
 
     user.search("Bounce@customer.example").await;
     browser.sees("is suppressed for").await;
-    assert_eq!(column(&browser, "State").await, ["Bounced"]);
+    assert_eq!(column(&browser, "Result").await, ["Not arrived"]);
     check_page(&browser).await;
     user.press(INVOICE).await;
     browser.sees_in(".notice", "does not exist").await;

@@ -69,14 +69,22 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
     }
 }
 
-/// A summary with its fates.
+/// A summary with its result and its fates.
 pub(super) fn row(row: ListRow) -> pb::MessageSummary {
-    let reply = row
-        .trouble()
-        .map(|result| format!("{} {}", result.code, delivery::text_after_code(&result.code, &result.detail)));
+    let headline = row.headline();
+    let troubled = row.recipients.get(row.shown).filter(|shown| !shown.own.reason.is_empty());
+    let reply = troubled.map(|ListedRecipient { own, .. }| {
+        format!("{} {}", own.code, delivery::text_after_code(&own.code, &own.detail))
+    });
     pb::MessageSummary {
+        result: headline
+            .map_or(pb::EmailResult::Unspecified, |headline| to_proto::email_result(headline.result))
+            .into(),
+        deciding_recipient: u32::try_from(row.deciding).unwrap_or(0),
+        copy_of: row.copy_of().map(|id| id.to_string()).unwrap_or_default(),
+        reason: headline.map(|headline| headline.why()).unwrap_or_default(),
         fate: row.fate.map_or("", |fate| fate.as_str()).to_owned(),
-        shown_as_sent_again: row.is_sent_again(),
+        shown_as_sent_again: troubled.map_or(row.summary.has_copy, |shown| shown.is_sent_again),
         shown_recipient: u32::try_from(row.shown).unwrap_or(0),
         shown_reply: reply.unwrap_or_default().trim().to_owned(),
         recipient_fates: row.recipients.into_iter().map(recipient_fate).collect(),
@@ -84,13 +92,14 @@ pub(super) fn row(row: ListRow) -> pb::MessageSummary {
     }
 }
 
-fn recipient_fate(ListedRecipient { result, role, is_sent_again }: ListedRecipient) -> pb::RecipientFate {
+fn recipient_fate(ListedRecipient { result, own, role, is_sent_again }: ListedRecipient) -> pb::RecipientFate {
     pb::RecipientFate {
         role: role.to_owned(),
-        fate: result.fate.as_str().to_owned(),
-        reason: result.reason.to_owned(),
-        provider: result.provider.map(to_proto::name).unwrap_or_default(),
+        fate: own.fate.as_str().to_owned(),
+        reason: own.reason.to_owned(),
+        provider: own.provider.map(to_proto::name).unwrap_or_default(),
         sent_again: is_sent_again,
+        result: to_proto::email_result(result).into(),
     }
 }
 
