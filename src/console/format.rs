@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use postrider_email::delivery::{DeliveryEventKind, Status};
 use postrider_operations::{
-    operator::{ProviderLabel, ProviderView},
+    providers::{ProviderLabel, ProviderView},
     status::{EmailResult, Fate},
 };
 use postrider_primitives::rfc3339;

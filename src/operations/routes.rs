@@ -4,14 +4,14 @@
 //! It reads the state that processes share, since the process that is asked may not send. So it repeats the order of
 //! `chain/decision.rs`, and `tests/server/console/routes.rs` compares the two.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt};
+use std::{cmp::Reverse, fmt};
 
 use postrider_config::{self as config, DEFAULT_CHAIN, Settings};
 use postrider_email::message::Priority;
 use postrider_monitoring::problem::{Flow, Severity};
 use postrider_shared_health::{DemotionScope, DemotionStrength, LimitUsage, ProviderMode, UnavailableReason};
 
-use crate::operator::{ProviderLabel, ProviderSummary, ProviderView};
+use crate::providers::{ProviderLabel, ProviderSummary, ProviderView, chain_members};
 
 /// The providers of one chain, in their present state.
 #[derive(Clone)]
@@ -254,21 +254,6 @@ impl fmt::Display for Senders {
         }
         f.write_str(&self.flow.exceptions())
     }
-}
-
-/// The providers of each chain in the settings. A process that has none uses the chains that the dispatchers have stored.
-pub(crate) fn chain_members<'a>(
-    settings: &'a Settings,
-    providers: impl Iterator<Item = &'a ProviderSummary>,
-) -> BTreeMap<&'a str, Vec<&'a str>> {
-    let mut chains: BTreeMap<&str, Vec<&str>> =
-        settings.chains.iter().map(|(name, chain)| (name.as_str(), chain.providers().collect())).collect();
-    for provider in providers.filter(|_| settings.chains.is_empty()) {
-        for chain in &provider.chains {
-            chains.entry(chain).or_default().push(&provider.name);
-        }
-    }
-    chains
 }
 
 /// The priorities that the routes lead to this chain, or all if no route does.

@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use postrider_config::LimitPeriod;
 use postrider_monitoring::problem::{Flow, Situation};
 use postrider_operations::{
-    operator::BackupCoverage,
     problems::ChainFacts,
+    providers::BackupCoverage,
     routes::{ChainRoute, Member},
 };
 use postrider_shared_health::{CircuitState, LimitUsage};

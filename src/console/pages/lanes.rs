@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use maud::{Markup, html};
 use postrider_email::message::Priority;
 use postrider_monitoring::problem::ProblemSubject;
-use postrider_operations::operator::{LaneName, Queue};
+use postrider_operations::{operator::LaneName, queues::Queue};
 use postrider_store::{Backlog, Lane, LaneBacklog, LaneMode};
 
 use super::filter;

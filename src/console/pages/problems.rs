@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::problem::{self, Incident, Problem, ProblemCode, Situation, Span};
 use postrider_operations::{
-    operator::{ProviderLabel, ProviderView, Queue},
     problems::PROVIDER_CODES,
+    providers::{ProviderLabel, ProviderView},
+    queues::Queue,
 };
 use postrider_shared_health::ProviderMode;
 use postrider_store::{AuditAction, ERASED_ADDRESS};

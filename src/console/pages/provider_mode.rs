@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 use postrider_operations::{
-    operator::{ProviderLabel, ProviderView},
+    providers::{ProviderLabel, ProviderView},
     routes::{Assumption, ChainRoute},
 };
 use postrider_shared_health::{DemotionScope, ProviderMode};

@@ -1,7 +1,7 @@
 //! Renders the table "Totals and limits" of the Providers page.
 
 use maud::{Markup, html};
-use postrider_operations::operator::{ProviderSummary, ProviderUsage};
+use postrider_operations::{operator::ProviderUsage, providers::ProviderSummary};
 use postrider_shared_health::LimitUsage;
 use postrider_store::SendingCounts;
 

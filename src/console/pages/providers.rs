@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use postrider_config::{self as config, WhenBusy};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::{
-    operator::{BackupCoverage, ProviderUsage, ProviderView},
+    operator::ProviderUsage,
     problems::of_provider,
+    providers::{BackupCoverage, ProviderView},
 };
 use postrider_shared_health::Demotion;
 use postrider_store::{FailedAttempt, Statistics};

@@ -1,7 +1,7 @@
 //! The steps of a new installation: their list on the overview, and the page with the settings that they need.
 
 use maud::{Markup, html};
-use postrider_operations::operator::{ProviderSummary, ProviderView};
+use postrider_operations::providers::{ProviderSummary, ProviderView};
 use postrider_shared_health::ChainCondition;
 
 use crate::{layout::Page, parameters::link, request::PageContext, session::Access};

@@ -7,7 +7,7 @@ use maud::{DOCTYPE, Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use postrider_console::format::Severity;
 use postrider_monitoring::wording::capitalized;
-use postrider_operations::operator::ProviderView;
+use postrider_operations::providers::ProviderView;
 use postrider_primitives::{plural::counted, rfc3339};
 use time::{OffsetDateTime, macros::format_description};
 use url::{Position, Url};

@@ -17,7 +17,8 @@ use postrider_config::Policy;
 use postrider_email::message::{ClientId, MessageId, TraceContext};
 use postrider_intake::{self as intake, Caller, Intake};
 use postrider_operations::{
-    operator::{Error, Operator, ProviderLabel, ProviderView},
+    operator::{Error, Operator},
+    providers::{ProviderLabel, ProviderView},
     status::Disclosure,
 };
 use postrider_server::contract::json_request;

@@ -11,10 +11,8 @@
 
 mod alert_tests;
 mod audit;
-mod backup_coverage;
 mod bulk_actions;
 mod deliveries;
-mod delivery_watch;
 mod error;
 mod export;
 pub mod input;
@@ -24,9 +22,7 @@ mod modes;
 mod not_arrived;
 mod provider_tests;
 mod provider_usage;
-mod provider_views;
 mod providers;
-pub(crate) mod queues;
 mod resend;
 mod resend_refusal;
 mod suppressed_recipients;
@@ -44,7 +40,6 @@ use postrider_provider::ProviderLists;
 use postrider_store::{BacklogCache, Notifier, Store};
 
 use crate::{checks::Checker, notice::NoticeSender, problems, status::StatusLookup};
-pub use backup_coverage::{BackupCoverage, BackupGap};
 pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection, is_cancelable};
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use error::Error;
@@ -55,9 +50,6 @@ pub use modes::LaneName;
 pub use not_arrived::NotArrivedCount;
 pub use provider_tests::ProviderTest;
 pub use provider_usage::{BackupForecast, ProviderUsage};
-pub use provider_views::{ProviderLabel, ProviderView};
-pub use providers::ProviderSummary;
-pub use queues::Queue;
 pub use resend::{
     BulkResendPage, BulkResendRequest, InPlaceOf, MAX_LISTED_RECIPIENTS, ResendPlan, ResendRequest, ResendResult,
     ResendStep, ResentRecipient, SkippedRecipient, resending_clients,

@@ -9,7 +9,8 @@ use postrider_primitives::boxed;
 use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditAction, LaneMode};
 
-use super::{Error, Operator, ProviderSummary, audit::target};
+use super::{Error, Operator, audit::target};
+use crate::providers::ProviderSummary;
 
 /// Names a lane, which need not exist yet.
 pub struct LaneName {
@@ -47,7 +48,7 @@ impl Operator {
             (before, mode) => format!("{}, was {}", mode.as_str(), before.as_str()),
         };
         let state = entry.close(update.await, |_| result).await?;
-        self.summaries(&[state]).await?.pop().ok_or_else(unknown_provider)
+        ProviderSummary::read(&self.store, &self.settings(), &[state]).await?.pop().ok_or_else(unknown_provider)
     }
 
     /// Pauses or resumes a lane in all processes. Fails if the chain has no lane and is in no process's settings.

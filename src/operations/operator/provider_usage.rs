@@ -9,7 +9,8 @@ use postrider_shared_health::{ChainCondition, LimitPeriod, LimitUsage};
 use postrider_store::PeriodTotals;
 use time::{Duration, OffsetDateTime};
 
-use super::{BackupCoverage, Error, Operator, ProviderSummary};
+use super::{Error, Operator};
+use crate::providers::{BackupCoverage, ProviderSummary};
 
 /// The totals of one provider, and its forecast.
 pub struct ProviderUsage {

@@ -4,7 +4,7 @@ use postrider_email::message::EmailAddress;
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
 use super::{RELOAD, Snapshot};
-use crate::operator::{BackupCoverage, BackupGap, ProviderLabel, ProviderView};
+use crate::providers::{BackupCoverage, BackupGap, ProviderLabel, ProviderView};
 
 pub(super) fn find(snapshot: &Snapshot, chains: &[BackupCoverage]) -> Vec<Problem> {
     let mut problems = Vec::new();

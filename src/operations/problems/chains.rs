@@ -17,7 +17,7 @@ use time::OffsetDateTime;
 
 use super::{Snapshot, effects::is_likely_to_fail, plan_limits::is_paced_by_hour, providers::RECENT_MINUTES};
 use crate::{
-    operator::{ProviderLabel, ProviderView},
+    providers::{ProviderLabel, ProviderView},
     routes::ChainRoute,
 };
 

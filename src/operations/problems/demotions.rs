@@ -21,7 +21,10 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{ReadError, Snapshot, command, effects::is_likely_to_fail, filter_time, with_delivery};
-use crate::operator::{Error, Operator, ProviderView};
+use crate::{
+    operator::{Error, Operator},
+    providers::ProviderView,
+};
 
 /// One list starts no further search of an ended demotion after this time. The next list continues with the others.
 const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);

@@ -6,7 +6,7 @@ use postrider_provider::CHECK_TIMEOUT;
 use postrider_shared_health::{ProblemOrigin, UnavailableReason};
 
 use super::{RELOAD, some_names};
-use crate::operator::{ProviderLabel, ProviderView};
+use crate::providers::{ProviderLabel, ProviderView};
 
 /// The cause if an SMTP session offers no way to log in that may be used.
 const NO_SMTP_LOGIN: &str = "auth";

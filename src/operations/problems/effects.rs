@@ -5,7 +5,7 @@ use postrider_shared_health::{DemotionScope, DemotionStrength};
 
 use super::{Snapshot, some_names};
 use crate::{
-    operator::{ProviderLabel, ProviderView},
+    providers::{ProviderLabel, ProviderView},
     routes::{Assumption, ChainRoute, Senders},
 };
 

@@ -12,7 +12,7 @@ use postrider_store::{Backlog, Lane, LaneBacklog, LaneDue, Statistics};
 use time::{Duration, OffsetDateTime};
 
 use super::{RELOAD, Snapshot, plan_limits::is_paced_by_hour, waits::WaitingEmails};
-use crate::operator::queues::{Queue, QueueFacts};
+use crate::queues::{Queue, QueueFacts};
 
 /// A lane needs attention if a message has waited in it for longer than this.
 const LONG_WAIT: Duration = Duration::minutes(5);

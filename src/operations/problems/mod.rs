@@ -46,7 +46,8 @@ use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use crate::{
-    operator::{BackupCoverage, Error, Operator, ProviderView},
+    operator::{Error, Operator},
+    providers::{BackupCoverage, ProviderView},
     routes::ChainRoute,
 };
 pub(crate) use demotions::DemotionSearches;
@@ -263,7 +264,7 @@ impl Operator {
         problems.extend(alert_channels::find(self).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
         problems.extend(refusals::find(store.outbox.refused_emails(), snapshot.now).await?);
-        let providers = self.in_chain_order(snapshot.providers);
+        let providers = crate::providers::in_chain_order(snapshot.providers, &snapshot.settings);
         Ok(ChainFacts { providers, coverage, lanes: snapshot.lanes, last_hour, backlog, waiting })
     }
 

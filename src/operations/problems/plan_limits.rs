@@ -12,7 +12,10 @@ use postrider_shared_health::{DemotionScope, LimitUsage, bulk_limit};
 use postrider_store::{Backlog, Lane, StoreError};
 
 use super::{RELOAD, Snapshot, waits::WaitingEmails};
-use crate::operator::{Operator, ProviderLabel, ProviderView};
+use crate::{
+    operator::Operator,
+    providers::{ProviderLabel, ProviderView},
+};
 
 /// One problem for each limit, from the point where `BULK` stops until its period ends. Reaching the limit changes only
 /// its text, so that there is no second notice. It is critical while emails wait for the next month, or wait at the

@@ -14,7 +14,8 @@ use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, command, correct_rejection, diagnosis::Diagnosis, effects::is_likely_to_fail, with_delivery};
 use crate::{
-    operator::{Operator, ProviderLabel, ProviderView},
+    operator::Operator,
+    providers::{ProviderLabel, ProviderView},
     routes::Assumption,
 };
 

@@ -13,7 +13,7 @@ use time::{Duration, OffsetDateTime};
 
 use super::{Snapshot, WaitingEmails, providers, rejections};
 use crate::{
-    operator::{ProviderLabel, ProviderSummary, ProviderView},
+    providers::{ProviderLabel, ProviderSummary, ProviderView},
     routes::ChainRoute,
 };
 

@@ -8,10 +8,7 @@ use postrider_shared_health::{LimitPeriod, UnavailableReason};
 use postrider_store::{Backlog, LaneId, StoreError};
 
 use super::{Snapshot, of_provider};
-use crate::{
-    operator::{Operator, ProviderView},
-    status::ProviderAnswers,
-};
+use crate::{operator::Operator, providers::ProviderView, status::ProviderAnswers};
 
 /// How many kinds of waiting emails are examined.
 const MAX_GROUPS: usize = 50;

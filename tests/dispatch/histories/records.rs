@@ -11,7 +11,7 @@ use postrider_email::{
     delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
     message::{Clock, MessageId, RecipientIndex},
 };
-use postrider_operations::{checks::should_check, operator::ProviderSummary};
+use postrider_operations::{checks::should_check, providers::ProviderSummary};
 use postrider_provider::Provider;
 use postrider_shared_health::{
     Condition, Cooldown, Demotion, DemotionReason, DemotionScope, Failure, FailureKind, FinishedCheck, LimitCharge,

@@ -1,7 +1,10 @@
 //! Converts the delivery counts, the per-client statistics and the versions of `GetOverview` to protobuf, and the
 //! queues of `ListLanes`.
 
-use postrider_operations::operator::{Deliveries, DeliveryFigure, Queue};
+use postrider_operations::{
+    operator::{Deliveries, DeliveryFigure},
+    queues::Queue,
+};
 use postrider_proto::v1 as pb;
 use postrider_store::{ClientActivity, ClientCounts, ClientStatistics, RunningVersion, Statistics};
 use tonic::Status;

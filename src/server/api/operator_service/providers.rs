@@ -1,8 +1,9 @@
 //! Converts providers, chains and tests of providers to protobuf.
 
 use postrider_email::delivery::{CheckStep, StepResult};
-use postrider_operations::operator::{
-    BackupCoverage, BackupForecast, BackupGap, ProviderLabel, ProviderSummary, ProviderTest, ProviderUsage,
+use postrider_operations::{
+    operator::{BackupForecast, ProviderTest, ProviderUsage},
+    providers::{BackupCoverage, BackupGap, ProviderLabel, ProviderSummary},
 };
 use postrider_proto::v1 as pb;
 use postrider_shared_health::{ChainCondition, Condition, Demotion, DemotionReason, LimitPeriod, LimitUsage};

@@ -3,13 +3,14 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, fmt};
 
+use postrider_config::Settings;
 use postrider_email::message::MessageId;
 use postrider_monitoring::wording;
-use postrider_primitives::boxed;
 use postrider_shared_health::{MissingBackup, Rehearsal, sender_hash};
+use postrider_store::{Store, StoreError};
 use time::{Duration, OffsetDateTime};
 
-use super::{Error, Operator, ProviderSummary};
+use super::{ProviderSummary, chain_conditions};
 
 /// A gap needs attention if it has at least this many emails, and this percentage of all.
 const MIN_EMAILS: usize = 2;
@@ -48,26 +49,27 @@ pub struct BackupGap {
     pub needs_attention: bool,
 }
 
-impl Operator {
+impl BackupCoverage {
     /// The coverage of each chain that has a backup and has sent an email. Runs at most one SQL statement.
-    #[boxed]
-    pub async fn backup_coverage(&self, providers: &[&ProviderSummary]) -> Result<Vec<BackupCoverage>, Error> {
-        let mut chains = self.chains(providers.iter().copied());
+    pub(crate) async fn read_all(
+        store: &Store,
+        settings: &Settings,
+        providers: &[&ProviderSummary],
+    ) -> Result<Vec<Self>, StoreError> {
+        let mut chains = chain_conditions(settings, providers);
         chains.retain(|chain| chain.providers().count() > 1);
         if chains.is_empty() {
             return Ok(Vec::new());
         }
-        let rehearsals = self.store.statistics.rehearsals().await?;
-        let now = self.store.outbox.clock().now();
+        let rehearsals = store.statistics.rehearsals().await?;
+        let now = store.outbox.clock().now();
         let coverage = chains.iter().filter_map(|chain| {
             let emails = rehearsals.get(&chain.chain)?;
             Some(BackupCoverage::new(&chain.chain, emails, |missing| is_corrected(missing, providers), now))
         });
         Ok(coverage.collect())
     }
-}
 
-impl BackupCoverage {
     fn new(
         chain: &str,
         rehearsals: &[Rehearsal],

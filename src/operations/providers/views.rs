@@ -1,16 +1,16 @@
 //! Labels each provider for people. A label is derived from the provider's
 //! [`Availability`](postrider_shared_health::Availability).
 
-use postrider_config::{self as config, LimitPeriod};
+use postrider_config::{self as config, LimitPeriod, Settings};
 use postrider_email::delivery::{HealthCause, StepResult};
-use postrider_primitives::boxed;
 use postrider_shared_health::{
     CircuitState, Condition, Demotion, DemotionScope, DemotionStrength, LimitUsage, ProblemOrigin, ProviderProblem,
     Rank, UnavailableReason,
 };
+use postrider_store::{Store, StoreError};
 use time::OffsetDateTime;
 
-use super::{Error, Operator, ProviderSummary};
+use super::ProviderSummary;
 
 /// A provider's summary together with its label.
 pub struct ProviderView {
@@ -95,6 +95,23 @@ impl ProviderLabel {
 }
 
 impl ProviderView {
+    /// All providers, in the order of their chains.
+    pub(crate) async fn read_all(store: &Store, settings: &Settings) -> Result<Vec<Self>, StoreError> {
+        let providers = ProviderSummary::read_all(store, settings).await?;
+        let times = store.cluster.provider_times().await?;
+        let mut views = Vec::new();
+        for provider in providers {
+            let times = times.get(&provider.name).copied().unwrap_or_default();
+            let label = ProviderLabel::new(&provider);
+            let since = match label {
+                ProviderLabel::Off | ProviderLabel::Draining => times.mode_since,
+                _ => times.unavailable_since.filter(|_| label >= ProviderLabel::Probing),
+            };
+            views.push(Self { provider, label, since });
+        }
+        Ok(in_chain_order(views, settings))
+    }
+
     /// The strength of the strongest demotion that covers all emails of this scope.
     pub(crate) fn strength_for(&self, scope: &DemotionScope) -> Option<DemotionStrength> {
         let [sender, recipient] = [&scope.sender_domain, &scope.recipient_domain].map(|domain| domain.as_deref());
@@ -152,30 +169,9 @@ impl ProviderView {
     }
 }
 
-impl Operator {
-    /// All providers, in the order of their chains.
-    #[boxed]
-    pub async fn provider_views(&self) -> Result<Vec<ProviderView>, Error> {
-        let providers = self.providers().await?;
-        let times = self.store.cluster.provider_times().await?;
-        let mut views = Vec::new();
-        for provider in providers {
-            let times = times.get(&provider.name).copied().unwrap_or_default();
-            let label = ProviderLabel::new(&provider);
-            let since = match label {
-                ProviderLabel::Off | ProviderLabel::Draining => times.mode_since,
-                _ => times.unavailable_since.filter(|_| label >= ProviderLabel::Probing),
-            };
-            views.push(ProviderView { provider, label, since });
-        }
-
-        Ok(self.in_chain_order(views))
-    }
-
-    pub(crate) fn in_chain_order(&self, mut views: Vec<ProviderView>) -> Vec<ProviderView> {
-        let settings = self.settings();
-        let chain_order: Vec<&str> = settings.chains.values().flat_map(config::Chain::providers).collect();
-        views.sort_by_key(|view| chain_order.iter().position(|name| *name == view.provider.name).unwrap_or(usize::MAX));
-        views
-    }
+/// Sorts providers as the chains of the settings name them.
+pub(crate) fn in_chain_order(mut views: Vec<ProviderView>, settings: &Settings) -> Vec<ProviderView> {
+    let chain_order: Vec<&str> = settings.chains.values().flat_map(config::Chain::providers).collect();
+    views.sort_by_key(|view| chain_order.iter().position(|name| *name == view.provider.name).unwrap_or(usize::MAX));
+    views
 }

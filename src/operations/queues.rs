@@ -3,20 +3,15 @@
 use std::{fmt, time::Duration};
 
 use postrider_config::{Settings, WhenBusy};
-use postrider_monitoring::{problem::Severity, readiness::DatabaseState, wording};
-use postrider_primitives::boxed;
+use postrider_monitoring::{problem::Severity, wording};
 use postrider_shared_health::DemotionScope;
-use postrider_store::{Backlog, Dispatchers, LaneDue, Statistics};
+use postrider_store::{Backlog, LaneDue, Statistics};
 use time::OffsetDateTime;
-use tokio::time::timeout;
 
-use super::{Error, Operator, ProviderView};
-use crate::routes::{Assumption, ChainRoute};
-
-/// A queue is shown once it takes this long.
-const LONG: Duration = Duration::from_mins(2);
-
-const READ_TIMEOUT: Duration = Duration::from_secs(3);
+use crate::{
+    providers::ProviderView,
+    routes::{Assumption, ChainRoute},
+};
 
 /// A rate is measured over at least this long, since the statistics are a few seconds behind.
 const MIN_MEASURED: time::Duration = time::Duration::seconds(15);
@@ -47,38 +42,6 @@ pub(crate) struct QueueFacts<'a> {
     pub backlog: &'a Backlog,
     pub last_hour: &'a Statistics,
     pub now: OffsetDateTime,
-}
-
-impl Operator {
-    /// The queues that will take some minutes. Runs no statement unless several messages wait. Returns none if the
-    /// database is slow, so that an operator can still see and pause the lanes.
-    #[boxed]
-    pub async fn long_queues(&self, backlog: &Backlog) -> Vec<Queue> {
-        if backlog.waiting() < 2 {
-            return Vec::new();
-        }
-        timeout(READ_TIMEOUT, self.read_long_queues(backlog)).await.ok().and_then(Result::ok).unwrap_or_default()
-    }
-
-    /// Whether this process cannot use its database. No email is known to leave then.
-    pub(crate) fn has_database_fault(&self) -> bool {
-        self.process.get().is_some_and(|process| process.readiness.database != DatabaseState::Healthy)
-    }
-
-    async fn read_long_queues(&self, backlog: &Backlog) -> Result<Vec<Queue>, Error> {
-        if self.has_database_fault() || matches!(self.store.cluster.dispatchers().await?, Dispatchers::Stopped { .. }) {
-            return Ok(Vec::new());
-        }
-        let facts = QueueFacts {
-            settings: &self.settings(),
-            providers: &self.provider_views().await?,
-            lanes: &self.store.outbox.list_lanes().await?,
-            backlog,
-            last_hour: &self.store.statistics.read(1).await?,
-            now: self.store.outbox.clock().now(),
-        };
-        Ok(facts.queues().into_iter().filter(|queue| queue.waiting > 1 && queue.remaining() >= LONG).collect())
-    }
 }
 
 impl Queue {
