@@ -1,6 +1,6 @@
-//! Checks the manifests of the workspace.
+//! Checks the manifests of the workspace, and which modules may use which.
 
-use std::{collections::BTreeSet, fs, process::Command};
+use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
 
 /// Runs `cargo tree`, and returns each package with its features.
 fn tree(arguments: &[&str]) -> BTreeSet<String> {
@@ -39,4 +39,18 @@ fn macros_share_the_costly_dependencies_with_the_program() {
 #[test]
 fn a_plain_build_has_only_the_features_of_the_program() {
     assert_eq!(tree(&["--edges=no-dev"]), tree(&["--edges=no-dev", "--package=postrider"]));
+}
+
+#[test]
+fn the_problems_and_what_they_read_do_not_use_the_operator() {
+    let modules = ["problems", "providers", "queues.rs", "routes.rs"];
+    let mut paths = Vec::from(modules.map(|module| PathBuf::from("src/operations").join(module)));
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+            continue;
+        }
+        let text = fs::read_to_string(&path).unwrap();
+        assert!(!text.contains("operator::") && !text.contains("::operator"), "{} uses it", path.display());
+    }
 }

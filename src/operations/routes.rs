@@ -110,6 +110,16 @@ impl<'a> ChainRoute<'a> {
         first.any(|member| member.view.provider.name == provider)
     }
 
+    /// Whether a provider refuses a sender, and is known to take others: it has accepted an email since then, or in the
+    /// current outage of another provider. Otherwise that sender may be the only one.
+    pub(crate) fn refuses_only_some_senders(&self, view: &ProviderView) -> bool {
+        let has_taken_over = self.turned_on().any(|other| {
+            let failing_since = other.evidence.failing_since;
+            other.accepted_at < failing_since && failing_since < view.provider.accepted_at
+        });
+        view.label == ProviderLabel::PartlyAvailable && (view.problem().is_none() || has_taken_over)
+    }
+
     /// The same chain if these providers sent no email.
     pub fn assuming(&self, providers: &[impl AsRef<str>], assumption: Assumption) -> Self {
         let mut route = self.clone();
@@ -188,9 +198,8 @@ impl<'a> ChainRoute<'a> {
             _ if view.fails_for_one_call() => Handling::Suspect,
             (_, ProviderLabel::Failing) => Handling::Doubtful,
             (_, ProviderLabel::InCooldown) => Handling::InCooldown,
-            // It has accepted no email since it refused a sender, so that may be the only sender.
-            (_, ProviderLabel::PartlyAvailable) if view.problem().is_some() => Handling::Doubtful,
-            (_, ProviderLabel::PartlyAvailable) => Handling::Part,
+            _ if self.refuses_only_some_senders(view) => Handling::Part,
+            (_, ProviderLabel::PartlyAvailable) => Handling::Doubtful,
             (_, ProviderLabel::PartlyDemoted) if scope.is_all() => Handling::Part,
             _ if view.provider.refuses_all => Handling::Part,
             _ => Handling::All,

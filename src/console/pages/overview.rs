@@ -4,6 +4,7 @@
 use maud::{Markup, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::wording;
+use postrider_operations::problems::Findings;
 use postrider_store::{Backlog, DeliveryStatistics, RunningVersion, Statistics};
 
 use super::{chains, clients::ClientsView, deliveries, lanes, not_arrived, period, problems, setup};
@@ -21,7 +22,8 @@ const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let chosen_hours = period::chosen_hours(context, period::UP_TO_A_WEEK)?;
-    let (problems, facts) = context.operator().problems_and_facts().await?;
+    let Findings { problems, situation, facts } = context.operator().findings().await;
+    let facts = context.operator().chain_facts(facts).await?;
     let providers = &facts.providers;
     let backlog = &*facts.backlog;
     let week = context.operator().deliveries().await?;
@@ -36,7 +38,6 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let saved = context.store().statistics.recent_totals().await?.saved_by_failover();
     let clients = ClientsView::read(context, recent_hours, week.events_are_set_up).await?;
     let versions = context.store().cluster.running_versions().await?;
-    let situation = context.operator().situation(&problems, &facts);
     let incidents = situation.incidents(&problems);
     let queues = context.operator().long_queues(backlog).await;
     let cards = problems::list(context, &incidents, &queues).await;

@@ -5,7 +5,7 @@ use postrider_config::{self as config, WhenBusy};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::{
     operator::ProviderUsage,
-    problems::of_provider,
+    problems::{Findings, of_provider},
     providers::{BackupCoverage, ProviderView},
 };
 use postrider_shared_health::Demotion;
@@ -25,9 +25,9 @@ use crate::{
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::chosen_hours(context, period::UP_TO_A_MONTH)?.unwrap_or(period::MONTH_HOURS);
-    let (problems, facts) = context.operator().problems_and_facts().await?;
+    let Findings { problems, situation, facts } = context.operator().findings().await;
+    let facts = context.operator().chain_facts(facts).await?;
     let providers = &facts.providers;
-    let situation = context.operator().situation(&problems, &facts);
     let summaries: Vec<_> = providers.iter().map(|view| &view.provider).collect();
     let usage = context.operator().provider_usage(&summaries, &facts.coverage).await?;
     let mut cards = Vec::new();

@@ -298,6 +298,12 @@ impl ProblemSubject {
         fields.into_iter().filter_map(|(field, value)| Some((field, value.as_deref()?)))
     }
 
+    /// The [key](Problem::key) of the problem with this subject and code.
+    pub fn key(&self, code: ProblemCode) -> String {
+        let fields = self.fields().map(|(name, value)| format!(" {name}={value}"));
+        format!("{}{}", code.as_str(), fields.collect::<String>())
+    }
+
     /// The reverse of [`fields`](Self::fields). It skips unknown names.
     pub fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
         let fields: Vec<_> = fields.into_iter().collect();
@@ -390,8 +396,7 @@ impl Problem {
     /// Returns the code and the subject, such as `PROVIDER_FAILING provider=backup`. The key stays the same while the
     /// problem lasts, and is unique within a list.
     pub fn key(&self) -> String {
-        let fields = self.subject.fields().map(|(name, value)| format!(" {name}={value}"));
-        format!("{}{}", self.code.as_str(), fields.collect::<String>())
+        self.subject.key(self.code)
     }
 
     /// Whether this problem can take the place of `other` in the problem list. While this problem is listed, `other`

@@ -9,7 +9,7 @@ use crate::wording;
 /// installation always has a few.
 const MIN_REJECTED: u64 = 10;
 
-/// Whether email is going out, judged from the whole list of problems and from the chains.
+/// Whether email is going out. It sums up the routes of the chains, and the problems that no route shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Situation {
     /// One sentence. The reasons are in the problems.
@@ -26,6 +26,7 @@ pub struct Situation {
 pub struct Route {
     pub chain: String,
     pub providers: Vec<String>,
+    /// It has no senders if the chain is judged to send nothing.
     pub flow: Flow,
     /// The priorities of which some emails have found no provider.
     pub waiting: Vec<Priority>,
@@ -33,26 +34,18 @@ pub struct Route {
 
 impl Situation {
     /// `problems` must be the whole list. `routes` is empty if the chains could not be read.
-    pub fn new(problems: &[Problem], mut routes: Vec<Route>) -> Self {
-        // A chain can stall while its providers still seem to work.
-        for route in routes.iter_mut().filter(|route| problems.iter().any(|problem| problem.stops(&route.chain))) {
-            route.flow.senders.values_mut().for_each(Vec::clear);
-        }
-        let stops_all = |problem: &Problem| problem.code == Code::NothingSent && problem.subject.chain.is_none();
-        let is_stopped = (!routes.is_empty() && routes.iter().all(Route::is_stopped)) || problems.iter().any(stops_all);
-        let (severity, headline) = judge(problems, &routes, is_stopped);
+    pub fn new(problems: &[Problem], routes: Vec<Route>) -> Self {
+        let is_stopped = if routes.is_empty() {
+            problems.iter().any(|problem| problem.code == Code::NothingSent && problem.subject.chain.is_none())
+        } else {
+            routes.iter().all(Route::is_stopped)
+        };
+        let (severity, headline) = headline(problems, &routes, is_stopped);
         Self { headline, severity, is_stopped, routes }
     }
 }
 
-impl Problem {
-    /// Whether it says that this chain sends nothing.
-    pub fn stops(&self, chain: &str) -> bool {
-        self.code == Code::NothingSent && self.subject.chain.as_ref().is_none_or(|own| own == chain)
-    }
-}
-
-fn judge(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Severity>, String) {
+fn headline(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Severity>, String) {
     let critical = |text: &str| (Some(Severity::Critical), text.to_owned());
     // Without a start, only one query for the list has failed, and the process may still be sending.
     if problems.iter().any(|problem| problem.code == Code::DatabaseUnavailable && problem.since.is_some()) {
@@ -75,11 +68,11 @@ fn judge(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Se
         return (Some(Severity::Warning), "It is not known whether email is going out.".to_owned());
     }
 
-    judge_flow(problems, routes)
+    flow_headline(problems, routes)
 }
 
 /// The headline while at least one chain sends.
-fn judge_flow(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
+fn flow_headline(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
     let flow = routes.iter().fold(Flow::default(), |flow, route| flow.merge(&route.flow));
     let senders = flow.main().join(" and ") + &flow.exceptions();
     let mut risks = routes.iter().filter(|route| !route.is_stopped()).map(|route| route.flow.risk);

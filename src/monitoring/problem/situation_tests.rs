@@ -39,7 +39,7 @@ fn the_headline_says_whether_email_is_going_out() {
     let cases: [(&[&str], Vec<Route>, &str); 21] = [
         (&[], working(), fine),
         (&["!PROVIDER_DEMOTED provider=p", "MESSAGES_FAILED client=shop"], working(), fine),
-        (&["!NOTHING_SENT"], working(), "No email is going out."),
+        (&["!NOTHING_SENT"], vec![], "No email is going out."),
         (&[], one([""; 3], None), "No email is going out."),
         (&["!DATABASE_UNAVAILABLE"], vec![], "This process, on host "),
         (&[], vec![], "It is not known"),
@@ -51,7 +51,7 @@ fn the_headline_says_whether_email_is_going_out() {
         (&["!FEW_PARTITIONS"], working(), fine),
         (&[], one(["q"; 3], Some(Severity::Warning)), "Some email may not be going out through q."),
         (&["!NO_PARTITION"], working(), "Some or all email is not going out."),
-        (&["!NOTHING_SENT chain=b"], vec![route("a", ["q"; 3], None), route("b", ["p"; 3], None)], some),
+        (&["!NOTHING_SENT chain=b"], vec![route("a", ["q"; 3], None), route("b", [""; 3], None)], some),
         (&["LANE_PAUSED client=shop chain=a"], working(), some),
         (&["EMAILS_REFUSED client=x"], working(), some),
         (&[], with_waiting(["q"; 3]), some),

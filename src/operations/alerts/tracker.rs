@@ -107,7 +107,7 @@ async fn situation(notice: &Notice, operator: Option<Operator>) -> Situation {
     let ongoing = [notice.begun.as_slice(), notice.lasting.as_slice()].concat();
     let is_database_down = ongoing.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable);
     match operator {
-        Some(operator) if !is_database_down => operator.problems_and_situation().await.1,
+        Some(operator) if !is_database_down => operator.findings().await.situation,
         _ => Situation::new(&ongoing, Vec::new()),
     }
 }

@@ -20,6 +20,7 @@ mod list_rows;
 mod messages;
 mod modes;
 mod not_arrived;
+mod problems;
 mod provider_tests;
 mod provider_usage;
 mod providers;
@@ -39,7 +40,12 @@ use postrider_net::MemoryBudget;
 use postrider_provider::ProviderLists;
 use postrider_store::{BacklogCache, Notifier, Store};
 
-use crate::{checks::Checker, notice::NoticeSender, problems, status::StatusLookup};
+use crate::{
+    checks::Checker,
+    notice::NoticeSender,
+    problems::{DemotionSearches, ReadFailureLog},
+    status::StatusLookup,
+};
 pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection, is_cancelable};
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use error::Error;
@@ -78,13 +84,13 @@ pub struct Operator {
     settings: Reloadable<Settings>,
     /// Set only if this process has the dispatch role.
     checker: Option<Checker>,
-    pub(crate) notice_sender: Option<NoticeSender>,
-    pub(crate) process: SharedProcessState,
+    notice_sender: Option<NoticeSender>,
+    process: SharedProcessState,
     /// Remembers which ended demotions have left emails to send again.
-    pub(crate) demotion_searches: problems::DemotionSearches,
+    demotion_searches: DemotionSearches,
     not_arrived: not_arrived::CountCache,
     /// Logs why the list of problems could not be read, at most once a minute.
-    pub(crate) read_failures: problems::ReadFailureLog,
+    read_failures: ReadFailureLog,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
     longest_wait: Duration,
 }
@@ -121,9 +127,9 @@ impl Operator {
             checker: None,
             notice_sender: None,
             process: SharedProcessState::default(),
-            demotion_searches: problems::DemotionSearches::default(),
+            demotion_searches: DemotionSearches::default(),
             not_arrived: not_arrived::CountCache::default(),
-            read_failures: problems::ReadFailureLog::default(),
+            read_failures: ReadFailureLog::default(),
         }
     }
 

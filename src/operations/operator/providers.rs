@@ -55,7 +55,7 @@ impl Operator {
     }
 
     /// Whether this process cannot use its database. No email is known to leave then.
-    pub(crate) fn has_database_fault(&self) -> bool {
+    fn has_database_fault(&self) -> bool {
         self.process.get().is_some_and(|process| process.readiness.database != DatabaseState::Healthy)
     }
 

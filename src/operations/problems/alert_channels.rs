@@ -1,23 +1,19 @@
 //! Finds the channels on which notices cannot be sent.
 
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_store::{Store, StoreError};
 
-use super::ReadError;
-use crate::{
-    notice::{Channel, NoticeSender},
-    operator::Operator,
-};
+use crate::notice::Channel;
 
 /// Returns a problem for each channel of the settings on which the last notice has failed.
 ///
 /// The failing channel is told of its problem too, so it is retried until it works.
-pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, ReadError> {
-    let channels = operator.notice_sender.as_ref().map(NoticeSender::channels).unwrap_or_default();
+pub(super) async fn find(store: &Store, channels: &[Channel]) -> Result<Vec<Problem>, StoreError> {
     let mut problems = Vec::new();
     if channels.is_empty() {
         return Ok(problems);
     }
-    for failing in operator.store.cluster.failing_channels().await? {
+    for failing in store.cluster.failing_channels().await? {
         let (way, causes) = match Channel::parse(&failing.channel).filter(|channel| channels.contains(channel)) {
             Some(Channel::Email) => ("by email", "that a provider works, and then `alerts.from` and `alerts.to`"),
             Some(Channel::Webhook) => ("to the webhook", "`alerts.webhook_url` and `alerts.webhook_format`"),

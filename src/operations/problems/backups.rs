@@ -3,24 +3,24 @@
 use postrider_email::message::EmailAddress;
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
-use super::{RELOAD, Snapshot};
+use super::{RELOAD, facts::Facts};
 use crate::providers::{BackupCoverage, BackupGap, ProviderLabel, ProviderView};
 
-pub(super) fn find(snapshot: &Snapshot, chains: &[BackupCoverage]) -> Vec<Problem> {
+pub(super) fn find(facts: &Facts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for coverage in chains {
+    for coverage in &facts.coverage {
         // Gaps at the same provider have the same key, so the list keeps only the largest.
         let gaps = coverage.gaps.iter().filter(|gap| gap.needs_attention);
-        problems.extend(gaps.map(|gap| emails_without_backup(snapshot, coverage, gap)));
+        problems.extend(gaps.map(|gap| emails_without_backup(facts, coverage, gap)));
     }
-    problems.extend(snapshot.providers.iter().filter_map(|view| unvalidated_test_sender(snapshot, view)));
+    problems.extend(facts.providers.iter().filter_map(|view| unvalidated_test_sender(facts, view)));
     problems
 }
 
-fn emails_without_backup(snapshot: &Snapshot, coverage: &BackupCoverage, gap: &BackupGap) -> Problem {
+fn emails_without_backup(facts: &Facts, coverage: &BackupCoverage, gap: &BackupGap) -> Problem {
     let BackupGap { provider, reason, example, .. } = gap;
     let chain = &coverage.chain;
-    let action = action(snapshot, gap);
+    let action = action(facts, gap);
     let summary = format!("Emails of chain {chain} have no backup: {provider} {reason}");
     let next_step = format!("{action}. `postrider show {example}` shows one of the emails.");
     Problem {
@@ -31,12 +31,12 @@ fn emails_without_backup(snapshot: &Snapshot, coverage: &BackupCoverage, gap: &B
     }
 }
 
-fn action(snapshot: &Snapshot, gap: &BackupGap) -> String {
+fn action(facts: &Facts, gap: &BackupGap) -> String {
     let provider = &gap.provider;
     if gap.is_about_account {
         return format!("Validate the sender or its domain at {provider}, and send a test email from it");
     }
-    let view = snapshot.providers.iter().find(|view| view.provider.name == *provider);
+    let view = facts.providers.iter().find(|view| view.provider.name == *provider);
     let for_any_limit = format!("these emails, or give the chain a provider that can send them, {RELOAD}");
     if view.is_some_and(|view| view.provider.evidence.size_limit().is_some()) {
         format!("If they are too large, raise the size limit of the relay {provider}. Otherwise change {for_any_limit}")
@@ -46,11 +46,11 @@ fn action(snapshot: &Snapshot, gap: &BackupGap) -> String {
 }
 
 /// Such a provider accepts the regular test email, so that email does not show the fault.
-fn unvalidated_test_sender(snapshot: &Snapshot, view: &ProviderView) -> Option<Problem> {
+fn unvalidated_test_sender(facts: &Facts, view: &ProviderView) -> Option<Problem> {
     let ProviderView { provider, label, .. } = view;
     let name = &provider.name;
-    let test_sender = snapshot.settings.checks.from.as_ref()?;
-    let (setting, sender) = match &snapshot.settings.providers.get(name)?.from {
+    let test_sender = facts.settings.checks.from.as_ref()?;
+    let (setting, sender) = match &facts.settings.providers.get(name)?.from {
         Some(own) => (format!("providers.{name}.from"), own),
         None => ("checks.from".to_owned(), test_sender),
     };

@@ -1,234 +1,267 @@
-//! Finds chains that send nothing, or that have no provider to fall back on. The causes are listed as separate problems
-//! of the providers.
-//!
-//! This module looks only at the recorded state of the providers, so it finds a problem even if no message is waiting.
-//! It is then only a warning. An untested provider counts as working, because checks may be turned off.
+//! Words the verdict on each chain that sends nothing, or has no provider to fall back on. The causes are listed as
+//! separate problems of the providers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use postrider_email::delivery::HealthCause;
-use postrider_monitoring::{
-    problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    wording,
-};
-use postrider_shared_health::{DemotionScope, ProviderMode, Rank};
-use postrider_store::{Backlog, Statistics};
+use postrider_config::Role;
+use postrider_email::delivery::{HealthCause, Status};
+use postrider_monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity};
+use postrider_shared_health::ProviderMode;
+use postrider_store::{DeliveryFilter, Dispatchers, Filter, LastProvider};
 use time::OffsetDateTime;
 
-use super::{Snapshot, effects::is_likely_to_fail, plan_limits::is_paced_by_hour, providers::RECENT_MINUTES};
-use crate::{
-    providers::{ProviderLabel, ProviderView},
-    routes::ChainRoute,
+use super::{
+    command, correct_rejection,
+    facts::Facts,
+    judgment::{JudgedChain, Judgment, Rejection, Stall, Verdict, is_off_or_failing},
+    process,
+    waits::WaitNotes,
+    with_delivery,
 };
+use crate::providers::{ProviderLabel, ProviderView};
 
 const NEXT_STEP: &str = "Repair a provider, or turn one on. `postrider providers` shows the state of each.";
 
 const LIMIT_STEP: &str = "Raise the limit of a provider in the settings, if its plan allows that, or wait \
     until the limit lets emails through again. `postrider providers` shows the state of each.";
 
-const AT_LIMIT: &str = "At a plan limit";
-
-/// A provider in a chain.
-struct Member<'a> {
-    name: &'a str,
-    is_stopped: bool,
-    /// A suspension or a plan limit is a problem of its own, and does not count.
-    is_off_or_failing: bool,
-    /// Whether it gets emails all the same, and drops or rejects them.
-    may_lose_emails: bool,
-    /// Why it does not send, if it does not.
-    reason: &'static str,
-    /// When the provider stopped being fully available, if that is known.
+/// What the problem `NOTHING_SENT` says about one kind of outage.
+#[derive(Default)]
+struct Outage {
+    summary: String,
+    effect: String,
+    next_step: String,
     since: Option<OffsetDateTime>,
+    messages: Option<AffectedMessages>,
+    /// Whether no email is affected so far.
+    is_idle: bool,
+    sums_up_providers: bool,
 }
 
-/// Finds the problems of all chains. Returns no problems if no dispatcher is running: then nothing is sent anyway, and
-/// nothing tests the providers.
-pub(super) fn find(snapshot: &Snapshot) -> Vec<Problem> {
-    if !snapshot.has_dispatcher {
-        return Vec::new();
+/// Why a provider does not send, in the order in which a problem names the reasons.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum StopReason {
+    AtLimit,
+    Failing,
+    Off,
+    Suspended,
+}
+
+pub(super) fn find(judgment: &Judgment<'_>, notes: &WaitNotes) -> Vec<Problem> {
+    let facts = judgment.facts;
+    if !facts.has_dispatcher() {
+        return vec![no_dispatcher(facts).problem(ProblemSubject::default(), facts, notes)];
     }
-    let chains = Vec::from_iter(snapshot.routes().iter().map(|route| (route.chain, members(route, snapshot))));
-    chain_problems(&chains)
-}
-
-/// Removes the problems about delayed lanes from `lanes` if their chain sends nothing. Otherwise one outage would keep
-/// adding problems while it lasts.
-pub(super) fn merge_delayed_lanes(problems: &[Problem], lanes: &mut Vec<Problem>) {
-    for stopped in problems.iter().filter(|problem| problem.code == ProblemCode::NothingSent) {
-        lanes.retain(|lane| !stopped.supersedes(lane));
-    }
-}
-
-/// Turns the critical problems of providers and chains into warnings while no email is affected.
-pub(super) fn downgrade_idle(problems: &mut [Problem], snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) {
-    let mut affected = snapshot.routes();
-    affected.retain(|chain| is_affected(chain, snapshot, backlog, last_hour));
-    for problem in problems {
-        let provider =
-            snapshot.providers.iter().find(|view| problem.subject.provider.as_ref() == Some(&view.provider.name));
-        let is_idle = match (problem.code, provider) {
-            (ProblemCode::NothingSent, _) if snapshot.has_dispatcher => {
-                !affected.iter().any(|route| problem.stops(route.chain))
-            }
-            (ProblemCode::ProviderFailing | ProblemCode::ProviderOff, Some(view)) => {
-                let effects = snapshot.effects(view, &DemotionScope::default());
-                let mut stopped = effects.iter().filter(|effect| is_likely_to_fail(effect.fallback));
-                !stopped.any(|effect| affected.iter().any(|route| route.chain == effect.route.chain))
-            }
-            _ => false,
-        };
-        if is_idle {
-            problem.severity = Severity::Warning;
-        }
-    }
-}
-
-/// Whether emails of the chain wait, or have just gone to a provider that may lose them.
-fn is_affected(chain: &ChainRoute<'_>, snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) -> bool {
-    let mut lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
-    let unreliable = chain.views().filter(|view| {
-        let is_demoted = matches!(view.provider.availability.rank, Rank::Demoted(_));
-        is_demoted || view.provider.finding.is_some() || view.has_failed_test_email()
-    });
-    let minutes = unreliable.filter_map(|view| last_hour.providers.get(&view.provider.name));
-    let mut recent = minutes.flat_map(|minutes| minutes.iter().rev().take(RECENT_MINUTES));
-    lanes.any(|lane| backlog.lane(lane.id).waiting > 0) || recent.any(|minute| minute.sent + minute.failures > 0)
-}
-
-/// Adds the number of waiting messages to each problem about chains that send nothing. If people see its causes in its
-/// place, the first of them gets the number too.
-pub(super) fn count_waiting(problems: &mut [Problem], snapshot: &Snapshot, backlog: &Backlog) {
-    let mut counts: BTreeMap<usize, u64> = BTreeMap::new();
-    for (index, stopped) in problems.iter().enumerate().filter(|(_, problem)| problem.code == ProblemCode::NothingSent)
-    {
-        let lanes = snapshot.lanes.iter().filter(|due| stopped.stops(&due.lane.chain));
-        let waiting: u64 = lanes.map(|due| backlog.lane(due.lane.id).waiting).sum();
-        let members =
-            snapshot.providers.iter().filter(|view| view.provider.chains.iter().any(|chain| stopped.stops(chain)));
-        let names = Vec::from_iter(members.map(|view| Some(&view.provider.name)));
-        let cause = problems
-            .iter()
-            .position(|other| stopped.is_implied_by(other) && names.contains(&other.subject.provider.as_ref()));
-        for index in cause.into_iter().chain([index]) {
-            *counts.entry(index).or_default() += waiting;
-        }
-    }
-    for (index, waiting) in counts.into_iter().filter(|(_, waiting)| *waiting > 0) {
-        let detail = &mut problems[index].detail;
-        *detail = format!("{detail} {} waiting.", wording::count(waiting, "message")).trim_start().to_owned();
-    }
-}
-
-fn members<'a>(route: &ChainRoute<'a>, snapshot: &Snapshot) -> Vec<Member<'a>> {
-    let is_paced = is_paced_by_hour(route.chain, snapshot);
-    let members = route.views().map(|view| Member {
-        name: &view.provider.name,
-        is_stopped: !is_paced && view.is_stopped(),
-        is_off_or_failing: view.provider.mode != ProviderMode::On || view.provider.fails_for_all_senders,
-        may_lose_emails: may_lose_emails(view),
-        reason: reason(view),
-        since: view.since,
-    });
-    members.collect()
-}
-
-fn chain_problems(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
-    if !chains.is_empty() && chains.iter().all(|(_, members)| is_stopped(members)) {
-        let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
-        return vec![nothing_sent("No provider can send".to_owned(), &members)];
+    if judgment.has_no_provider() {
+        let outage = no_provider("No provider can send".to_owned(), &judgment.chains);
+        return vec![outage.problem(ProblemSubject::default(), facts, notes)];
     }
 
     let mut problems = Vec::new();
     let mut reported = BTreeSet::new();
-    for (chain, members) in chains {
-        let (sending, not_sending): (Vec<_>, Vec<_>) = members.iter().partition(|member| !member.is_off_or_failing);
-        let lacks_second_provider = members.len() >= 2 && sending.len() < 2;
-        let problem = if is_stopped(members) {
-            nothing_sent(format!("No provider of chain {chain} can send"), &Vec::from_iter(members))
-        } else if lacks_second_provider && reported.insert((names(&sending), names(&not_sending))) {
+    for chain in &judgment.chains {
+        let subject = judgment.outage_subject(chain);
+        let of_chain = subject.chain.as_ref().map(|name| format!(" of chain {name}")).unwrap_or_default();
+        let outage = match &chain.verdict {
+            Verdict::NoProvider => no_provider(format!("No provider{of_chain} can send"), std::slice::from_ref(chain)),
+            Verdict::Stalled(stall) => stalled(&of_chain, stall),
+            Verdict::Rejects(rejection) => rejects(&of_chain, rejection, facts),
             // Of several chains with the same providers, only the first is reported.
-            no_second_provider(chain, &not_sending)
-        } else {
-            continue;
+            Verdict::WorksWithoutBackup if reported.insert(names(chain.route.views())) => {
+                problems.push(no_second_provider(chain));
+                continue;
+            }
+            Verdict::Works | Verdict::WorksWithoutBackup | Verdict::NoDispatcher => continue,
         };
-        let subject = ProblemSubject { chain: Some((*chain).to_owned()), ..ProblemSubject::default() };
-        problems.push(Problem { subject, ..problem });
+        problems.push(outage.problem(subject, facts, notes));
     }
     problems
 }
 
-fn is_stopped(members: &[Member<'_>]) -> bool {
-    !members.is_empty() && members.iter().all(|member| member.is_stopped)
-}
-
-fn nothing_sent(summary: String, not_sending: &[&Member<'_>]) -> Problem {
-    let may_lose_emails = not_sending.iter().any(|member| member.may_lose_emails);
-    let effect = if may_lose_emails { "Emails may fail or be lost." } else { "Emails have to wait." };
-    let are_all_at_limit = !not_sending.is_empty() && not_sending.iter().all(|member| member.reason == AT_LIMIT);
-    let next_step = if are_all_at_limit { LIMIT_STEP } else { NEXT_STEP };
-    Problem {
-        since: not_sending.iter().filter_map(|member| member.since).max(),
-        detail: format!("{} {effect}", reasons(not_sending)),
-        sums_up_providers: true,
-        ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
+impl Outage {
+    fn problem(self, subject: ProblemSubject, facts: &Facts, notes: &WaitNotes) -> Problem {
+        let note = notes.of_outage(&subject, facts.count_waiting(subject.chain.as_deref()));
+        let severity = if self.is_idle { Severity::Warning } else { Severity::Critical };
+        Problem {
+            subject,
+            since: self.since,
+            detail: note.detail(&self.effect),
+            reply: note.reply(),
+            messages: self.messages,
+            sums_up_providers: self.sums_up_providers,
+            ..Problem::new(ProblemCode::NothingSent, severity, self.summary, note.next_step(&self.next_step))
+        }
     }
 }
 
-fn no_second_provider(chain: &str, not_sending: &[&Member<'_>]) -> Problem {
-    let summary = format!("Chain {chain} has no working second provider");
+impl StopReason {
+    fn of(view: &ProviderView) -> Self {
+        match view.label {
+            ProviderLabel::Off | ProviderLabel::Draining => Self::Off,
+            _ if view.is_suspended() => Self::Suspended,
+            ProviderLabel::AtLimit(_) => Self::AtLimit,
+            _ => Self::Failing,
+        }
+    }
+
+    fn text(self) -> &'static str {
+        match self {
+            Self::AtLimit => "At a plan limit",
+            Self::Failing => "Failing",
+            Self::Off => "Off or draining",
+            Self::Suspended => "Suspended",
+        }
+    }
+}
+
+fn no_dispatcher(facts: &Facts) -> Outage {
+    let (summary, next_step) = process::role_texts(Role::Dispatch);
+    let since = match facts.dispatchers {
+        Dispatchers::Stopped { since } => since,
+        Dispatchers::Running => None,
+    };
+    let effect = "Nothing is sent, so emails have to wait.".to_owned();
+    Outage { summary, effect, next_step, since, ..Outage::default() }
+}
+
+fn no_provider(summary: String, chains: &[JudgedChain<'_>]) -> Outage {
+    let views = Vec::from_iter(chains.iter().flat_map(|chain| chain.route.views()));
+    let may_lose_emails = views.iter().any(|view| may_lose_emails(view));
+    let effect = if may_lose_emails { "Emails may fail or be lost." } else { "Emails have to wait." };
+    let are_all_at_limit = views.iter().all(|view| StopReason::of(view) == StopReason::AtLimit);
+    Outage {
+        summary,
+        effect: format!("{} {effect}", reasons(&views)),
+        next_step: if are_all_at_limit { LIMIT_STEP } else { NEXT_STEP }.to_owned(),
+        since: views.iter().filter_map(|view| view.since).max(),
+        messages: None,
+        is_idle: !chains.iter().any(|chain| chain.is_affected),
+        sums_up_providers: true,
+    }
+}
+
+fn stalled(of_chain: &str, stall: &Stall) -> Outage {
+    Outage {
+        summary: format!("The calls to the providers{of_chain} hang, fail or are refused"),
+        effect: "Emails have to wait.".to_owned(),
+        // A test of the providers sends no email, so it may pass.
+        next_step: format!(
+            "Repair the provider at which the oldest email hangs or fails. `postrider show {}` names it.",
+            stall.oldest
+        ),
+        since: Some(stall.since),
+        ..Outage::default()
+    }
+}
+
+fn rejects(of_chain: &str, rejection: &Rejection, facts: &Facts) -> Outage {
+    let Rejection { provider, since, partly_sent_since } = rejection;
+    let (filter, remedy) = if partly_sent_since.is_some() {
+        let unsent = with_delivery(provider, DeliveryFilter::Unsent);
+        (Filter { accepted_after: *partly_sent_since, ..unsent }, "send them again")
+    } else {
+        let provider = Some(LastProvider::named(provider));
+        (Filter { statuses: vec![Status::FailedNotRetryable], provider, ..Filter::default() }, "retry them")
+    };
+    let messages = AffectedMessages::matching(filter);
+    let list = command("list", &messages);
+    Outage {
+        summary: format!("The providers{of_chain} reject every email"),
+        effect: "The emails have failed, and Postrider does not retry them by itself.".to_owned(),
+        next_step: format!("{}, then {remedy}. {list} lists them.", correct_rejection(&facts.settings, provider)),
+        since: Some(*since),
+        messages: Some(messages),
+        ..Outage::default()
+    }
+}
+
+fn no_second_provider(chain: &JudgedChain<'_>) -> Problem {
+    let name = chain.route.chain;
+    let not_sending = Vec::from_iter(chain.route.views().filter(|view| is_off_or_failing(view)));
+    let summary = format!("Chain {name} has no working second provider");
     Problem {
-        since: not_sending.iter().filter_map(|member| member.since).max(),
-        detail: format!("{} If one more fails, emails have to wait.", reasons(not_sending)),
+        subject: ProblemSubject { chain: Some(name.to_owned()), ..ProblemSubject::default() },
+        since: not_sending.iter().filter_map(|view| view.since).max(),
+        detail: format!("{} If one more fails, emails have to wait.", reasons(&not_sending)),
         ..Problem::new(ProblemCode::NoSecondProvider, Severity::Warning, summary, NEXT_STEP)
     }
 }
 
+/// Whether the provider gets emails although it does not work, and drops or rejects them.
 fn may_lose_emails(view: &ProviderView) -> bool {
     let is_on = view.provider.mode == ProviderMode::On;
     is_on && (view.provider.finding.is_some() || view.cause() == Some(&HealthCause::ALL_INVALID))
 }
 
-fn reason(view: &ProviderView) -> &'static str {
-    match view.label {
-        ProviderLabel::Off | ProviderLabel::Draining => "Off or draining",
-        _ if view.is_suspended() => "Suspended",
-        ProviderLabel::AtLimit(_) => AT_LIMIT,
-        _ => "Failing",
-    }
-}
-
 /// One sentence for each reason, such as "Failing: backup, primary."
-fn reasons(members: &[&Member<'_>]) -> String {
-    let mut by_reason: BTreeMap<&str, Vec<&Member<'_>>> = BTreeMap::new();
-    for &member in members {
-        by_reason.entry(member.reason).or_default().push(member);
+fn reasons(views: &[&ProviderView]) -> String {
+    let mut by_reason: BTreeMap<StopReason, Vec<&ProviderView>> = BTreeMap::new();
+    for &view in views {
+        by_reason.entry(StopReason::of(view)).or_default().push(view);
     }
-    Vec::from_iter(by_reason.iter().map(|(reason, members)| format!("{reason}: {}.", names(members)))).join(" ")
+    let sentences = by_reason
+        .into_iter()
+        .map(|(reason, views)| format!("{}: {}.", reason.text(), Vec::from_iter(names(views)).join(", ")));
+    Vec::from_iter(sentences).join(" ")
 }
 
-fn names(members: &[&Member<'_>]) -> String {
-    let names: BTreeSet<&str> = members.iter().map(|member| member.name).collect();
-    Vec::from_iter(names).join(", ")
+fn names<'a>(views: impl IntoIterator<Item = &'a ProviderView>) -> BTreeSet<&'a str> {
+    views.into_iter().map(|view| view.provider.name.as_str()).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::sync::Arc;
 
-    /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or suspect.
-    fn problems(chains: &[&str]) -> Vec<Problem> {
-        fn member(name: &str) -> Member<'_> {
-            let (is_stopped, is_off_or_failing) = match name.trim_end_matches(char::is_numeric) {
-                "down" => (true, true),
-                "suspect" => (false, true),
-                "suspended" => (true, false),
-                _ => (false, false),
-            };
-            Member { name, is_stopped, is_off_or_failing, may_lose_emails: false, reason: "Off", since: None }
+    use postrider_email::delivery::ProviderName;
+    use postrider_shared_health::{
+        DemotionStrength, Evidence, Failure, FailureKind, ProviderStatus, Rank, SharedHealth,
+    };
+    use postrider_store::ProviderRecord;
+
+    use super::*;
+    use crate::providers::ProviderSummary;
+
+    const NOW: OffsetDateTime = OffsetDateTime::UNIX_EPOCH;
+
+    /// The name of a provider says whether it is down, suspect or suspended.
+    fn view(name: &str, chains: Vec<String>) -> ProviderView {
+        let kind = name.trim_end_matches(char::is_numeric);
+        let state = ProviderStatus {
+            provider: ProviderName::new(name),
+            kind: "http".into(),
+            mode: if kind == "down" { ProviderMode::Off } else { ProviderMode::On },
+            known: SharedHealth::default(),
+            version: 1,
+            reenabled_at_version: 0,
+            demotions: Vec::new(),
+        };
+        let slow_call = Failure { cause: Some(HealthCause::SLOW), ..Failure::new(NOW, false) };
+        let suspect = Evidence {
+            failed_email: Some((FailureKind::Outage, slow_call)),
+            failing_since: Some(NOW),
+            ..Evidence::default()
+        };
+        let evidence = if kind == "suspect" { suspect } else { Evidence::default() };
+        let mut provider = ProviderSummary::new(&state, ProviderRecord { evidence, chains, ..Default::default() }, NOW);
+        if kind == "suspended" {
+            provider.availability.rank = Rank::Demoted(DemotionStrength::Suspended);
         }
-        let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
-        chain_problems(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
+        ProviderView { label: ProviderLabel::new(&provider), provider, since: None }
+    }
+
+    /// The problems of chains that are named a, b and c.
+    fn problems(chains: &[&str]) -> Vec<Problem> {
+        let mut chains_by_provider: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for (chain, providers) in ["a", "b", "c"].into_iter().zip(chains) {
+            for name in providers.split(' ') {
+                chains_by_provider.entry(name).or_default().push(chain.to_owned());
+            }
+        }
+        let providers = chains_by_provider.into_iter().map(|(name, chains)| view(name, chains)).collect();
+        let facts = Facts { providers, knows_chains: true, ..Facts::new(Arc::default(), NOW, false) };
+        let judgment = Judgment::new(&facts);
+        find(&judgment, &WaitNotes::new(&judgment))
     }
 
     #[test]
@@ -252,18 +285,5 @@ mod tests {
         for (chains, expected) in cases {
             assert_eq!(problems(chains).iter().map(Problem::key).collect::<Vec<_>>(), expected, "{chains:?}");
         }
-    }
-
-    #[test]
-    fn the_delayed_lanes_of_a_stopped_chain_are_not_listed() {
-        let lane = |code, chain: &str| Problem {
-            subject: ProblemSubject { chain: Some(chain.to_owned()), ..ProblemSubject::default() },
-            ..Problem::new(code, Severity::Warning, "It waits", "Look.")
-        };
-        let unmerged = [lane(ProblemCode::LaneDelayed, "a"), lane(ProblemCode::LanePaused, "b")];
-        let mut lanes = vec![lane(ProblemCode::LaneDelayed, "b"); 2];
-        lanes.extend(unmerged.clone());
-        merge_delayed_lanes(&problems(&["up", "down"]), &mut lanes);
-        assert_eq!(lanes, unmerged);
     }
 }

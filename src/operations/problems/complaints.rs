@@ -4,10 +4,9 @@ use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
-use postrider_store::{DeliveryFilter, RecentComplaints, StoreError};
+use postrider_store::{DeliveryFilter, RecentComplaints, Store, StoreError};
 
 use super::{command, with_delivery};
-use crate::operator::Operator;
 
 /// So many different addresses must have complained in a day.
 const MIN_RECIPIENTS: i64 = 5;
@@ -15,8 +14,8 @@ const MIN_RECIPIENTS: i64 = 5;
 /// Amazon SES reviews an account at this rate of complaints, and may pause it at 0.5 %.
 const COMPLAINT_PERCENT: f64 = 0.1;
 
-pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, StoreError> {
-    let complaints = operator.store.suppressions.recent_complaints(MIN_RECIPIENTS).await?;
+pub(super) async fn find(store: &Store) -> Result<Vec<Problem>, StoreError> {
+    let complaints = store.suppressions.recent_complaints(MIN_RECIPIENTS).await?;
     Ok(complaints.iter().filter_map(high_complaint_rate).collect())
 }
 

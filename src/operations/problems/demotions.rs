@@ -16,15 +16,20 @@ use postrider_monitoring::{
     wording,
 };
 use postrider_shared_health::{Demotion, DemotionReason, DemotionStrength};
-use postrider_store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery};
+use postrider_store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery, Store, StoreError};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{ReadError, Snapshot, command, effects::is_likely_to_fail, filter_time, with_delivery};
-use crate::{
-    operator::{Error, Operator},
-    providers::ProviderView,
+use super::{
+    command,
+    effects::is_likely_to_fail,
+    facts::Facts,
+    filter_time,
+    judgment::{Judgment, demotion_subject},
+    waits::WaitNotes,
+    with_delivery,
 };
+use crate::providers::ProviderView;
 
 /// One list starts no further search of an ended demotion after this time. The next list continues with the others.
 const ALL_SEARCHES_TIMEOUT: Duration = Duration::from_secs(1);
@@ -63,11 +68,11 @@ const REPAIR_WEBHOOK: &str = "Make the provider's webhook match its settings for
 
 /// Returns a problem for each current demotion, the oldest first. The demotions of all providers for one slow receiver
 /// make one problem.
-pub(super) fn current(snapshot: &Snapshot) -> Vec<Problem> {
+pub(super) fn current(judgment: &Judgment<'_>, notes: &WaitNotes) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for view in &snapshot.providers {
+    for view in &judgment.facts.providers {
         for demotion in &view.provider.demotions {
-            let others = demotions_of_others(snapshot, view, demotion);
+            let others = demotions_of_others(judgment, view, demotion);
             let is_slow = |demotion: &Demotion| demotion.strength() == DemotionStrength::Slow;
             let is_slow_everywhere = is_slow(demotion)
                 && !others.is_empty()
@@ -78,9 +83,9 @@ pub(super) fn current(snapshot: &Snapshot) -> Vec<Problem> {
                 Some(domain) if is_slow_everywhere => slow_receiver(domain, demotion),
                 // A copy would fail in the same way.
                 _ if !others.is_empty() && others.iter().all(Option::is_some) => {
-                    demotion_problem(snapshot, view, demotion, false)
+                    demotion_problem(judgment, notes, view, demotion, false)
                 }
-                _ => demotion_problem(snapshot, view, demotion, is_confirmed(demotion)),
+                _ => demotion_problem(judgment, notes, view, demotion, is_confirmed(demotion)),
             });
         }
     }
@@ -90,9 +95,9 @@ pub(super) fn current(snapshot: &Snapshot) -> Vec<Problem> {
 }
 
 /// Returns a problem for each provider that takes emails and reports on none.
-pub(super) fn missing_events(snapshot: &Snapshot) -> Vec<Problem> {
+pub(super) fn missing_events(facts: &Facts) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for ProviderView { provider, .. } in &snapshot.providers {
+    for ProviderView { provider, .. } in &facts.providers {
         let Some(since) = provider.watch.events_missing_since else { continue };
         let name = &provider.name;
         let (detail, next_step) = if provider.watch.posts_refused_at.is_some_and(|at| at >= since) {
@@ -131,52 +136,50 @@ pub(super) fn refused_events(view: &ProviderView) -> Option<Problem> {
 
 /// Finds the ended demotions that have left undelivered emails behind. If there are too many to search them all, those
 /// that have waited longest are searched, and the others keep their last result.
-pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
-    let searches = &operator.demotion_searches;
+pub(super) async fn ended(
+    store: &Store,
+    searches: &DemotionSearches,
+    facts: &Facts,
+) -> Result<Vec<Problem>, StoreError> {
     let mut candidates = Vec::new();
-    for ended in operator.store.cluster.ended_demotions().await? {
-        if !is_covered_by_current_demotion(&ended, &snapshot.providers) {
-            candidates.push((undelivered_problem(&ended, snapshot), ended));
+    for ended in store.cluster.ended_demotions().await? {
+        if !is_covered_by_current_demotion(&ended, &facts.providers) {
+            candidates.push((ended_subject(&ended).key(ProblemCode::EmailsNotDelivered), ended));
         }
     }
-    let keys: HashSet<String> = candidates.iter().map(|(problem, _)| problem.key()).collect();
+    let keys: HashSet<&String> = candidates.iter().map(|(key, _)| key).collect();
     searches.lock().retain(|key, _| keys.contains(key));
-    let last_search = |problem: &Problem| searches.lock().get(&problem.key()).copied();
+    let last_search = |key: &str| searches.lock().get(key).copied();
 
     let is_resolved = |search: DemotionSearch| search.unsent.count == 0 && search.at.elapsed() < RESOLVED_CACHE_TTL;
     let mut due: Vec<_> = candidates.iter().collect();
-    due.retain(|(problem, _)| !last_search(problem).is_some_and(is_resolved));
+    due.retain(|(key, _)| !last_search(key).is_some_and(is_resolved));
     // Those that were never searched sort first.
-    due.sort_by_cached_key(|(problem, _)| last_search(problem).map(|search| search.at));
+    due.sort_by_cached_key(|(key, _)| last_search(key).map(|search| search.at));
     let started_at = Instant::now();
-    for (problem, ended) in due {
-        let unsent = emails_to_resend(operator, ended).await?;
-        searches.lock().insert(problem.key(), DemotionSearch { at: Instant::now(), unsent });
+    for (key, ended) in due {
+        let unsent = emails_to_resend(store, ended).await?;
+        searches.lock().insert(key.clone(), DemotionSearch { at: Instant::now(), unsent });
         if started_at.elapsed() > ALL_SEARCHES_TIMEOUT {
             break;
         }
     }
-    let mut problems = Vec::new();
-    for (mut problem, _) in candidates {
-        let Some(search) = last_search(&problem).filter(|search| search.unsent.count > 0) else { continue };
-        let bound = if search.unsent.is_partial { "At least " } else { "" };
-        let emails = wording::count(search.unsent.count, "email");
-        problem.detail = format!("{bound}{emails} may need to be sent again. {}", problem.detail);
-        problems.push(problem);
-    }
-    Ok(problems)
+    let problems = candidates.iter().filter_map(|(key, ended)| {
+        let search = last_search(key).filter(|search| search.unsent.count > 0)?;
+        Some(undelivered_problem(ended, search.unsent, facts))
+    });
+    Ok(problems.collect())
 }
 
 /// For each other provider that shares a chain with this one and is not off: its demotion for the same emails, if it
 /// has one that is as strong.
 fn demotions_of_others<'a>(
-    snapshot: &'a Snapshot,
+    judgment: &Judgment<'a>,
     view: &ProviderView,
     demotion: &Demotion,
 ) -> Vec<Option<&'a Demotion>> {
     let name = &view.provider.name;
-    let routes = snapshot.routes();
-    let members = routes.iter().filter(|route| route.contains(name)).flat_map(|route| route.turned_on());
+    let members = judgment.chains_with(name).into_iter().flat_map(|chain| chain.route.turned_on());
     let others = members.filter(|other| other.name != *name);
     let is_as_bad = |other: &&Demotion| {
         other.scope.includes(&demotion.scope) && other.spared.is_none() && other.strength() >= demotion.strength()
@@ -195,7 +198,13 @@ fn slow_receiver(domain: &str, demotion: &Demotion) -> Problem {
     }
 }
 
-fn demotion_problem(snapshot: &Snapshot, view: &ProviderView, demotion: &Demotion, should_resend: bool) -> Problem {
+fn demotion_problem(
+    judgment: &Judgment<'_>,
+    notes: &WaitNotes,
+    view: &ProviderView,
+    demotion: &Demotion,
+    should_resend: bool,
+) -> Problem {
     let (name, watch) = (view.provider.name.as_str(), &view.provider.watch);
     let is_unheard = demotion.is_unheard(watch.posts_refused_at);
     let mut sentences = Vec::new();
@@ -207,11 +216,11 @@ fn demotion_problem(snapshot: &Snapshot, view: &ProviderView, demotion: &Demotio
     } else if demotion.is_silence() {
         sentences.push("It may be holding those emails, or only its webhook may be down.".to_owned());
     }
-    let effects = snapshot.effects(view, &demotion.scope);
+    let effects = judgment.effects(view, &demotion.scope);
     let emails = format!("further {}", demotion.emails().trim_start_matches("all "));
     let without_fallback = if demotion.is_suspension() { "wait".to_owned() } else { format!("stay with {name}") };
-    sentences.push(snapshot.describe_effects(&effects, &emails, &without_fallback));
-    if demotion.is_suspension() && snapshot.settings.checks.to.is_none() {
+    sentences.push(judgment.describe_effects(&effects, &emails, &without_fallback));
+    if demotion.is_suspension() && judgment.facts.settings.checks.to.is_none() {
         sentences.push(format!(
             "To learn when the suspension ends, Postrider still gives {name} a few real emails, which may be lost, \
              since `checks.to` names no address for test emails."
@@ -219,7 +228,7 @@ fn demotion_problem(snapshot: &Snapshot, view: &ProviderView, demotion: &Demotio
     }
     let has_bounces = reported_cause(demotion).is_some() && !demotion.is_deferral;
     let has_backup = !effects.iter().any(|effect| is_likely_to_fail(effect.fallback));
-    if should_resend && has_bounces && has_backup && snapshot.settings.policy.resend_blocked {
+    if should_resend && has_bounces && has_backup && judgment.facts.settings.policy.resend_blocked {
         sentences.push("Postrider sends bounced emails again by itself, so few or none may be left.".to_owned());
     }
     // The emails of a sender domain without a webhook have no event either.
@@ -238,12 +247,15 @@ fn demotion_problem(snapshot: &Snapshot, view: &ProviderView, demotion: &Demotio
         next_step(remedy(demotion), &messages)
     };
     let severity = if demotion.is_outage() { Severity::Critical } else { Severity::Warning };
+    let subject = demotion_subject(name, demotion);
+    let note = notes.of(ProblemCode::ProviderDemoted, &subject);
     Problem {
-        subject: subject(name, demotion),
+        subject,
         since: Some(demotion.since),
-        detail: sentences.join(" "),
+        detail: note.detail(&sentences.join(" ")),
+        reply: note.reply(),
         messages: Some(messages),
-        ..Problem::new(ProblemCode::ProviderDemoted, severity, title(name, demotion), next_step)
+        ..Problem::new(ProblemCode::ProviderDemoted, severity, title(name, demotion), note.next_step(&next_step))
     }
 }
 
@@ -262,10 +274,10 @@ fn title(name: &str, demotion: &Demotion) -> String {
     }
 }
 
-fn undelivered_problem(ended: &EndedDemotion, snapshot: &Snapshot) -> Problem {
+fn undelivered_problem(ended: &EndedDemotion, unsent: EmailCount, facts: &Facts) -> Problem {
     let EndedDemotion { provider, demotion, ended_at } = ended;
     let messages = affected_messages(provider, demotion, Some(*ended_at), is_confirmed(demotion));
-    let view = snapshot.providers.iter().find(|view| view.provider.name == *provider);
+    let view = facts.providers.iter().find(|view| view.provider.name == *provider);
     let refused_at = view.and_then(|view| view.provider.watch.last_refusal_at);
     let may_have_arrived =
         demotion.reason == DemotionReason::Silent && refused_at.is_some_and(|at| at >= demotion.since);
@@ -274,18 +286,19 @@ fn undelivered_problem(ended: &EndedDemotion, snapshot: &Snapshot) -> Problem {
     let verb = if is_certain { "were not delivered" } else { "were not reported as delivered" };
     let summary = format!("{} {verb} by provider {provider}", describe_emails(demotion));
     let next_step = look_up_step(demotion, &messages);
+    let bound = if unsent.is_partial { "At least " } else { "" };
     let mut detail = format!(
-        "The fault ended {} ago: {}. Postrider has not sent them again. Sensitive and expired emails, and those to \
-         suppressed addresses, cannot be sent again.",
-        wording::age(*ended_at, snapshot.now),
+        "{bound}{} may need to be sent again. The fault ended {} ago: {}. Postrider has not sent them again. Sensitive \
+         and expired emails, and those to suppressed addresses, cannot be sent again.",
+        wording::count(unsent.count, "email"),
+        wording::age(*ended_at, facts.now),
         demotion.evidence()
     );
     if may_have_arrived {
         detail += " Postrider has refused posts to the provider's event endpoint, so the emails may have arrived.";
     }
     Problem {
-        // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
-        subject: ProblemSubject { name: Some(filter_time(*ended_at)), ..subject(provider, demotion) },
+        subject: ended_subject(ended),
         since: Some(demotion.since),
         detail,
         messages: Some(messages),
@@ -293,12 +306,9 @@ fn undelivered_problem(ended: &EndedDemotion, snapshot: &Snapshot) -> Problem {
     }
 }
 
-fn subject(provider: &str, demotion: &Demotion) -> ProblemSubject {
-    ProblemSubject {
-        recipient_domain: demotion.scope.recipient_domain.clone(),
-        sender_domain: demotion.scope.sender_domain.clone(),
-        ..ProblemSubject::provider(provider)
-    }
+/// The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
+fn ended_subject(ended: &EndedDemotion) -> ProblemSubject {
+    ProblemSubject { name: Some(filter_time(ended.ended_at)), ..demotion_subject(&ended.provider, &ended.demotion) }
 }
 
 /// What to do about the cause.
@@ -392,30 +402,30 @@ fn is_covered_by_current_demotion(ended: &EndedDemotion, providers: &[ProviderVi
 }
 
 /// Counts the affected emails that have no copy, in a time-limited search.
-async fn emails_to_resend(operator: &Operator, ended: &EndedDemotion) -> Result<EmailCount, Error> {
+async fn emails_to_resend(store: &Store, ended: &EndedDemotion) -> Result<EmailCount, StoreError> {
     let filter = affected_messages(&ended.provider, &ended.demotion, None, false).filter;
     let query = ListQuery { filter: Filter { includes_sent_later: true, ..*filter }, search: None };
     // Most affected emails were accepted between the start of the fault (`since`) and the demotion (`demoted_at`), so
     // search that period first. A single search, newest first, might run out of time before it gets there.
     let Demotion { since, demoted_at, .. } = ended.demotion;
-    let first = count_without_copy(operator, query.clone(), since, demoted_at).await?;
-    let later = count_without_copy(operator, query, demoted_at, ended.ended_at).await?;
+    let first = count_without_copy(store, query.clone(), since, demoted_at).await?;
+    let later = count_without_copy(store, query, demoted_at, ended.ended_at).await?;
     Ok(EmailCount { count: first.count + later.count, is_partial: first.is_partial || later.is_partial })
 }
 
 async fn count_without_copy(
-    operator: &Operator,
+    store: &Store,
     mut query: ListQuery,
     after: OffsetDateTime,
     before: OffsetDateTime,
-) -> Result<EmailCount, Error> {
+) -> Result<EmailCount, StoreError> {
     query.filter.accepted_after = Some(after);
     query.filter.accepted_before = Some(before);
     let started_at = Instant::now();
     let mut from = None;
     let mut count = 0;
     loop {
-        let page = operator.list_messages(&query, from, Some(SEARCH_PAGE_SIZE)).await?;
+        let page = store.outbox.list(&query, from, SEARCH_PAGE_SIZE).await?;
         count += page.messages.iter().filter(|message| !message.has_copy).count() as u64;
         from = page.next;
         if from.is_none() || count >= MAX_COUNTED || started_at.elapsed() > SEARCH_TIMEOUT {

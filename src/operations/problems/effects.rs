@@ -3,7 +3,10 @@
 use postrider_monitoring::wording::capitalized;
 use postrider_shared_health::{DemotionScope, DemotionStrength};
 
-use super::{Snapshot, some_names};
+use super::{
+    judgment::{JudgedChain, Judgment, Verdict},
+    some_names,
+};
 use crate::{
     providers::{ProviderLabel, ProviderView},
     routes::{Assumption, ChainRoute, Senders},
@@ -15,19 +18,21 @@ pub(super) struct ChainEffect<'a> {
     pub(super) route: ChainRoute<'a>,
     /// The label of the providers that get the affected emails in its place; `None` if there are none.
     pub(super) fallback: Option<ProviderLabel>,
+    /// See [`JudgedChain::is_affected`].
+    pub(super) is_affected: bool,
     /// Completes "Emails …"; `None` if no other provider takes them.
     fate: Option<String>,
 }
 
-impl Snapshot {
+impl Judgment<'_> {
     /// Returns the effect on each chain of this provider. `scope` has the emails that its problem is about.
     pub(super) fn effects(&self, view: &ProviderView, scope: &DemotionScope) -> Vec<ChainEffect<'_>> {
         let name = &view.provider.name;
         let strength = view.strength_for(scope).filter(|_| !view.is_stopped());
         let mut effects = Vec::new();
-        for whole in self.routes().iter().filter(|route| route.contains(name)) {
+        for JudgedChain { route: whole, verdict, is_affected, .. } in self.chains_with(name) {
             let route = whole.assuming(&[name], Assumption::PassesOn);
-            let mut senders = route.senders(scope).filter(|_| !self.stalled.contains(route.chain));
+            let mut senders = route.senders(scope).filter(|_| !matches!(verdict, Verdict::Stalled(_)));
             // The provider may still be the last resort for a priority that the others do not take.
             for (priority, names) in senders.iter_mut().flat_map(|senders| &mut senders.flow.senders) {
                 if names.is_empty() {
@@ -35,7 +40,8 @@ impl Snapshot {
                 }
             }
             let fallback = senders.as_ref().map(|senders| senders.label);
-            effects.push(ChainEffect { route, fallback, fate: senders.map(|senders| fate(name, strength, &senders)) });
+            let fate = senders.map(|senders| fate(name, strength, &senders));
+            effects.push(ChainEffect { route, fallback, is_affected: *is_affected, fate });
         }
         effects
     }
@@ -44,12 +50,12 @@ impl Snapshot {
     /// fate if no other provider takes them, such as "wait".
     pub(super) fn describe_effects(&self, effects: &[ChainEffect<'_>], emails: &str, without_fallback: &str) -> String {
         let alone = format!("{without_fallback}, since no other provider can take them");
-        let names_chains = self.settings.chains.len() != 1;
+        let names_chains = self.facts.settings.chains.len() != 1;
         let mut sentences = Vec::new();
-        for ChainEffect { route, fallback, fate } in effects {
+        for ChainEffect { route, fallback, fate, .. } in effects {
             let place = if names_chains { format!("in chain {}, ", route.chain) } else { String::new() };
             sentences.push(capitalized(&format!("{place}{emails} {}.", fate.as_ref().unwrap_or(&alone))));
-            let clients = self.clients(route.chain);
+            let clients = self.facts.clients(route.chain);
             if names_chains && *fallback != Some(ProviderLabel::Available) && !clients.is_empty() {
                 sentences.push(format!("Affected clients: {}.", some_names(clients.into_iter())));
             }

@@ -1,17 +1,19 @@
 //! Finds lanes that are paused or delayed.
 
-use std::cmp::Reverse;
-
 use postrider_email::message::{MessageId, Priority};
 use postrider_email::{delivery::Status, filter::Filter};
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
-use postrider_store::{Backlog, Lane, LaneBacklog, LaneDue, Statistics};
+use postrider_store::{Lane, LaneBacklog, LaneDue};
 use time::{Duration, OffsetDateTime};
 
-use super::{RELOAD, Snapshot, plan_limits::is_paced_by_hour, waits::WaitingEmails};
+use super::{
+    RELOAD,
+    facts::{Counts, Facts},
+    judgment::{Judgment, Verdict},
+};
 use crate::queues::{Queue, QueueFacts};
 
 /// A lane needs attention if a message has waited in it for longer than this.
@@ -24,34 +26,27 @@ const LONG_DEFERRAL: Duration = Duration::HOUR;
 /// The wait limit for a message with the priority `BULK`, or one behind an hourly limit. A newsletter can take hours.
 const LONG_MAILING: Duration = Duration::hours(4);
 
-/// Sorts lanes: the paused ones first, then by client, chain and priority.
-pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
-    lanes.sort_by_cached_key(|LaneDue { lane, .. }| {
-        (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority)
-    });
-    lanes
-}
-
-pub(super) fn find(
-    snapshot: &Snapshot,
-    backlog: &Backlog,
-    last_hour: &Statistics,
-    waiting: &[WaitingEmails],
-) -> Vec<Problem> {
-    let Snapshot { now, providers, lanes, settings, .. } = snapshot;
+pub(super) fn find(judgment: &Judgment<'_>) -> Vec<Problem> {
+    let facts = judgment.facts;
+    let Facts { now, providers, lanes, settings, .. } = facts;
+    let Some(Counts { backlog, last_hour, .. }) = &facts.counts else { return Vec::new() };
     let queues = QueueFacts { settings, providers, lanes, backlog, last_hour, now: *now }.queues();
+    let is_sending = facts.has_dispatcher() && !facts.has_database_fault;
     let problems = lanes.iter().filter_map(|due| {
+        let chain = judgment.chain(&due.lane.chain);
+        if chain.is_some_and(|chain| is_part_of_outage(&due.lane, &chain.verdict)) {
+            return None;
+        }
         // A message that waits for its next attempt is not in the queue.
         let is_due = due.earliest.is_some_and(|at| at <= *now);
-        let is_sending = snapshot.has_dispatcher && !snapshot.has_database_fault;
         let queue = queues.iter().find(|queue| is_due && is_sending && queue.chain == due.lane.chain);
         let backlog = backlog.lane(due.lane.id);
         let is_mailing = match due.lane.priority {
             Priority::Bulk => true,
-            Priority::Normal => backlog.waiting > 0 && is_paced_by_hour(&due.lane.chain, snapshot),
+            Priority::Normal => backlog.waiting > 0 && chain.is_some_and(|chain| chain.is_paced),
             Priority::High => false,
         };
-        let mut in_lane = waiting.iter().filter(|emails| emails.lane == due.lane.id);
+        let mut in_lane = facts.waiting().iter().filter(|emails| emails.lane == due.lane.id);
         let is_at_reserve = in_lane.any(|emails| providers.iter().any(|view| emails.reserve_at(view).is_some()));
         let delay = match delay_severity(due, backlog, *now) {
             _ if is_mailing => mailing_severity(backlog, *now),
@@ -64,6 +59,11 @@ pub(super) fn find(
     problems.collect()
 }
 
+/// A delay is not listed in an outage of the providers, which would otherwise keep adding problems while it lasts.
+fn is_part_of_outage(lane: &Lane, verdict: &Verdict) -> bool {
+    !lane.paused && verdict.is_outage() && *verdict != Verdict::NoDispatcher
+}
+
 fn lane_problem(
     lane: &Lane,
     backlog: LaneBacklog,
@@ -71,22 +71,24 @@ fn lane_problem(
     queue: Option<&Queue>,
     now: OffsetDateTime,
 ) -> Option<Problem> {
-    let problem =
-        if lane.paused { paused_problem(lane) } else { delayed_problem(lane, delay?, backlog.oldest?.id, queue) };
+    let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", wording::age(oldest.since, now)));
+    let waiting = format!("{} waiting{}.", wording::count(backlog.waiting, "message"), wait.unwrap_or_default());
+    let problem = if lane.paused {
+        paused_problem(lane, waiting)
+    } else {
+        delayed_problem(lane, delay?, backlog.oldest?.id, waiting, queue)
+    };
     let subject = ProblemSubject {
         chain: Some(lane.chain.clone()),
         client: Some(lane.client.to_string()),
         priority: Some(lane.priority.as_str().to_owned()),
         ..ProblemSubject::default()
     };
-    let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", wording::age(oldest.since, now)));
-    let waiting = wording::count(backlog.waiting, "message");
     let statuses = Filter::default().statuses_among(Status::is_queued);
     let messages = AffectedMessages::matching(Filter { statuses, lane: Some(lane.clone()), ..Filter::default() });
     Some(Problem {
         subject,
         since: if lane.paused { lane.paused_since } else { backlog.oldest.map(|oldest| oldest.since) },
-        detail: format!("{waiting} waiting{}. {}", wait.unwrap_or_default(), problem.detail).trim_end().to_owned(),
         example: backlog.oldest.map(|oldest| oldest.id),
         messages: Some(AffectedMessages { count: backlog.waiting, ..messages }),
         ..problem
@@ -114,25 +116,32 @@ fn is_older(time: Option<OffsetDateTime>, age: Duration, now: OffsetDateTime) ->
     time.is_some_and(|time| now - time >= age)
 }
 
-fn paused_problem(lane: &Lane) -> Problem {
+fn paused_problem(lane: &Lane, waiting: String) -> Problem {
     let Lane { chain, client, .. } = lane;
     let priority = lane.priority.as_str().to_lowercase();
     let next_step =
         format!("Resume it when it may send again. `postrider lanes resume {chain} {priority} {client}` does that.");
-    Problem::new(ProblemCode::LanePaused, Severity::Warning, format!("The lane of {lane} is paused"), next_step)
+    let summary = format!("The lane of {lane} is paused");
+    Problem { detail: waiting, ..Problem::new(ProblemCode::LanePaused, Severity::Warning, summary, next_step) }
 }
 
-fn delayed_problem(lane: &Lane, severity: Severity, oldest: MessageId, queue: Option<&Queue>) -> Problem {
+fn delayed_problem(
+    lane: &Lane,
+    severity: Severity,
+    oldest: MessageId,
+    waiting: String,
+    queue: Option<&Queue>,
+) -> Problem {
     // A queue that drains at the rate of the settings is no fault, unless somebody waits for its emails.
     let is_at_rate_limit = lane.priority != Priority::High && queue.is_some_and(|queue| queue.is_at_rate_limit);
     let severity = if is_at_rate_limit { Severity::Warning } else { severity };
     let action = queue.map_or_else(|| "Remove the cause".to_owned(), speed_up);
     let next_step = format!("{action}. `postrider show {oldest}` says what the oldest message waits for.");
     let detail = queue.map(|queue| {
-        format!("They wait for {}, for about {} more.", queue.cause(), wording::duration(queue.remaining()))
+        format!("{waiting} They wait for {}, for about {} more.", queue.cause(), wording::duration(queue.remaining()))
     });
     Problem {
-        detail: detail.unwrap_or_default(),
+        detail: detail.unwrap_or(waiting),
         is_at_rate_limit,
         ..Problem::new(ProblemCode::LaneDelayed, severity, format!("The lane of {lane} is delayed"), next_step)
     }
@@ -158,6 +167,21 @@ mod tests {
     use postrider_store::{LaneId, OldestWaiting};
 
     use super::*;
+
+    #[test]
+    fn the_delayed_lanes_of_a_stopped_chain_are_not_listed() {
+        for (verdict, paused, expected) in [
+            (Verdict::NoProvider, false, true),
+            (Verdict::NoProvider, true, false),
+            (Verdict::WorksWithoutBackup, false, false),
+            (Verdict::NoDispatcher, false, false),
+        ] {
+            let (chain, client) = ("default".to_owned(), ClientId::new("shop"));
+            let lane =
+                Lane { id: LaneId::new(1), chain, priority: Priority::Normal, client, paused, paused_since: None };
+            assert_eq!(is_part_of_outage(&lane, &verdict), expected, "{verdict:?} {paused}");
+        }
+    }
 
     #[test]
     fn a_delay_is_critical_only_if_an_urgent_message_is_overdue() {

@@ -14,13 +14,12 @@ use postrider_monitoring::{
 };
 use postrider_primitives::plural;
 use postrider_store::{
-    Backlog, DeliveryFilter, FailedGroup, FailedWebhookCount, Filter, LastProvider, PartlySentGroup, Statistics,
+    Backlog, DeliveryFilter, FailedGroup, FailedWebhookCount, Filter, LastProvider, PartlySentGroup, Statistics, Store,
     StoreError, WrongAddresses,
 };
 use time::{Date, Duration, OffsetDateTime};
 
 use super::{command, correct_rejection, some_names};
-use crate::operator::Operator;
 
 /// The statuses of failed messages, ordered by how likely a retry is to help.
 const FAILED_STATUSES: [Status; 3] =
@@ -39,16 +38,16 @@ const WRONG_ADDRESS_PERCENT: u64 = 5;
 const EXPIRED_PERCENT: u64 = 1;
 
 pub(super) async fn find(
-    operator: &Operator,
+    store: &Store,
+    settings: &Settings,
     now: OffsetDateTime,
     backlog: &Backlog,
     last_hour: &Statistics,
 ) -> Result<Vec<Problem>, StoreError> {
     let yesterday = (now - Duration::DAY).to_utc().date();
-    let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
-    let settings = operator.settings();
+    let counts = store.outbox.counts_since(Some(yesterday)).await?;
     let mut problems: Vec<Problem> =
-        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(&settings, backlog, status, now)).collect();
+        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(settings, backlog, status, now)).collect();
 
     let mut sent_in_hour: u64 = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
     let mut sent_since_yesterday = status_count(&counts, Status::SuccessSent);

@@ -1,11 +1,18 @@
 //! Builds the list of problems that need an operator's attention. The console, the API, `/problems` and the alerts all
 //! show it.
 //!
-//! To add a problem, give it a [`ProblemCode`], and detect it in the submodule for its topic. If only one process can
-//! see the problem, detect it in a [`ProblemSource`](postrider_monitoring::problem::ProblemSource) instead. Make it
-//! critical only if email is being refused or lost, or waits, at present: a single message or a past failure must
-//! not page anybody. If it replaces another problem, add the pair to `Problem::replacement`. The fields of [`Problem`]
-//! say how to word it.
+//! It takes three steps, in one direction:
+//!
+//! 1. [`facts`] reads the state of the processes, providers and lanes.
+//! 2. [`judgment`] decides once whether each chain sends.
+//! 3. The other modules word that judgment. Each makes whole problems, and none looks at the list. A topic that no
+//!    chain affects, such as complaints, reads its own facts.
+//!
+//! To add a problem, give it a [code](postrider_monitoring::problem::ProblemCode), and word it in the module for its
+//! topic. If only one process can see the problem, detect it in a
+//! [`ProblemSource`](postrider_monitoring::problem::ProblemSource) instead. Make it critical only if email is being
+//! refused or lost, or waits, at present: a single message or a past failure must not page anybody. If it replaces
+//! another problem, add the pair to `Problem::replacement`. The fields of [`Problem`] say how to word it.
 
 mod alert_channels;
 mod backups;
@@ -14,47 +21,40 @@ mod complaints;
 mod demotions;
 mod diagnosis;
 mod effects;
+mod facts;
+mod judgment;
 mod lanes;
 mod messages;
 mod plan_limits;
 mod process;
 mod providers;
 mod refusals;
-mod rejections;
-mod stalls;
 mod suppressions;
 mod waits;
 
-use std::{
-    collections::{BTreeSet, HashSet},
-    num::NonZeroU32,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, num::NonZeroU32, sync::Arc, time::Duration};
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use postrider_config::{ProviderKind, Settings};
 use postrider_monitoring::{
-    problem::{AffectedMessages, Problem, ProblemCode, RELOAD, Route, Situation, merge, without_replaced},
-    readiness::DatabaseState,
+    problem::{AffectedMessages, Problem, RELOAD, Situation, without_replaced},
+    readiness::{DatabaseState, ProcessState},
     telemetry::log,
 };
-use postrider_primitives::{boxed, rfc3339};
-use postrider_shared_health::DemotionScope;
-use postrider_store::{Backlog, DeliveryFilter, Dispatchers, FaultKind, Filter, LaneDue, LastProvider, Statistics};
+use postrider_primitives::rfc3339;
+use postrider_store::{BacklogCache, DeliveryFilter, FaultKind, Filter, LastProvider, Store, StoreError};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use crate::{
-    operator::{Error, Operator},
-    providers::{BackupCoverage, ProviderView},
-    routes::ChainRoute,
-};
+use crate::{notice::Channel, status::StatusLookup};
 pub(crate) use demotions::DemotionSearches;
 pub use diagnosis::check_advice;
+pub use facts::ChainFacts;
+use facts::{Counts, Facts};
+use judgment::Judgment;
 pub use process::database_problem;
 pub use providers::{PROVIDER_CODES, of_provider};
-use waits::WaitingEmails;
+use waits::WaitNotes;
 
 /// The database counts as unavailable if it does not answer the first query in this time.
 const FIRST_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
@@ -65,238 +65,99 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many clients or domains a problem lists by name. For the rest, it gives only their number.
 const MAX_NAMES: usize = 5;
 
-/// An error that keeps the text of a store error for the log. `operator::Error` is not used, because it drops that text
-/// to hide it from callers.
-type ReadError = Box<dyn std::error::Error + Send + Sync>;
-
 /// Logs why the list could not be read, at most once a minute. Clones share the limit.
 #[derive(Clone)]
 pub(crate) struct ReadFailureLog(Arc<DefaultDirectRateLimiter>);
 
-/// The state that is read once and shared by the functions that find problems.
-struct Snapshot {
-    now: OffsetDateTime,
-    /// Sorted by name, since not every process knows the order of the chains.
-    providers: Vec<ProviderView>,
-    /// See [`plan_limits::paced_by_hour`].
-    paced_by_hour: BTreeSet<String>,
-    /// Sorted with the paused lanes first.
-    lanes: Vec<LaneDue>,
-    has_dispatcher: bool,
-    has_database_fault: bool,
-    /// The chains whose emails wait, although the state of their providers does not show it.
-    stalled: BTreeSet<String>,
-    settings: Arc<Settings>,
+/// What one search for problems needs.
+pub(crate) struct ProblemFinder<'a> {
+    pub store: &'a Store,
+    pub statuses: &'a StatusLookup,
+    pub backlog: &'a BacklogCache,
+    pub settings: Arc<Settings>,
+    /// What this process's readiness check has found.
+    pub process: Option<ProcessState>,
+    /// The channels on which this process sends notices.
+    pub channels: Vec<Channel>,
+    pub demotion_searches: &'a DemotionSearches,
+    pub read_failures: &'a ReadFailureLog,
 }
 
-/// The state of the chains, as the search for problems has read it.
-pub struct ChainFacts {
-    /// In the order of their chains.
-    pub providers: Vec<ProviderView>,
-    pub coverage: Vec<BackupCoverage>,
-    pub lanes: Vec<LaneDue>,
-    pub last_hour: Statistics,
-    pub backlog: Arc<Backlog>,
-    waiting: Vec<WaitingEmails>,
+/// The result of one search. A page that shows several of its parts agrees with itself.
+pub struct Findings {
+    /// The critical ones first, and then causes before their effects. A failure to read the list is a problem too.
+    pub problems: Vec<Problem>,
+    /// Whether email is going out.
+    pub situation: Situation,
+    /// `None` if they could not be read.
+    pub facts: Option<ChainFacts>,
 }
 
-impl Operator {
-    /// All problems of the cluster: the critical ones first, and then causes before their effects.
-    ///
-    /// A failure to read the list is reported as a problem too: see [`ProblemCode::makes_list_incomplete`].
-    #[boxed]
-    pub async fn problems(&self) -> Vec<Problem> {
-        self.list_problems().await.0
-    }
-
-    /// The problems, and whether email is going out.
-    #[boxed]
-    pub async fn problems_and_situation(&self) -> (Vec<Problem>, Situation) {
-        let (problems, facts) = self.list_problems().await;
-        let situation = match facts {
-            Some(facts) => self.situation(&problems, &facts),
-            None => Situation::new(&problems, Vec::new()),
-        };
-        (problems, situation)
-    }
-
-    /// The problems, and the facts from which they were found. A page that shows both then agrees with itself.
-    #[boxed]
-    pub async fn problems_and_facts(&self) -> Result<(Vec<Problem>, ChainFacts), Error> {
-        let (problems, facts) = self.list_problems().await;
-        if let Some(facts) = facts {
-            return Ok((problems, facts));
-        }
-        // The list is incomplete, and says so.
-        let providers = self.provider_views().await?;
-        let coverage = self.coverage_of(&providers).await?;
-        let lanes = lanes::sorted(self.store.outbox.list_lanes().await?);
-        let last_hour = self.store.statistics.read(1).await?;
-        let backlog = self.backlog.get().await?;
-        Ok((problems, ChainFacts { providers, coverage, lanes, last_hour, backlog, waiting: Vec::new() }))
-    }
-
-    /// Judges whether email is going out. `problems` must be the whole list.
-    pub fn situation(&self, problems: &[Problem], facts: &ChainFacts) -> Situation {
-        let settings = self.settings();
-        let routes = ChainRoute::all(&settings, &facts.providers).into_iter().map(|route| {
-            let waiting = facts.waiting.iter().filter(|emails| emails.chain == route.chain);
-            let lanes = waiting.filter_map(|emails| facts.lanes.iter().find(|due| due.lane.id == emails.lane));
-            Route {
-                chain: route.chain.to_owned(),
-                providers: route.views().map(|view| view.provider.name.clone()).collect(),
-                flow: route.flow(&DemotionScope::default()),
-                waiting: lanes.map(|due| due.lane.priority).collect(),
-            }
-        });
-        Situation::new(problems, routes.collect())
-    }
-
-    async fn coverage_of(&self, providers: &[ProviderView]) -> Result<Vec<BackupCoverage>, Error> {
-        let summaries = Vec::from_iter(providers.iter().map(|view| &view.provider));
-        self.backup_coverage(&summaries).await
-    }
-
-    async fn list_problems(&self) -> (Vec<Problem>, Option<ChainFacts>) {
-        let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
-        let result = Box::pin(self.read_problems(&mut problems)).await;
-        // If the list already has a database problem, the database monitor has logged the outage, so it is not
-        // repeated.
-        if let Err((read_problem, error)) = &result
-            && !has_database_problem(&problems)
+impl ProblemFinder<'_> {
+    pub(crate) async fn find(&self) -> Findings {
+        let of_database =
+            self.process.and_then(|process| database_problem(process.readiness.database, process.database_since));
+        let mut facts = Facts::new(self.settings.clone(), self.store.outbox.clock().now(), of_database.is_some());
+        let mut problems = Vec::from_iter(of_database);
+        let result = Box::pin(self.read(&mut facts, &mut problems)).await;
+        // The database monitor has logged a fault that it knows of, and that fault is listed.
+        if let Err((problem, error)) = result
+            && !facts.has_database_fault
         {
-            self.read_failures.log(error);
-            problems.push(Problem::clone(read_problem));
+            self.read_failures.log(&error);
+            problems.push(*problem);
         }
-        problems.sort_by_key(|problem| (problem.severity, problem.code));
-        let mut keys = HashSet::new();
-        problems.retain(|problem| keys.insert(problem.key()));
-        let settings = self.settings();
-        for problem in &mut problems {
-            problem.next_step.name_variables(|path| settings.variables.describe(path));
-        }
-        (without_replaced(&problems), result.ok())
+
+        let judgment = Judgment::new(&facts);
+        problems.extend(word(&judgment));
+        let problems = list(problems, &self.settings);
+        let situation = Situation::new(&problems, judgment.routes());
+        Findings { problems, situation, facts: facts.into_chain_facts() }
     }
 
-    /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
-    /// the error text for the log.
-    async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<ChainFacts, (Box<Problem>, String)> {
+    /// Reads the facts, and then the topics that no chain affects. On failure, returns a problem that says why the list
+    /// is incomplete, and the error text for the log.
+    async fn read(&self, facts: &mut Facts, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
         let dispatchers = match timeout(FIRST_QUERY_TIMEOUT, self.store.cluster.dispatchers()).await {
             Ok(result) => result.map_err(|error| (error.database_fault(), error.to_string())),
             Err(_) => {
                 Err((Some(FaultKind::TimedOut), format!("the database did not answer within {FIRST_QUERY_TIMEOUT:?}")))
             }
         };
-        let dispatchers = match dispatchers {
+        facts.dispatchers = match dispatchers {
             Ok(dispatchers) => dispatchers,
             Err((fault, error)) => {
-                let is_unexplained = fault == Some(FaultKind::TimedOut) && !has_database_problem(problems);
+                let is_unexplained = fault == Some(FaultKind::TimedOut) && !facts.has_database_fault;
                 let is_locked = is_unexplained && self.store.database.has_locked_table().await;
                 let state = if is_locked { DatabaseState::Locked } else { DatabaseState::Unreachable };
                 return Err((Box::new(process::problem_for_state(state)), error));
             }
         };
 
-        let (cause, error) = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
-            Ok(Ok(facts)) => return Ok(facts),
+        let rest = async {
+            facts.read(self).await?;
+            self.read_other_topics(facts, problems).await
+        };
+        let (cause, error) = match timeout(READ_TIMEOUT, rest).await {
+            Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => ("A query has failed.", error.to_string()),
             Err(_) => ("The database took too long.", format!("the queries took longer than {READ_TIMEOUT:?}")),
         };
         Err((Box::new(process::list_incomplete(cause)), error))
     }
 
-    /// Runs the fast queries first, so that a slow count does not hide an outage.
-    async fn find_problems(
-        &self,
-        dispatchers: Dispatchers,
-        problems: &mut Vec<Problem>,
-    ) -> Result<ChainFacts, ReadError> {
-        let store = &self.store;
-        let mut has_dispatcher = true;
-        // Dispatchers cannot record their heartbeats while the database refuses writes, so during a database problem a
-        // missing heartbeat does not mean that they have stopped.
-        if let Dispatchers::Stopped { since } = dispatchers
-            && !has_database_problem(problems)
-        {
-            has_dispatcher = false;
-            problems.push(process::no_dispatcher(since));
-        }
-
-        self.add_process_problems(problems).await?;
-
-        let mut providers = self.provider_views().await?;
-        providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
-        let mut snapshot = Snapshot {
-            paced_by_hour: plan_limits::paced_by_hour(self, &providers).await?,
-            providers,
-            lanes: lanes::sorted(store.outbox.list_lanes().await?),
-            now: store.outbox.clock().now(),
-            has_dispatcher,
-            has_database_fault: self.has_database_fault(),
-            stalled: BTreeSet::new(),
-            settings: self.settings(),
-        };
-        self.add_provider_problems(&snapshot, problems).await?;
-        let coverage = self.coverage_of(&snapshot.providers).await?;
-        problems.extend(backups::find(&snapshot, &coverage));
+    async fn read_other_topics(&self, facts: &Facts, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
+        let store = self.store;
         problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
-
-        // The statistics of one hour, and the cached counts of waiting and failed messages.
-        let last_hour = store.statistics.read(1).await?;
-        let backlog = self.backlog.get().await?;
-        let waiting = waits::find(self, &backlog).await?;
-        problems.extend(plan_limits::find(&snapshot, &backlog, &waiting));
-        chains::downgrade_idle(problems, &snapshot, &backlog, &last_hour);
-        problems.extend(providers::slow_or_failing_often(&snapshot, &last_hour));
-        let mut lanes = lanes::find(&snapshot, &backlog, &last_hour, &waiting);
-        stalls::add(&mut snapshot, &backlog, &last_hour, &waiting, problems);
-        providers::advise_on_slow(&snapshot, problems);
-        if has_dispatcher {
-            chains::merge_delayed_lanes(problems, &mut lanes);
+        if let Some(Counts { backlog, last_hour, .. }) = &facts.counts {
+            problems.extend(messages::find(store, &self.settings, facts.now, backlog, last_hour).await?);
+            problems.extend(providers::many_bounces(store, last_hour).await?);
         }
-        chains::count_waiting(problems, &snapshot, &backlog);
-        waits::explain(problems, &snapshot, &waiting);
-        problems.extend(lanes);
-        problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
-        problems.extend(providers::many_bounces(self, &last_hour).await?);
-        problems.extend(complaints::find(self).await?);
-        problems.extend(suppressions::find(self).await?);
-        problems.extend(alert_channels::find(self).await?);
-        problems.extend(demotions::ended(self, &snapshot).await?);
-        problems.extend(refusals::find(store.outbox.refused_emails(), snapshot.now).await?);
-        let providers = crate::providers::in_chain_order(snapshot.providers, &snapshot.settings);
-        Ok(ChainFacts { providers, coverage, lanes: snapshot.lanes, last_hour, backlog, waiting })
-    }
-
-    /// Each process stores the problems that only it can see. `merge` combines those that several processes report.
-    async fn add_process_problems(&self, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
-        let reports = self.store.cluster.process_reports().await?;
-        problems.extend(merge(reports.problems));
-        problems.extend(process::reload_failed(reports.reload_failures));
-        // Only a process with the role `maintain` deletes unused objects from the content store.
-        if reports.without_maintainer_since.is_some() && self.settings().content_store.bucket.is_some() {
-            problems.push(process::no_sweeper());
-        }
-        if !has_database_problem(problems) {
-            let now = self.store.outbox.clock().now();
-            problems.extend(reports.without_api_since.map(process::no_api));
-            problems.extend(reports.without_maintainer_since.and_then(|since| process::no_maintainer(since, now)));
-        }
-        Ok(())
-    }
-
-    /// Adds the problems that follow from the state of the providers.
-    async fn add_provider_problems(&self, snapshot: &Snapshot, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
-        providers::confirm_refused_processes(snapshot, problems);
-        providers::explain_reroutes(self, snapshot, problems).await?;
-        problems.extend(chains::find(snapshot));
-        problems.extend(demotions::current(snapshot));
-        problems.extend(snapshot.providers.iter().filter_map(demotions::refused_events));
-        problems.extend(demotions::missing_events(snapshot));
-        problems.extend(providers::impaired(snapshot));
-        for view in &snapshot.providers {
-            problems.extend(providers::lacking_domains(snapshot, view));
-        }
+        problems.extend(complaints::find(store).await?);
+        problems.extend(suppressions::find(store).await?);
+        problems.extend(alert_channels::find(store, &self.channels).await?);
+        problems.extend(demotions::ended(store, self.demotion_searches, facts).await?);
+        problems.extend(refusals::find(store.outbox.refused_emails(), facts.now).await?);
         Ok(())
     }
 }
@@ -315,19 +176,31 @@ impl ReadFailureLog {
     }
 }
 
-impl Snapshot {
-    fn routes(&self) -> Vec<ChainRoute<'_>> {
-        ChainRoute::all(&self.settings, &self.providers)
-    }
+/// The third step: the problems of the processes, chains, providers and lanes.
+fn word(judgment: &Judgment<'_>) -> Vec<Problem> {
+    let facts = judgment.facts;
+    let notes = WaitNotes::new(judgment);
+    let mut problems = process::find(facts);
+    problems.extend(chains::find(judgment, &notes));
+    problems.extend(providers::find(judgment, &notes));
+    problems.extend(plan_limits::find(judgment, &notes));
+    problems.extend(demotions::current(judgment, &notes));
+    problems.extend(facts.providers.iter().filter_map(demotions::refused_events));
+    problems.extend(demotions::missing_events(facts));
+    problems.extend(backups::find(facts));
+    problems.extend(lanes::find(judgment));
+    problems
+}
 
-    fn providers_of(&self, chain: &str) -> Vec<&ProviderView> {
-        self.routes().iter().filter(|route| route.chain == chain).flat_map(ChainRoute::views).collect()
+/// Sorts the problems, and leaves out those that add nothing. Settings are named as this process has got them.
+fn list(mut problems: Vec<Problem>, settings: &Settings) -> Vec<Problem> {
+    problems.sort_by_key(|problem| (problem.severity, problem.code));
+    let mut keys = HashSet::new();
+    problems.retain(|problem| keys.insert(problem.key()));
+    for problem in &mut problems {
+        problem.next_step.name_variables(|path| settings.variables.describe(path));
     }
-
-    fn clients(&self, chain: &str) -> BTreeSet<&str> {
-        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
-        lanes.map(|lane| lane.client.as_str()).collect()
-    }
+    without_replaced(&problems)
 }
 
 /// The first few names, and the number of the others.
@@ -352,10 +225,6 @@ fn correct_rejection(settings: &Settings, provider: &str) -> String {
 /// Selects the emails with a recipient who has this result at this provider.
 fn with_delivery(provider: &str, delivery: DeliveryFilter) -> Filter {
     Filter { provider: Some(LastProvider::named(provider)), delivery: Some(delivery), ..Filter::default() }
-}
-
-fn has_database_problem(problems: &[Problem]) -> bool {
-    problems.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable)
 }
 
 /// The command that selects these messages, in backticks.

@@ -5,18 +5,31 @@ use std::collections::HashSet;
 use postrider_config::Role;
 use postrider_monitoring::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    readiness::{DatabaseState, ProcessState},
+    readiness::DatabaseState,
     wording::capitalized,
 };
 use postrider_store::ReloadFailure;
 use time::{Duration, OffsetDateTime};
 
+use super::{facts::Facts, providers};
+
 /// The role `maintain` may be missing for this long, as it is during a restart.
 const MAINTAINER_GRACE_PERIOD: Duration = Duration::MINUTE;
 
-/// Returns the database problem that this process's readiness check has found, if any. It runs no query.
-pub(super) fn find(process: ProcessState) -> Option<Problem> {
-    database_problem(process.readiness.database, process.database_since)
+/// The problems of the processes, and those that they report about anything but the state of a provider.
+pub(super) fn find(facts: &Facts) -> Vec<Problem> {
+    let reported = facts.reported.iter().filter(|report| !providers::words_report(report.code));
+    let mut problems = Vec::from_iter(reported.cloned());
+    problems.extend(reload_failed(&facts.reload_failures));
+    // Only a process with the role `maintain` deletes unused objects from the content store.
+    if facts.without_maintainer_since.is_some() && facts.settings.content_store.bucket.is_some() {
+        problems.push(no_sweeper());
+    }
+    if !facts.has_database_fault {
+        problems.extend(facts.without_api_since.map(no_api));
+        problems.extend(facts.without_maintainer_since.and_then(|since| no_maintainer(since, facts.now)));
+    }
+    problems
 }
 
 /// The problem for a database that has been in `state` since `since`; `None` if it is healthy.
@@ -65,17 +78,12 @@ pub(super) fn list_incomplete(cause: &str) -> Problem {
     }
 }
 
-pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
-    let effect = "Nothing is sent, so emails have to wait.";
-    Problem { since, ..without_role(ProblemCode::NothingSent, Severity::Critical, Role::Dispatch, effect) }
-}
-
-pub(super) fn no_api(since: OffsetDateTime) -> Problem {
+fn no_api(since: OffsetDateTime) -> Problem {
     let effect = "No email is accepted. If it was stopped on purpose, this problem ends a day later.";
     missing_role(Role::Api, Severity::Critical, since, effect)
 }
 
-pub(super) fn no_maintainer(since: OffsetDateTime, now: OffsetDateTime) -> Option<Problem> {
+fn no_maintainer(since: OffsetDateTime, now: OffsetDateTime) -> Option<Problem> {
     let effect = "A provider that stops delivering is not noticed. Old data and the bodies of sensitive emails are not \
         removed. No tables are created, so emails are refused once the last one is used.";
     (now - since >= MAINTAINER_GRACE_PERIOD).then(|| missing_role(Role::Maintain, Severity::Warning, since, effect))
@@ -90,22 +98,29 @@ fn missing_role(role: Role, severity: Severity, since: OffsetDateTime, effect: &
 }
 
 /// The problem to report if no process deletes unused objects from the content store, which is called sweeping.
-pub(super) fn no_sweeper() -> Problem {
+fn no_sweeper() -> Problem {
     let effect = "This stops no email, but the store keeps bodies that are not needed.";
     let summary = "No process with the role maintain sweeps the content store".to_owned();
     Problem { summary, ..without_role(ProblemCode::ContentStoreNotSwept, Severity::Warning, Role::Maintain, effect) }
 }
 
 fn without_role(code: ProblemCode, severity: Severity, role: Role, effect: &str) -> Problem {
+    let (summary, next_step) = role_texts(role);
+    Problem { detail: effect.to_owned(), ..Problem::new(code, severity, summary, next_step) }
+}
+
+/// The summary and the next step if no process has this role.
+pub(super) fn role_texts(role: Role) -> (String, String) {
     let role = role.as_str();
     let summary = format!("No process with the role {role} is running");
     let next_step =
         format!("Start one. If one has stopped, its log says why. `postrider serve --roles {role}` starts one.");
-    Problem { detail: effect.to_owned(), ..Problem::new(code, severity, summary, next_step) }
+    (summary, next_step)
 }
 
 /// `failures` has one entry for each process. The detail has each error once, the oldest first.
-pub(super) fn reload_failed(mut failures: Vec<ReloadFailure>) -> Option<Problem> {
+fn reload_failed(failures: &[ReloadFailure]) -> Option<Problem> {
+    let mut failures = Vec::from_iter(failures);
     failures.sort_by_key(|failure| failure.at);
     let oldest = failures.first()?;
     let mut seen = HashSet::new();

@@ -1,32 +1,32 @@
-//! Finds providers that are unavailable, slow, fail often, or report many bounces.
+//! Words the problems of providers that are unavailable, slow, fail often, or report many bounces.
 
 use postrider_email::{
-    delivery::{ProviderName, Status, StepResult},
+    delivery::{ProviderName, Status},
     message::ClientId,
 };
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     wording,
 };
-use postrider_shared_health::{Assessment, Condition, DemotionScope, FailureKind};
-use postrider_store::{DeliveryFilter, Filter, RecentBounces, Statistics, StoreError};
-use time::{Duration, OffsetDateTime};
+use postrider_shared_health::{DemotionScope, FailureKind};
+use postrider_store::{DeliveryFilter, Filter, RecentBounces, Statistics, Store, StoreError};
+use time::Duration;
 
-use super::{Snapshot, command, correct_rejection, diagnosis::Diagnosis, effects::is_likely_to_fail, with_delivery};
+use super::{
+    command, correct_rejection,
+    diagnosis::Diagnosis,
+    effects::is_likely_to_fail,
+    facts::Facts,
+    judgment::{Judgment, RECENT_MINUTES, Slowness, is_impaired, slowness},
+    waits::WaitNotes,
+    with_delivery,
+};
 use crate::{
-    operator::Operator,
     providers::{ProviderLabel, ProviderView},
     routes::Assumption,
 };
 
-/// A provider is slow if its median attempt takes longer than this.
-const SLOW_MEDIAN: Duration = Duration::seconds(10);
-/// A slow median is reported only if it is based on at least this many attempts.
-const MIN_ATTEMPTS_FOR_MEDIAN: u64 = 5;
-
-/// The window for the failure rate, in minutes. A slow median must also be this recent.
-pub(super) const RECENT_MINUTES: usize = 5;
-/// A failure rate is reported only if at least this many attempts have failed in the window.
+/// A failure rate is reported only if at least this many attempts have failed in the recent minutes.
 const MANY_FAILURES: u64 = 20;
 /// An available provider is reported if at least this percentage of its attempts has failed.
 const FAILURE_PERCENT: u64 = 20;
@@ -63,77 +63,35 @@ pub fn of_provider<'a>(problems: &'a [Problem], name: &str) -> Option<&'a Proble
     ranked.min_by_key(|(rank, _)| *rank).map(|(_, problem)| problem)
 }
 
-/// Returns a problem for each provider that is off or does not work.
-pub(super) fn impaired(snapshot: &Snapshot) -> Vec<Problem> {
-    use ProviderLabel::{AtLimit, Available, Demoted, PartlyDemoted, Untested};
-    // Demotions and plan limits are problems of their own.
-    let impaired = snapshot
-        .providers
-        .iter()
-        .filter(|view| !matches!(view.label, Available | Untested | Demoted | PartlyDemoted | AtLimit(_)));
-    let impaired =
-        impaired.filter(|view| !has_recovered(view.label, &view.provider.assessment, view.provider.check, view.since));
-    let impaired = impaired.filter(|view| !refuses_only_lacking_domains(view));
-    impaired.map(|view| impaired_provider(snapshot, view)).collect()
+/// Whether [`find`] decides about a process's report with this code.
+pub(super) fn words_report(code: ProblemCode) -> bool {
+    matches!(code, ProblemCode::ProviderFailing | ProblemCode::ProviderSlow | ProblemCode::ManyAttemptsFailed)
 }
 
-/// The problems of [`lacking_domains`] then say it all. They must not supersede the provider's problem in general, or
-/// the end of an outage would go untold.
-fn refuses_only_lacking_domains(ProviderView { provider, label, .. }: &ProviderView) -> bool {
-    let is_lacking = |domain| provider.evidence.lacking_domains.contains(domain);
-    let refused = &provider.refused_domains;
-    *label == ProviderLabel::PartlyAvailable && !refused.is_empty() && refused.iter().all(is_lacking)
-}
-
-/// Removes the reports of [refused processes](Problem::refused_process) if the provider serves no other process either.
-/// Its own problem then says more.
-pub(super) fn confirm_refused_processes(snapshot: &Snapshot, reported: &mut Vec<Problem>) {
-    reported.retain(|problem| {
-        let serves_others = snapshot.providers.iter().any(|view| view.provider.serves_others(problem, snapshot.now));
-        problem.code != ProblemCode::ProviderFailing || serves_others
-    });
-}
-
-/// Completes the warnings of processes about a provider whose emails are rerouted, with its reply to the example.
-/// Removes them while the provider has a problem of its own, which says more.
-pub(super) async fn explain_reroutes(
-    operator: &Operator,
-    snapshot: &Snapshot,
-    reported: &mut Vec<Problem>,
-) -> Result<(), StoreError> {
-    for view in &snapshot.providers {
-        let name = &view.provider.name;
-        let is_own = |problem: &Problem| {
-            problem.code == ProblemCode::ManyAttemptsFailed && problem.subject.provider.as_ref() == Some(name)
-        };
-        let Some(index) = reported.iter().position(is_own) else { continue };
-        if view.problem().is_some() {
-            reported.remove(index);
-        } else if let Some(example) = reported[index].example {
-            let mut attempts = operator.store.checks.failed_attempts_of(name, &[example.as_uuid()]).await?;
-            reported[index].reply = attempts.pop().map(|first| first.reply).unwrap_or_default();
-        }
+pub(super) fn find(judgment: &Judgment<'_>, notes: &WaitNotes) -> Vec<Problem> {
+    let facts = judgment.facts;
+    let mut problems = Vec::new();
+    for view in &facts.providers {
+        // If the provider serves no other process either, its own problem says more than that of a refused process.
+        let refused = facts.reported.iter().filter(|report| view.provider.serves_others(report, facts.now));
+        problems.extend(refused.cloned());
+        problems.extend(is_impaired(view).then(|| impaired_provider(judgment, notes, view)));
+        problems.extend(lacking_domains(judgment, notes, view));
+        problems.extend(slow_provider(judgment, notes, view));
+        problems.extend(reroutes(facts, view).or_else(|| high_failure_rate(judgment, view)));
     }
-    Ok(())
+    problems
 }
 
-/// Whether a provider with a half-open circuit (`Probing`) has accepted an email or had a check that did not fail since
-/// it became unavailable. A backup provider gets no emails that would close its circuit, so otherwise its problem would
-/// never end. The check of some accounts is always inconclusive.
-fn has_recovered(
-    label: ProviderLabel,
-    assessment: &Assessment,
-    check: Option<(OffsetDateTime, StepResult)>,
-    unavailable_since: Option<OffsetDateTime>,
-) -> bool {
-    let answered_at = check.filter(|(_, result)| *result != StepResult::Failed).map(|(at, _)| at);
-    let mut good_signs = assessment.worked_at.into_iter().chain(answered_at);
-    let has_good_sign = unavailable_since.is_some_and(|since| good_signs.any(|at| at > since));
-    label == ProviderLabel::Probing && assessment.condition != Condition::Failing && has_good_sign
+/// A process's warning that the provider's emails are rerouted, unless the provider has a problem that says more.
+fn reroutes(facts: &Facts, view: &ProviderView) -> Option<Problem> {
+    let name = &view.provider.name;
+    let report = facts.report(ProblemCode::ManyAttemptsFailed, name).filter(|_| view.problem().is_none())?;
+    Some(Problem { reply: facts.reroute_replies.get(name).cloned().unwrap_or_default(), ..report.clone() })
 }
 
 /// Returns a warning for each sender domain that a provider in use lacks.
-pub(super) fn lacking_domains(snapshot: &Snapshot, view: &ProviderView) -> Vec<Problem> {
+fn lacking_domains(judgment: &Judgment<'_>, notes: &WaitNotes, view: &ProviderView) -> Vec<Problem> {
     let ProviderView { provider, label, .. } = view;
     let name = &provider.name;
     let is_in_use = *label < ProviderLabel::Draining && !provider.chains.is_empty();
@@ -141,85 +99,80 @@ pub(super) fn lacking_domains(snapshot: &Snapshot, view: &ProviderView) -> Vec<P
         let summary = format!("Provider {name} has no verified domain {domain}");
         let next_step = format!("Verify {domain} at the provider, or remove it from the settings.");
         let scope = DemotionScope { sender_domain: Some(domain.clone()), recipient_domain: None };
-        let effects = snapshot.effects(view, &scope);
+        let effects = judgment.effects(view, &scope);
+        let subject = ProblemSubject { sender_domain: Some(domain.clone()), ..ProblemSubject::provider(name) };
+        let note = notes.of(ProblemCode::SenderDomainMissing, &subject);
         Problem {
-            subject: ProblemSubject { sender_domain: Some(domain.clone()), ..ProblemSubject::provider(name) },
-            detail: snapshot.describe_effects(&effects, "emails from that domain", "cannot be sent"),
-            ..Problem::new(ProblemCode::SenderDomainMissing, Severity::Warning, summary, next_step)
+            subject,
+            detail: note.detail(&judgment.describe_effects(&effects, "emails from that domain", "cannot be sent")),
+            reply: note.reply(),
+            ..Problem::new(ProblemCode::SenderDomainMissing, Severity::Warning, summary, note.next_step(&next_step))
         }
     });
     problems.collect()
 }
 
-pub(super) fn slow_or_failing_often(snapshot: &Snapshot, last_hour: &Statistics) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for view in &snapshot.providers {
-        let name = &view.provider.name;
-        if let Some((since, median)) = slow_since(name, last_hour).filter(|_| view.problem().is_none()) {
-            let detail = format!("Emails are delayed: the median attempt takes {}.", wording::duration(median));
-            problems.push(Problem::slow_provider(name, since, detail));
-        }
-        let is_in_use = view.provider.availability.unavailable.is_none() && view.label != ProviderLabel::Probing;
-        if is_in_use && !is_backup_without_fault(snapshot, view) {
-            problems.extend(high_failure_rate(snapshot, name, last_hour));
-        }
-    }
-    problems
-}
-
 /// A backup is offered the emails that it refuses several times in an outage, so their share says nothing about it.
 /// `waits.rs` tells of those emails.
-fn is_backup_without_fault(snapshot: &Snapshot, ProviderView { provider, .. }: &ProviderView) -> bool {
-    let recent = snapshot.now - Duration::MINUTE * RECENT_MINUTES as u32;
+fn is_backup_without_fault(judgment: &Judgment<'_>, ProviderView { provider, .. }: &ProviderView) -> bool {
+    let recent = judgment.facts.now - Duration::MINUTE * RECENT_MINUTES as u32;
     let has_failed = provider.failed_email.is_some_and(|(kind, at)| kind != FailureKind::Refusal && at > recent);
-    !has_failed && !snapshot.routes().iter().any(|route| route.begins_with(&provider.name))
+    !has_failed && !judgment.chains.iter().any(|chain| chain.route.begins_with(&provider.name))
 }
 
-/// Completes the problems of slow providers. Draining is suggested only if each of the provider's chains has another
-/// one that works and is not slow, and still sends. Otherwise it would stop or delay the emails.
-pub(super) fn advise_on_slow(snapshot: &Snapshot, problems: &mut [Problem]) {
-    let is_slow = |name: &String| {
-        problems.iter().any(|one| one.code == ProblemCode::ProviderSlow && one.subject.provider.as_ref() == Some(name))
+fn slow_provider(judgment: &Judgment<'_>, notes: &WaitNotes, view: &ProviderView) -> Option<Problem> {
+    let name = &view.provider.name;
+    let (since, detail) = match slowness(view, judgment.facts)? {
+        Slowness::Reported(report) => (report.since?, report.detail.clone()),
+        Slowness::Median(since, median) => {
+            (since, format!("Emails are delayed: the median attempt takes {}.", wording::duration(median)))
+        }
     };
-    let mut drainable = Vec::new();
-    for view in snapshot.providers.iter().filter(|view| is_slow(&view.provider.name)) {
-        let name = &view.provider.name;
-        let can_be_drained = snapshot.routes().iter().filter(|route| route.contains(name)).all(|route| {
-            let others = route.assuming(&[name], Assumption::IsOff).senders(&DemotionScope::default());
-            others.is_some_and(|others| others.are_ready() && !others.flow.all().iter().any(is_slow))
-                && !problems.iter().any(|problem| problem.stops(route.chain))
-        });
-        drainable.extend(can_be_drained.then_some(name));
-    }
-    for problem in problems.iter_mut().filter(|problem| problem.code == ProblemCode::ProviderSlow) {
-        let Some(name) = &problem.subject.provider else { continue };
-        problem.next_step = if drainable.contains(&name) {
-            format!(
-                "If this lasts, drain it, so that emails go elsewhere. `postrider providers set {name} drain` does that."
-            ).into()
-        } else {
-            "Check its status page. Leave it on: no other provider is known to be faster.".into()
-        };
-        let in_process = Filter { statuses: vec![Status::InProcess], ..Filter::default() };
-        problem.messages = Some(AffectedMessages::matching(in_process));
-    }
+    let next_step = if can_be_drained(judgment, name) {
+        format!(
+            "If this lasts, drain it, so that emails go elsewhere. `postrider providers set {name} drain` does that."
+        )
+    } else {
+        "Check its status page. Leave it on: no other provider is known to be faster.".to_owned()
+    };
+    let note = notes.of(ProblemCode::ProviderSlow, &ProblemSubject::provider(name));
+    Some(Problem {
+        reply: note.reply(),
+        next_step: note.next_step(&next_step).into(),
+        messages: Some(AffectedMessages::matching(Filter { statuses: vec![Status::InProcess], ..Filter::default() })),
+        ..Problem::slow_provider(name, since, note.detail(&detail))
+    })
 }
 
-pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, StoreError> {
-    let bounces = operator.store.events.recent_bounces(MANY_BOUNCES).await?;
+/// Whether each of the provider's chains still sends, and has another provider that works and is not slow. Otherwise
+/// draining would stop or delay the emails.
+fn can_be_drained(judgment: &Judgment<'_>, name: &str) -> bool {
+    judgment.chains_with(name).iter().all(|chain| {
+        let others = chain.route.assuming(&[name], Assumption::IsOff).senders(&DemotionScope::default());
+        let mut slow = chain.route.views().filter(|view| slowness(view, judgment.facts).is_some());
+        !chain.verdict.is_outage()
+            && others.is_some_and(|others| {
+                others.are_ready() && !slow.any(|view| others.flow.all().contains(&view.provider.name))
+            })
+    })
+}
+
+pub(super) async fn many_bounces(store: &Store, last_hour: &Statistics) -> Result<Vec<Problem>, StoreError> {
+    let bounces = store.events.recent_bounces(MANY_BOUNCES).await?;
     Ok(bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour)).collect())
 }
 
-fn impaired_provider(snapshot: &Snapshot, view: &ProviderView) -> Problem {
+fn impaired_provider(judgment: &Judgment<'_>, notes: &WaitNotes, view: &ProviderView) -> Problem {
     let provider = &view.provider;
     let name = &provider.name;
     let may_send = view.fails_for_one_call();
     let cannot_send = provider.fails_for_all_senders && !may_send;
-    let effects = snapshot.effects(view, &DemotionScope::default());
-    let is_critical = effects.iter().any(|effect| stops_chain(view.label, cannot_send, effect.fallback));
+    let effects = judgment.effects(view, &DemotionScope::default());
+    let is_critical =
+        effects.iter().any(|effect| effect.is_affected && stops_chain(view.label, cannot_send, effect.fallback));
     let severity = if is_critical { Severity::Critical } else { Severity::Warning };
 
-    let settings = snapshot.settings.providers.get(name);
+    let settings = judgment.facts.settings.providers.get(name);
     let diagnosis = Diagnosis::of(view, settings);
     let emails = match view.label {
         ProviderLabel::PartlyAvailable if settings.is_none_or(|own| own.from.is_none()) => "emails from that address",
@@ -227,7 +180,7 @@ fn impaired_provider(snapshot: &Snapshot, view: &ProviderView) -> Problem {
         _ => "emails",
     };
     let details = effects.iter().map(|effect| {
-        let detail = snapshot.describe_effects(std::slice::from_ref(effect), emails, diagnosis.without_fallback);
+        let detail = judgment.describe_effects(std::slice::from_ref(effect), emails, diagnosis.without_fallback);
         let is_last = effect.fallback.is_some() && view.is_stopped() && effect.route.next_senders().is_none();
         if is_last { detail + " If that fails too, emails have to wait." } else { detail }
     });
@@ -240,25 +193,32 @@ fn impaired_provider(snapshot: &Snapshot, view: &ProviderView) -> Problem {
         let turn_on = format!("Turn it on when it may send again. `postrider providers set {name} on` does that.");
         (ProblemCode::ProviderOff, format!("is {} at an operator's request", view.label.text()), turn_on)
     } else {
-        let test = if view.needs_test_email() {
-            format!("`postrider providers test {name} --from SENDER --to RECIPIENT` sends a test email through it.")
-        } else {
-            format!("`postrider providers test {name}` tests the provider.")
-        };
-        let mut next_step = format!("{} {test}", diagnosis.action);
-        // Only an application's email ends the refusal of a sender, and a backup may get none.
-        if view.label == ProviderLabel::PartlyAvailable {
-            next_step += &format!(" Once that passes, `postrider providers set {name} on` ends the warning.");
-        }
-        (ProblemCode::ProviderFailing, diagnosis.cause, next_step)
+        (ProblemCode::ProviderFailing, diagnosis.cause, format!("{} {}", diagnosis.action, test_step(view)))
     };
+    let subject = ProblemSubject::provider(name);
+    let note = notes.of(code, &subject);
     Problem {
-        subject: ProblemSubject::provider(name),
+        subject,
         since: view.since,
-        detail,
-        reply: view.problem().map(|problem| problem.reply.clone()).unwrap_or_default(),
-        ..Problem::new(code, severity, format!("Provider {name} {cause}"), next_step)
+        detail: note.detail(&detail),
+        reply: note.reply_before(name, view.problem().map_or("", |problem| problem.reply.as_str())),
+        ..Problem::new(code, severity, format!("Provider {name} {cause}"), note.next_step(&next_step))
     }
+}
+
+/// Says how to test a provider after its repair.
+fn test_step(view: &ProviderView) -> String {
+    let name = &view.provider.name;
+    let mut step = if view.needs_test_email() {
+        format!("`postrider providers test {name} --from SENDER --to RECIPIENT` sends a test email through it.")
+    } else {
+        format!("`postrider providers test {name}` tests the provider.")
+    };
+    // Only an application's email ends the refusal of a sender, and a backup may get none.
+    if view.label == ProviderLabel::PartlyAvailable {
+        step += &format!(" Once that passes, `postrider providers set {name} on` ends the warning.");
+    }
+    step
 }
 
 /// Whether this provider's state leaves a chain unable to send. One that only throttles us, refuses a sender, or waits
@@ -268,31 +228,6 @@ fn stops_chain(label: ProviderLabel, cannot_send: bool, fallback: Option<Provide
         ProviderLabel::Off | ProviderLabel::Draining => fallback.is_none(),
         _ => cannot_send && is_likely_to_fail(fallback),
     }
-}
-
-/// Returns when the provider's current run of slow minutes began, and the median attempt duration in the latest slow
-/// minute. Minutes without attempts are skipped, and so are those in which most failed: a timeout is no slow answer.
-fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
-    let minutes = last_hour.providers.get(provider)?;
-    // The index and the median of each slow minute, the latest first.
-    let mut slow = Vec::new();
-    for (index, minute) in minutes.iter().enumerate().rev() {
-        let Some(median) = minute.percentile(50).filter(|_| minute.sent >= minute.failures) else { continue };
-        // Fast calls end first, so a low median in the unfinished minute does not prove that the provider has
-        // recovered.
-        let is_complete = index + 1 < minutes.len();
-        if median > SLOW_MEDIAN {
-            slow.push((index, median));
-        } else if is_complete {
-            break;
-        }
-    }
-
-    let &(latest, median) = slow.first()?;
-    let &(first, _) = slow.last()?;
-    let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
-    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= MIN_ATTEMPTS_FOR_MEDIAN;
-    is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
 }
 
 /// Reports a high bounce rate. Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
@@ -324,8 +259,13 @@ fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<P
 }
 
 /// Reports a high failure rate. The circuit breaker does not cover this: rejections and deferrals never open it.
-fn high_failure_rate(snapshot: &Snapshot, provider: &str, last_hour: &Statistics) -> Option<Problem> {
-    let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
+fn high_failure_rate(judgment: &Judgment<'_>, view: &ProviderView) -> Option<Problem> {
+    let is_in_use = view.provider.availability.unavailable.is_none() && view.label != ProviderLabel::Probing;
+    if !is_in_use || is_backup_without_fault(judgment, view) {
+        return None;
+    }
+    let provider = view.provider.name.as_str();
+    let recent = judgment.facts.minutes(provider).take(RECENT_MINUTES);
     let failures: u64 = recent.clone().map(|minute| minute.failures).sum();
     let attempts: u64 = recent.map(|minute| minute.failures + minute.sent).sum();
     if failures < MANY_FAILURES || failures * 100 < attempts * FAILURE_PERCENT {
@@ -334,7 +274,7 @@ fn high_failure_rate(snapshot: &Snapshot, provider: &str, last_hour: &Statistics
     let failed_provider = Some(ProviderName::new(provider));
     let messages = AffectedMessages::matching(Filter { failed_provider, ..Filter::default() });
     let summary = format!("Many attempts have failed at provider {provider}");
-    let action = correct_rejection(&snapshot.settings, provider);
+    let action = correct_rejection(&judgment.facts.settings, provider);
     let next_step = format!("{action}. {} lists them.", command("list", &messages));
     let [failures, attempts] = [failures, attempts].map(wording::number);
     Some(Problem {
@@ -349,58 +289,7 @@ fn high_failure_rate(snapshot: &Snapshot, provider: &str, last_hour: &Statistics
 
 #[cfg(test)]
 mod tests {
-    use postrider_store::AttemptCounts;
-
     use super::*;
-
-    /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
-    fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {
-        let counts = minutes.iter().map(|&(attempts, seconds)| {
-            let mut counts = AttemptCounts::default();
-            (0..attempts).for_each(|_| counts.count_sent(std::time::Duration::from_secs(seconds)));
-            counts
-        });
-        let statistics = Statistics {
-            start: OffsetDateTime::UNIX_EPOCH,
-            step: std::time::Duration::from_mins(1),
-            now: OffsetDateTime::UNIX_EPOCH,
-            accepted: Vec::new(),
-            unfinished: Vec::new(),
-            providers: [("relay".to_owned(), counts.collect())].into(),
-        };
-        slow_since("relay", &statistics).map(|(since, _)| since.unix_timestamp() / 60)
-    }
-
-    #[test]
-    fn a_provider_is_slow_until_a_whole_minute_was_fast() {
-        assert_eq!(first_slow_minute(&[(9, 1), (5, 18)]), Some(1));
-        assert_eq!(first_slow_minute(&[(9, 1), (4, 18)]), None);
-        assert_eq!(first_slow_minute(&[(3, 18), (0, 0), (2, 18), (1, 1)]), Some(0));
-        assert_eq!(first_slow_minute(&[(9, 18), (1, 1), (0, 0)]), None);
-    }
-
-    #[test]
-    fn a_half_open_provider_has_recovered_once_it_has_worked_again() {
-        let since = OffsetDateTime::UNIX_EPOCH;
-        for (label, condition, worked_at, expected) in [
-            (ProviderLabel::Probing, Condition::Working, since + Duration::MINUTE, true),
-            (ProviderLabel::Probing, Condition::Working, since - Duration::MINUTE, false),
-            (ProviderLabel::Probing, Condition::Failing, since + Duration::MINUTE, false),
-            (ProviderLabel::Unavailable, Condition::Working, since + Duration::MINUTE, false),
-        ] {
-            let assessment = Assessment { condition, worked_at: Some(worked_at), problem: None };
-            assert_eq!(
-                has_recovered(label, &assessment, None, Some(since)),
-                expected,
-                "{label:?} {condition:?} {worked_at}"
-            );
-        }
-        let unknown = Assessment { condition: Condition::Unknown, worked_at: None, problem: None };
-        for (result, expected) in [(StepResult::Inconclusive, true), (StepResult::Failed, false)] {
-            let check = Some((since + Duration::MINUTE, result));
-            assert_eq!(has_recovered(ProviderLabel::Probing, &unknown, check, Some(since)), expected);
-        }
-    }
 
     #[test]
     fn a_provider_is_critical_only_if_its_chain_sends_nothing() {

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use postrider_primitives::plural::counted;
-use postrider_store::{BounceBurst, StoreError};
+use postrider_store::{BounceBurst, Store, StoreError};
 
 use super::filter_time;
-use crate::operator::Operator;
 
 /// How long the problem is listed. It also ends when the entries are removed.
 const MAX_AGE: Duration = Duration::from_hours(7 * 24);
@@ -19,8 +18,8 @@ const MIN_GOOD_ADDRESSES: u32 = 10;
 /// The domain must have rejected this percentage of the recipients of that time.
 const MIN_REJECTED_PERCENT: u32 = 20;
 
-pub(super) async fn find(operator: &Operator) -> Result<Vec<Problem>, StoreError> {
-    let bursts = operator.store.suppressions.bounce_bursts(MAX_AGE, MIN_GOOD_ADDRESSES, MIN_REJECTED_PERCENT).await?;
+pub(super) async fn find(store: &Store) -> Result<Vec<Problem>, StoreError> {
+    let bursts = store.suppressions.bounce_bursts(MAX_AGE, MIN_GOOD_ADDRESSES, MIN_REJECTED_PERCENT).await?;
     Ok(bursts.iter().map(good_addresses_suppressed).collect())
 }
 

@@ -19,6 +19,7 @@ use postrider_config::{ClientScope, DEFAULT_CLIENT};
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
 use postrider_operations::{
     operator::{BulkRequest, ExportPosition, LaneName, MAX_ROWS, MessageContent, Operator, Selection, input},
+    problems::Findings,
     status::{Disclosure, describe_copies},
     suppression_csv::Import,
 };
@@ -358,7 +359,7 @@ impl OperatorService for OperatorApi {
     }
 
     async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
-        let (mut found, situation) = self.operator().problems_and_situation().await;
+        let Findings { problems: mut found, situation, .. } = self.operator().findings().await;
         // The auth layer sets `HideAddresses` if the caller's scope does not allow it to see email addresses.
         if request.extensions().get::<HideAddresses>().is_some() {
             found.iter_mut().for_each(problems::hide_addresses);

@@ -3,12 +3,13 @@
 //! A few bad emails look the same, until a good one is accepted. So it takes many rejections, spread over some time.
 
 use postrider_email::delivery::{OutcomeClass, Status};
-use postrider_monitoring::problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity};
-use postrider_store::{Backlog, DeliveryFilter, FailedGroup, Filter, LastProvider, PartlySentGroup, Statistics};
+use postrider_store::{FailedGroup, PartlySentGroup, Statistics};
 use time::{Duration, OffsetDateTime};
 
-use super::{Snapshot, command, correct_rejection, with_delivery};
-use crate::routes::ChainRoute;
+use crate::{
+    problems::facts::{Counts, Facts},
+    routes::ChainRoute,
+};
 
 /// At least this many emails must have been rejected since the last one was accepted.
 const MIN_REJECTED: u64 = 10;
@@ -20,17 +21,21 @@ const MIN_SPAN: Duration = Duration::seconds(20);
 /// likely cause. Then attempts must have failed in this many minutes since the last accepted email.
 const MIN_MINUTES_IN_DOUBT: usize = 5;
 
-/// Returns the problem of a chain that rejects every email. `key` is the chain's name in the problem's subject.
-pub(super) fn find(
-    chain: &ChainRoute<'_>,
-    key: Option<&str>,
-    snapshot: &Snapshot,
-    backlog: &Backlog,
-    last_hour: &Statistics,
-) -> Option<Problem> {
+/// The providers of a chain reject every email.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::problems) struct Rejection {
+    /// The one that has rejected most.
+    pub provider: String,
+    pub since: OffsetDateTime,
+    /// If most of those emails were sent to other recipients, when the first of them was accepted.
+    pub partly_sent_since: Option<OffsetDateTime>,
+}
+
+pub(super) fn find(chain: &ChainRoute<'_>, facts: &Facts) -> Option<Rejection> {
+    let Counts { backlog, last_hour, .. } = facts.counts.as_ref()?;
     let accepted_at = chain.turned_on().filter_map(|provider| provider.accepted_at).max();
     let accepted_at = accepted_at.unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    let clients = snapshot.clients(chain.chain);
+    let clients = facts.clients(chain.chain);
 
     let partly_sent = Vec::from_iter(backlog.partly_sent.iter().map(as_failed));
     let mut groups = Vec::from_iter(backlog.failed.iter().chain(&partly_sent));
@@ -54,8 +59,11 @@ pub(super) fn find(
             && Some(group.outcome) == largest.last_outcome
     });
     let partly_sent_since = at_provider.map(|group| group.accepted_since).min();
-    (is_evident || has_lasted)
-        .then(|| problem(snapshot, key, provider, partly_sent_since, largest.since.max(accepted_at)))
+    (is_evident || has_lasted).then(|| Rejection {
+        provider: provider.to_owned(),
+        since: largest.since.max(accepted_at),
+        partly_sent_since,
+    })
 }
 
 /// Partly sent emails count like failed ones, since they would have failed without their other recipients.
@@ -76,36 +84,4 @@ fn as_failed(group: &PartlySentGroup) -> FailedGroup {
 fn failures_by_minute(provider: &str, time: OffsetDateTime, last_hour: &Statistics) -> Vec<u64> {
     let minutes = last_hour.providers.get(provider).into_iter().flatten().skip(last_hour.first_interval_after(time));
     minutes.map(|minute| minute.failures).filter(|failures| *failures > 0).collect()
-}
-
-fn problem(
-    snapshot: &Snapshot,
-    chain: Option<&str>,
-    provider: &str,
-    partly_sent_since: Option<OffsetDateTime>,
-    since: OffsetDateTime,
-) -> Problem {
-    let summary = match chain {
-        Some(chain) => format!("The providers of chain {chain} reject every email"),
-        None => "The providers reject every email".to_owned(),
-    };
-    let (filter, remedy) = if partly_sent_since.is_some() {
-        (
-            Filter { accepted_after: partly_sent_since, ..with_delivery(provider, DeliveryFilter::Unsent) },
-            "send them again",
-        )
-    } else {
-        let provider = Some(LastProvider::named(provider));
-        (Filter { statuses: vec![Status::FailedNotRetryable], provider, ..Filter::default() }, "retry them")
-    };
-    let messages = AffectedMessages::matching(filter);
-    let list = command("list", &messages);
-    let next_step = format!("{}, then {remedy}. {list} lists them.", correct_rejection(&snapshot.settings, provider));
-    Problem {
-        subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
-        since: Some(since),
-        detail: "The emails have failed, and Postrider does not retry them by itself.".to_owned(),
-        messages: Some(messages),
-        ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
-    }
 }

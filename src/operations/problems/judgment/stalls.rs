@@ -3,19 +3,13 @@
 //! The state of the providers does not always show that. A relay that hangs has not failed until its timeout, and a
 //! check can pass while every email fails. A chain is not stalled while it has a provider against which nothing speaks.
 
-use std::collections::BTreeSet;
-
 use postrider_email::message::MessageId;
-use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
-use postrider_shared_health::{Availability, FailureKind, Rank};
-use postrider_store::{Backlog, Statistics};
+use postrider_shared_health::{Availability, FailureKind, ProviderMode, Rank};
+use postrider_store::Statistics;
 use time::{Duration, OffsetDateTime};
 
-use super::{Snapshot, WaitingEmails, providers, rejections};
-use crate::{
-    providers::{ProviderLabel, ProviderSummary, ProviderView},
-    routes::ChainRoute,
-};
+use super::{Slowness, slowness};
+use crate::{problems::facts::Facts, providers::ProviderView, routes::ChainRoute};
 
 /// For this long, an email must have waited and none must have been accepted.
 const MIN_STALL: Duration = Duration::seconds(30);
@@ -28,6 +22,14 @@ const MIN_WAITING_AFTER_REFUSALS: u64 = 5;
 
 /// A provider with a failed attempt in this many minutes, the current one included, may not take the waiting emails.
 const FAILURE_MINUTES: usize = 2;
+
+/// Emails wait, and no provider accepts any.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::problems) struct Stall {
+    pub since: OffsetDateTime,
+    /// The message that has waited longest.
+    pub oldest: MessageId,
+}
 
 /// The waiting emails of a chain, and what its providers last did.
 struct Progress {
@@ -44,88 +46,43 @@ struct Progress {
     /// Whether a provider is available, is not slow, has had no failed attempt lately, and is not set aside for
     /// waiting emails.
     has_working_provider: bool,
-    /// Whether a provider is available, and has at most declined the emails since the last accepted one. At a provider
-    /// that has [taken over](has_taken_over), the refusal of a sender counts as declining.
+    /// Whether a provider is available, and has at most declined the emails since the last accepted one. Refusing
+    /// [only some senders](ChainRoute::refuses_only_some_senders) counts as declining.
     has_declining_provider: bool,
     /// How many more emails have come in than gone out since then, in all chains.
     growth: u64,
 }
 
-/// Adds a problem for each chain that is stalled or rejects every email, unless `listed` already says that it sends
-/// nothing. `listed` must have the slow providers.
-pub(super) fn add(
-    snapshot: &mut Snapshot,
-    backlog: &Backlog,
-    last_hour: &Statistics,
-    waiting: &[WaitingEmails],
-    listed: &mut Vec<Problem>,
-) {
-    let chains = snapshot.routes();
-    let mut stalled = BTreeSet::new();
-    for chain in &chains {
-        // The key is the one that `chains.rs` gives to the same outage, so that it stays one problem.
-        let key = (chains.len() > 1).then_some(chain.chain);
-        let problem = match Progress::read(chain, snapshot, backlog, last_hour, waiting, listed) {
-            Some(progress) if progress.is_stalled(snapshot.now) => {
-                stalled.insert(chain.chain.to_owned());
-                Some(progress.problem(key))
-            }
-            _ => rejections::find(chain, key, snapshot, backlog, last_hour),
-        };
-        let mut critical = listed.iter().filter(|other| other.severity == Severity::Critical);
-        let problem = problem.filter(|problem| !critical.any(|other| other.supersedes(problem)));
-        listed.extend(problem);
-    }
-    snapshot.stalled = stalled;
-    // The problems of providers were found first, and may say that another provider of such a chain gets the emails.
-    for current in providers::impaired(snapshot).into_iter().filter(|_| !snapshot.stalled.is_empty()) {
-        if let Some(earlier) = listed.iter_mut().find(|earlier| earlier.key() == current.key()) {
-            earlier.detail = current.detail;
-        }
-    }
+pub(super) fn find(chain: &ChainRoute<'_>, facts: &Facts) -> Option<Stall> {
+    let progress = Progress::new(chain, facts).filter(|progress| progress.is_stalled(facts.now))?;
+    Some(Stall { since: progress.since(), oldest: progress.oldest })
 }
 
 impl Progress {
     /// Returns `None` if no email waits, other than those that are paused or that a receiver has deferred.
-    fn read(
-        chain: &ChainRoute<'_>,
-        snapshot: &Snapshot,
-        backlog: &Backlog,
-        last_hour: &Statistics,
-        waiting: &[WaitingEmails],
-        listed: &[Problem],
-    ) -> Option<Self> {
-        let lanes = snapshot.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain.chain && !lane.paused);
-        let lanes: Vec<_> = lanes.map(|lane| backlog.lane(lane.id)).collect();
+    fn new(chain: &ChainRoute<'_>, facts: &Facts) -> Option<Self> {
+        let last_hour = &facts.counts.as_ref()?.last_hour;
+        let lanes = facts.lanes_of(chain.chain).into_iter().filter(|lane| !lane.paused);
+        let lanes = Vec::from_iter(lanes.map(|lane| facts.backlog(lane)));
         let oldest = lanes.iter().filter_map(|lane| lane.oldest_not_deferred).min_by_key(|oldest| oldest.since)?;
-        let providers = chain.turned_on();
-        let accepted_at = providers.clone().filter_map(|provider| provider.accepted_at).max();
-        let slow = listed.iter().filter(|problem| problem.code == ProblemCode::ProviderSlow);
-        let slow_problem = |name: &String| slow.clone().find(|slow| slow.subject.provider.as_ref() == Some(name));
-        let mut available = providers.clone().filter(|provider| {
-            let is_available = provider.availability == Availability { unavailable: None, rank: Rank::Working };
-            is_available && slow_problem(&provider.name).is_none()
-        });
-        let has_working_provider = available.clone().any(|provider| {
-            let mut recent = last_hour.providers.get(&provider.name).into_iter().flatten().rev().take(FAILURE_MINUTES);
-            let mut in_chain = waiting.iter().filter(|emails| emails.chain == chain.chain);
-            recent.all(|minute| minute.failures == 0) && !in_chain.any(|emails| emails.has_set_aside(&provider.name))
-        });
+        let accepted_at = chain.turned_on().filter_map(|provider| provider.accepted_at).max();
         let since = accepted_at.map_or(oldest.since, |at| at.max(oldest.since));
-        let refuses_only_a_sender = |ProviderView { provider, label, .. }: &ProviderView| {
-            let is_slow = slow_problem(&provider.name).is_some();
-            *label == ProviderLabel::PartlyAvailable && !is_slow && has_taken_over(provider, chain)
-        };
-        let has_declining_provider = available.any(|provider| provider.failed_email.is_none_or(|(_, at)| at < since))
-            || chain.views().any(refuses_only_a_sender);
-        let stalled_calls = providers.clone().filter_map(|provider| slow_problem(&provider.name));
+
+        let mut not_slow = chain.views().filter(|view| slowness(view, facts).is_none());
+        let has_working_provider = not_slow.clone().any(|view| is_working(view, chain.chain, facts));
+        let has_declining_provider = not_slow.any(|view| {
+            let has_only_declined = view.provider.failed_email.is_none_or(|(_, at)| at < since);
+            (is_available(view) && has_only_declined) || chain.refuses_only_some_senders(view)
+        });
+        let turned_on = chain.views().filter(|view| view.provider.mode == ProviderMode::On);
+        let failures = chain.turned_on().map(|provider| provider.failed_email.filter(|_| !provider.has_one_slow_call));
         Some(Self {
             waiting: lanes.iter().map(|lane| lane.waiting).sum(),
             waiting_since: oldest.since,
             oldest: oldest.id,
             accepted_at,
-            failures: providers.map(|provider| provider.failed_email.filter(|_| !provider.has_one_slow_call)).collect(),
-            stalled_calls: stalled_calls.map(|slow| slow.stalled_calls).sum(),
+            failures: failures.collect(),
+            stalled_calls: turned_on.filter_map(|view| slowness(view, facts)).map(Slowness::stalled_calls).sum(),
             has_working_provider,
             has_declining_provider,
             growth: growth_since(since, last_hour),
@@ -155,33 +112,17 @@ impl Progress {
         let refuses_all = !self.has_accepted_since(self.waiting_since) || self.growth >= MIN_WAITING_AFTER_REFUSALS;
         (has_outage || all_have_failed) && self.waiting >= MIN_WAITING_AFTER_REFUSALS && refuses_all
     }
-
-    fn problem(&self, chain: Option<&str>) -> Problem {
-        let summary = match chain {
-            Some(chain) => format!("The calls to the providers of chain {chain} hang, fail or are refused"),
-            None => "The calls to the providers hang, fail or are refused".to_owned(),
-        };
-        // A test of the providers sends no email, so it may pass.
-        let next_step = format!(
-            "Repair the provider at which the oldest email hangs or fails. `postrider show {}` names it.",
-            self.oldest
-        );
-        Problem {
-            subject: ProblemSubject { chain: chain.map(str::to_owned), ..ProblemSubject::default() },
-            since: Some(self.since()),
-            detail: "Emails have to wait.".to_owned(),
-            ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step)
-        }
-    }
 }
 
-/// Whether the provider has accepted an email in the current outage of another. If not, a sender that it refuses may be
-/// the only one.
-fn has_taken_over(provider: &ProviderSummary, chain: &ChainRoute<'_>) -> bool {
-    chain.turned_on().any(|other| {
-        let failing_since = other.evidence.failing_since;
-        other.accepted_at < failing_since && failing_since < provider.accepted_at
-    })
+fn is_available(view: &ProviderView) -> bool {
+    view.provider.availability == Availability { unavailable: None, rank: Rank::Working }
+}
+
+fn is_working(view: &ProviderView, chain: &str, facts: &Facts) -> bool {
+    let name = &view.provider.name;
+    let has_failed = facts.minutes(name).take(FAILURE_MINUTES).any(|minute| minute.failures > 0);
+    let is_set_aside = facts.waiting().iter().any(|emails| emails.chain == chain && emails.has_set_aside(name));
+    is_available(view) && !has_failed && !is_set_aside
 }
 
 /// How many more emails have come in than gone out, in the minutes that began after `time`.

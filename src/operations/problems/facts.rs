@@ -1,0 +1,262 @@
+//! The first step: reads the state of the processes, the providers and the lanes.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use postrider_config::{LimitPeriod, Settings};
+use postrider_monitoring::problem::{Problem, ProblemCode, merge};
+use postrider_shared_health::UnavailableReason;
+use postrider_store::{
+    AttemptCounts, Backlog, Dispatchers, Lane, LaneBacklog, LaneDue, LaneId, ReloadFailure, Statistics, Store,
+    StoreError,
+};
+use time::OffsetDateTime;
+
+use super::ProblemFinder;
+use crate::{
+    providers::{BackupCoverage, ProviderView, in_chain_order},
+    routes::ChainRoute,
+    status::ProviderAnswers,
+};
+
+/// How many kinds of waiting emails are examined.
+const MAX_GROUPS: usize = 50;
+
+/// What is known of the cluster. If reading fails halfway, the later facts are missing, and the others still count.
+pub(super) struct Facts {
+    pub settings: Arc<Settings>,
+    pub now: OffsetDateTime,
+    /// Whether this process cannot use its database.
+    pub has_database_fault: bool,
+    pub dispatchers: Dispatchers,
+    /// The problems that only one process can see, merged.
+    pub reported: Vec<Problem>,
+    pub reload_failures: Vec<ReloadFailure>,
+    pub without_api_since: Option<OffsetDateTime>,
+    pub without_maintainer_since: Option<OffsetDateTime>,
+    /// Whether `providers` and `lanes` were read.
+    pub knows_chains: bool,
+    /// Sorted by name, since not every process knows the order of the chains.
+    pub providers: Vec<ProviderView>,
+    /// Sorted with the paused lanes first.
+    pub lanes: Vec<LaneDue>,
+    /// By provider. It is read only if one has an hourly limit.
+    pub sent_in_previous_hour: BTreeMap<String, u64>,
+    /// For each provider whose emails a process reroutes, its reply to the example. A report cannot hold it.
+    pub reroute_replies: BTreeMap<String, String>,
+    pub coverage: Vec<BackupCoverage>,
+    pub counts: Option<Counts>,
+}
+
+/// The facts that may be slow to read.
+pub(super) struct Counts {
+    pub last_hour: Statistics,
+    pub backlog: Arc<Backlog>,
+    pub waiting: Vec<WaitingEmails>,
+}
+
+/// The state of the chains, as the search for problems has read it.
+pub struct ChainFacts {
+    /// In the order of their chains.
+    pub providers: Vec<ProviderView>,
+    pub coverage: Vec<BackupCoverage>,
+    pub lanes: Vec<LaneDue>,
+    pub last_hour: Statistics,
+    pub backlog: Arc<Backlog>,
+}
+
+/// Emails of one lane that find no provider, for the same reasons.
+pub(super) struct WaitingEmails {
+    pub lane: LaneId,
+    pub chain: String,
+    pub count: u64,
+    pub answers: ProviderAnswers,
+}
+
+impl Facts {
+    /// What a process knows before it reads anything.
+    pub(super) fn new(settings: Arc<Settings>, now: OffsetDateTime, has_database_fault: bool) -> Self {
+        Self {
+            settings,
+            now,
+            has_database_fault,
+            dispatchers: Dispatchers::Running,
+            reported: Vec::new(),
+            reload_failures: Vec::new(),
+            without_api_since: None,
+            without_maintainer_since: None,
+            knows_chains: false,
+            providers: Vec::new(),
+            lanes: Vec::new(),
+            sent_in_previous_hour: BTreeMap::new(),
+            reroute_replies: BTreeMap::new(),
+            coverage: Vec::new(),
+            counts: None,
+        }
+    }
+
+    /// Reads all but `dispatchers`. The fast queries come first, so that a slow count does not hide an outage.
+    pub(super) async fn read(&mut self, finder: &ProblemFinder<'_>) -> Result<(), StoreError> {
+        let store = finder.store;
+        let reports = store.cluster.process_reports().await?;
+        self.reported = merge(reports.problems);
+        self.reload_failures = reports.reload_failures;
+        self.without_api_since = reports.without_api_since;
+        self.without_maintainer_since = reports.without_maintainer_since;
+
+        let mut providers = Box::pin(ProviderView::read_all(store, &self.settings)).await?;
+        providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
+        self.sent_in_previous_hour = read_previous_hour(store, &providers).await?;
+        self.lanes = sorted(store.outbox.list_lanes().await?);
+        self.providers = providers;
+        self.knows_chains = true;
+        self.now = store.outbox.clock().now();
+        self.reroute_replies = read_reroute_replies(store, &self.reported).await?;
+        self.coverage = read_coverage(store, &self.settings, &self.providers).await?;
+
+        let last_hour = store.statistics.read(1).await?;
+        let backlog = finder.backlog.get().await?;
+        let waiting = read_waiting(finder, &backlog).await?;
+        self.counts = Some(Counts { last_hour, backlog, waiting });
+        Ok(())
+    }
+
+    /// `None` if not all facts were read.
+    pub(super) fn into_chain_facts(self) -> Option<ChainFacts> {
+        let Counts { last_hour, backlog, .. } = self.counts?;
+        let providers = in_chain_order(self.providers, &self.settings);
+        Some(ChainFacts { providers, coverage: self.coverage, lanes: self.lanes, last_hour, backlog })
+    }
+
+    /// Dispatchers cannot record their heartbeats while the database refuses writes, so a missing heartbeat then does
+    /// not mean that they have stopped.
+    pub(super) fn has_dispatcher(&self) -> bool {
+        self.has_database_fault || matches!(self.dispatchers, Dispatchers::Running)
+    }
+
+    pub(super) fn routes(&self) -> Vec<ChainRoute<'_>> {
+        if self.knows_chains { ChainRoute::all(&self.settings, &self.providers) } else { Vec::new() }
+    }
+
+    /// What a process has reported with this code about this provider.
+    pub(super) fn report(&self, code: ProblemCode, provider: &str) -> Option<&Problem> {
+        self.reported.iter().find(|report| report.code == code && report.subject.provider.as_deref() == Some(provider))
+    }
+
+    pub(super) fn lanes_of(&self, chain: &str) -> Vec<&Lane> {
+        self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain).collect()
+    }
+
+    pub(super) fn clients(&self, chain: &str) -> BTreeSet<&str> {
+        self.lanes_of(chain).into_iter().map(|lane| lane.client.as_str()).collect()
+    }
+
+    pub(super) fn backlog(&self, lane: &Lane) -> LaneBacklog {
+        self.counts.as_ref().map(|counts| counts.backlog.lane(lane.id)).unwrap_or_default()
+    }
+
+    /// How many messages wait in this chain, or in all.
+    pub(super) fn count_waiting(&self, chain: Option<&str>) -> u64 {
+        let lanes = self.lanes.iter().filter(|due| chain.is_none_or(|chain| due.lane.chain == chain));
+        lanes.map(|due| self.backlog(&due.lane).waiting).sum()
+    }
+
+    /// The emails that find no provider, the largest group first.
+    pub(super) fn waiting(&self) -> &[WaitingEmails] {
+        self.counts.as_ref().map_or(&[], |counts| counts.waiting.as_slice())
+    }
+
+    /// The attempts at a provider in each minute of the last hour, the latest first.
+    pub(super) fn minutes(&self, provider: &str) -> impl Iterator<Item = &AttemptCounts> + Clone + use<'_> {
+        let minutes = self.counts.as_ref().and_then(|counts| counts.last_hour.providers.get(provider));
+        minutes.into_iter().flatten().rev()
+    }
+}
+
+impl ChainFacts {
+    /// Reads them without a time limit, for a page whose list of problems is incomplete.
+    pub(crate) async fn read(finder: &ProblemFinder<'_>) -> Result<Self, StoreError> {
+        let store = finder.store;
+        let providers = Box::pin(ProviderView::read_all(store, &finder.settings)).await?;
+        let coverage = read_coverage(store, &finder.settings, &providers).await?;
+        let lanes = sorted(store.outbox.list_lanes().await?);
+        let last_hour = store.statistics.read(1).await?;
+        let backlog = finder.backlog.get().await?;
+        Ok(Self { providers, coverage, lanes, last_hour, backlog })
+    }
+}
+
+impl WaitingEmails {
+    pub(super) fn has_set_aside(&self, provider: &str) -> bool {
+        self.answers.set_aside.iter().any(|(name, _)| name.as_str() == provider)
+    }
+
+    /// If they wait at a reserve of this provider, its period.
+    pub(super) fn reserve_at(&self, view: &ProviderView) -> Option<LimitPeriod> {
+        match self.answers.unavailable_reason(&view.provider.name)? {
+            UnavailableReason::Reserve(period) => Some(*period),
+            _ => None,
+        }
+    }
+}
+
+/// Sorts lanes: the paused ones first, then by client, chain and priority.
+fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
+    lanes.sort_by_cached_key(|LaneDue { lane, .. }| {
+        (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority)
+    });
+    lanes
+}
+
+async fn read_previous_hour(store: &Store, providers: &[ProviderView]) -> Result<BTreeMap<String, u64>, StoreError> {
+    if !providers.iter().flat_map(|view| &view.provider.limits).any(|usage| usage.period == LimitPeriod::Hour) {
+        return Ok(BTreeMap::new());
+    }
+    let hours = store.statistics.deliveries().await?.hours;
+    Ok(hours.into_iter().filter_map(|(name, hours)| Some((name, hours.iter().nth_back(1)?.sent))).collect())
+}
+
+async fn read_reroute_replies(store: &Store, reported: &[Problem]) -> Result<BTreeMap<String, String>, StoreError> {
+    let mut replies = BTreeMap::new();
+    for report in reported {
+        if report.code == ProblemCode::ManyAttemptsFailed
+            && let (Some(provider), Some(example)) = (&report.subject.provider, report.example)
+            && let Some(first) = store.checks.failed_attempts_of(provider, &[example.as_uuid()]).await?.pop()
+        {
+            replies.insert(provider.clone(), first.reply);
+        }
+    }
+    Ok(replies)
+}
+
+async fn read_coverage(
+    store: &Store,
+    settings: &Settings,
+    providers: &[ProviderView],
+) -> Result<Vec<BackupCoverage>, StoreError> {
+    let summaries = Vec::from_iter(providers.iter().map(|view| &view.provider));
+    BackupCoverage::read_all(store, settings, &summaries).await
+}
+
+/// Reads the status of one email of each kind. Runs no statement unless a round has left an email waiting.
+async fn read_waiting(finder: &ProblemFinder<'_>, backlog: &Backlog) -> Result<Vec<WaitingEmails>, StoreError> {
+    let ids = Vec::from_iter(backlog.unsent.iter().take(MAX_GROUPS).map(|group| group.oldest));
+    let mut waiting = Vec::new();
+    if ids.is_empty() {
+        return Ok(waiting);
+    }
+    let mut messages = finder.statuses.find_all(&ids, None).await?;
+    let now = finder.store.outbox.clock().now();
+    for group in &backlog.unsent {
+        let Some(Ok(message)) = messages.remove(&group.oldest) else { continue };
+        let is_waiting = !message.status.is_finished() && !message.status.is_failed() && !message.is_paused;
+        let answers = finder.statuses.provider_answers(&message, now);
+        if is_waiting && answers.finds_no_provider {
+            waiting.push(WaitingEmails { lane: group.lane, chain: message.chain, count: group.count, answers });
+        }
+    }
+    Ok(waiting)
+}

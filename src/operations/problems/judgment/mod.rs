@@ -1,0 +1,227 @@
+//! The second step: judges once whether each chain sends, and what is wrong with each provider. It reads no database and
+//! no clock, and has no texts.
+
+mod limits;
+mod providers;
+mod rejections;
+mod stalls;
+
+use postrider_monitoring::problem::{Flow, ProblemSubject, Route};
+use postrider_shared_health::{DemotionScope, ProviderMode, Rank};
+
+use super::facts::Facts;
+use crate::{providers::ProviderView, routes::ChainRoute};
+pub(super) use limits::{LimitState, limit_code};
+pub(super) use providers::{Slowness, demotion_subject, is_impaired, slowness};
+pub(super) use rejections::Rejection;
+pub(super) use stalls::Stall;
+
+/// An attempt counts as recent for this many minutes, the current one included.
+pub(super) const RECENT_MINUTES: usize = 5;
+
+/// The facts, and what follows from them for each chain.
+pub(super) struct Judgment<'a> {
+    pub facts: &'a Facts,
+    /// Sorted by name.
+    pub chains: Vec<JudgedChain<'a>>,
+}
+
+/// One chain, and whether it sends.
+pub(super) struct JudgedChain<'a> {
+    pub route: ChainRoute<'a>,
+    pub verdict: Verdict,
+    /// Whether its emails wait, or have just gone to a provider that may lose them. If not, no fault of it is critical.
+    pub is_affected: bool,
+    /// Whether hourly limits set the pace at which its emails leave. Like a rate limit, that is no outage.
+    pub is_paced: bool,
+    /// Who gets its emails. In an outage, nobody does.
+    pub flow: Flow,
+}
+
+/// Whether a chain sends, and why not.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// A plan limit may still hold its emails, which its flow shows.
+    Works,
+    /// It has several providers, and at most one is neither off nor failing.
+    WorksWithoutBackup,
+    NoDispatcher,
+    /// The recorded state of each provider says that it cannot send. An untested one counts as working, because checks
+    /// may be turned off.
+    NoProvider,
+    Stalled(Stall),
+    Rejects(Rejection),
+}
+
+/// What speaks for and against a chain.
+struct Signs {
+    has_dispatcher: bool,
+    has_database_fault: bool,
+    providers: usize,
+    /// How many of them cannot send, for any reason.
+    stopped: usize,
+    off_or_failing: usize,
+    is_paced: bool,
+    is_affected: bool,
+    stall: Option<Stall>,
+    rejection: Option<Rejection>,
+}
+
+impl<'a> Judgment<'a> {
+    pub(super) fn new(facts: &'a Facts) -> Self {
+        Self { facts, chains: facts.routes().into_iter().map(|route| JudgedChain::new(route, facts)).collect() }
+    }
+
+    pub(super) fn chain(&self, name: &str) -> Option<&JudgedChain<'a>> {
+        self.chains.iter().find(|chain| chain.route.chain == name)
+    }
+
+    pub(super) fn chains_with(&self, provider: &str) -> Vec<&JudgedChain<'a>> {
+        self.chains.iter().filter(|chain| chain.route.contains(provider)).collect()
+    }
+
+    pub(super) fn has_no_provider(&self) -> bool {
+        !self.chains.is_empty() && self.chains.iter().all(|chain| chain.verdict == Verdict::NoProvider)
+    }
+
+    /// The subject of a chain's outage. It names no chain if all have the same outage, so that there is one problem.
+    pub(super) fn outage_subject(&self, chain: &JudgedChain<'_>) -> ProblemSubject {
+        let is_general = self.chains.len() == 1 || chain.verdict == Verdict::NoDispatcher || self.has_no_provider();
+        ProblemSubject { chain: (!is_general).then(|| chain.route.chain.to_owned()), ..ProblemSubject::default() }
+    }
+
+    /// The chains, as the headline and the pictures show them.
+    pub(super) fn routes(&self) -> Vec<Route> {
+        let routes = self.chains.iter().map(|chain| {
+            let mut lanes = self.facts.lanes_of(chain.route.chain);
+            lanes.retain(|lane| self.facts.waiting().iter().any(|emails| emails.lane == lane.id));
+            Route {
+                chain: chain.route.chain.to_owned(),
+                providers: chain.route.views().map(|view| view.provider.name.clone()).collect(),
+                flow: chain.flow.clone(),
+                waiting: lanes.iter().map(|lane| lane.priority).collect(),
+            }
+        });
+        routes.collect()
+    }
+}
+
+impl<'a> JudgedChain<'a> {
+    fn new(route: ChainRoute<'a>, facts: &Facts) -> Self {
+        let is_affected = is_affected(&route, facts);
+        let is_paced = limits::is_paced_by_hour(&route, facts);
+        let signs = Signs {
+            has_dispatcher: facts.has_dispatcher(),
+            has_database_fault: facts.has_database_fault,
+            providers: route.members.len(),
+            stopped: route.views().filter(|view| view.is_stopped()).count(),
+            off_or_failing: route.views().filter(|view| is_off_or_failing(view)).count(),
+            is_paced,
+            is_affected,
+            stall: stalls::find(&route, facts),
+            rejection: rejections::find(&route, facts),
+        };
+        let verdict = signs.verdict();
+        let mut flow = route.flow(&DemotionScope::default());
+        if verdict.is_outage() {
+            flow.senders.values_mut().for_each(Vec::clear);
+        }
+        Self { route, verdict, is_affected, is_paced, flow }
+    }
+}
+
+impl Verdict {
+    /// Whether the problem `NOTHING_SENT` is listed for it.
+    pub(super) fn is_outage(&self) -> bool {
+        !matches!(self, Self::Works | Self::WorksWithoutBackup)
+    }
+}
+
+impl Signs {
+    /// The first rule that applies decides.
+    fn verdict(self) -> Verdict {
+        if !self.has_dispatcher {
+            return Verdict::NoDispatcher;
+        }
+        let has_no_provider = self.providers > 0 && self.stopped == self.providers && !self.is_paced;
+        // What the emails show counts only if the state of the providers does not explain it, and the database works.
+        let is_explained = self.has_database_fault || (has_no_provider && self.is_affected);
+        let of_emails = self.stall.map(Verdict::Stalled).or(self.rejection.map(Verdict::Rejects));
+        match of_emails {
+            Some(verdict) if !is_explained => verdict,
+            _ if has_no_provider => Verdict::NoProvider,
+            _ if self.providers >= 2 && self.providers - self.off_or_failing < 2 => Verdict::WorksWithoutBackup,
+            _ => Verdict::Works,
+        }
+    }
+}
+
+/// A suspension or a plan limit is a problem of its own, and does not count.
+pub(super) fn is_off_or_failing(view: &ProviderView) -> bool {
+    view.provider.mode != ProviderMode::On || view.provider.fails_for_all_senders
+}
+
+/// Without the counts, emails are taken to be affected.
+fn is_affected(route: &ChainRoute<'_>, facts: &Facts) -> bool {
+    let has_waiting = facts.lanes_of(route.chain).iter().any(|lane| !lane.paused && facts.backlog(lane).waiting > 0);
+    let unreliable = route.views().filter(|view| {
+        let is_demoted = matches!(view.provider.availability.rank, Rank::Demoted(_));
+        is_demoted || view.provider.finding.is_some() || view.has_failed_test_email()
+    });
+    let mut recent = unreliable.flat_map(|view| facts.minutes(&view.provider.name).take(RECENT_MINUTES));
+    facts.counts.is_none() || has_waiting || recent.any(|minute| minute.sent + minute.failures > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use postrider_email::message::MessageId;
+    use time::OffsetDateTime;
+
+    use super::*;
+
+    #[test]
+    fn each_chain_has_one_verdict() {
+        use Verdict::{NoDispatcher, NoProvider, Works, WorksWithoutBackup};
+        let since = OffsetDateTime::UNIX_EPOCH;
+        let stall = Stall { since, oldest: MessageId::new_at(since) };
+        let rejection = Rejection { provider: "relay".to_owned(), since, partly_sent_since: None };
+        let stalled = Verdict::Stalled(stall.clone());
+        let rejects = Verdict::Rejects(rejection.clone());
+        // The providers: all, those that are stopped, and those that are off or failing.
+        for ([providers, stopped, off_or_failing], other_signs, expected) in [
+            ([0, 0, 0], "", &Works),
+            ([1, 0, 0], "", &Works),
+            ([1, 0, 1], "", &Works),
+            ([1, 1, 1], "", &NoProvider),
+            ([2, 1, 0], "", &Works),
+            ([2, 1, 1], "", &WorksWithoutBackup),
+            ([3, 1, 1], "", &Works),
+            ([2, 2, 0], "affected", &NoProvider),
+            ([2, 2, 0], "affected paced", &Works),
+            ([2, 2, 2], "affected stall no-dispatcher", &NoDispatcher),
+            ([2, 0, 0], "affected stall", &stalled),
+            ([2, 1, 1], "affected stall", &stalled),
+            ([2, 2, 2], "affected stall", &NoProvider),
+            ([2, 0, 0], "affected stall database", &Works),
+            ([2, 0, 0], "affected stall rejection", &stalled),
+            ([2, 0, 0], "rejection", &rejects),
+            ([2, 2, 2], "rejection", &rejects),
+            ([2, 2, 2], "affected rejection", &NoProvider),
+            ([2, 2, 2], "rejection database", &NoProvider),
+        ] {
+            let has = |sign: &str| other_signs.split(' ').any(|word| word == sign);
+            let signs = Signs {
+                has_dispatcher: !has("no-dispatcher"),
+                has_database_fault: has("database"),
+                providers,
+                stopped,
+                off_or_failing,
+                is_paced: has("paced"),
+                is_affected: has("affected"),
+                stall: has("stall").then(|| stall.clone()),
+                rejection: has("rejection").then(|| rejection.clone()),
+            };
+            assert_eq!(signs.verdict(), *expected, "{providers} {stopped} {off_or_failing} {other_signs}");
+        }
+    }
+}
