@@ -150,6 +150,21 @@ impl<'a> ChainRoute<'a> {
         self.assuming(self.flow(&scope).main().get(..1)?, Assumption::Fails).senders(&scope)
     }
 
+    /// How many more recipients the present senders can serve, if they have only their reserves left and no other
+    /// provider would follow them.
+    pub(crate) fn remaining(&self) -> Option<u64> {
+        let scope = DemotionScope::default();
+        let senders = self.senders(&scope)?.flow.main().to_vec();
+        if self.assuming(&senders, Assumption::PassesOn).senders(&scope).is_some() {
+            return None;
+        }
+        let rests = self.views().filter(|view| senders.contains(&view.provider.name)).map(|view| {
+            let at_reserve = view.provider.limits.iter().filter(|usage| usage.stops_bulk());
+            at_reserve.map(|usage| usage.limit.saturating_sub(usage.recipients)).min()
+        });
+        rests.sum()
+    }
+
     pub(crate) fn flow(&self, scope: &DemotionScope) -> Flow {
         let mut flow = Flow::default();
         for &priority in &self.priorities {

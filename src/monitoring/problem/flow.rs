@@ -63,6 +63,16 @@ impl Flow {
         clauses.collect()
     }
 
+    /// Names the priorities that wait, and then the providers of the others. At least one priority must wait.
+    pub(super) fn waiting_first(&self) -> String {
+        let mut others = Vec::from_iter(self.senders.values().filter(|names| !names.is_empty()));
+        others.dedup();
+        let clauses = others.into_iter().map(|others| {
+            format!(", and {} emails go through {}", self.priorities(|names| names == others), others.join(" and "))
+        });
+        format!("{} emails have to wait{}", self.priorities(Vec::is_empty), String::from_iter(clauses))
+    }
+
     fn priorities(&self, is_wanted: impl Fn(&Vec<String>) -> bool) -> String {
         let wanted = self.senders.iter().filter(|(_, names)| is_wanted(names));
         Vec::from_iter(wanted.map(|(priority, _)| priority.as_str())).join(" and ")

@@ -30,6 +30,8 @@ pub struct Route {
     pub flow: Flow,
     /// The priorities of which some emails have found no provider.
     pub waiting: Vec<Priority>,
+    /// How many more recipients it can serve, if its last senders have only the reserve of their plans left.
+    pub remaining: Option<u64>,
 }
 
 impl Situation {
@@ -98,7 +100,22 @@ fn flow_headline(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, S
     if risks.any(|risk| risk.is_some()) {
         return (severity, format!("Some email may not be going out through {senders}."));
     }
-    (flow.waiting().next().and(severity), format!("Email is going out through {senders}."))
+    // A mailing that waits is no emergency, unless a problem says so.
+    if flow.waiting().any(|priority| priority != Priority::Bulk || severity == Some(Severity::Critical)) {
+        return (severity, format!("{}.", flow.waiting_first()));
+    }
+    match forecast(routes, &flow) {
+        Some(forecast) => (Some(Severity::Warning), format!("Email is going out through {senders}; {forecast}.")),
+        None => (flow.waiting().next().and(severity), format!("Email is going out through {senders}.")),
+    }
+}
+
+/// Says when the first chain will have used up the plans of its providers, if that is near.
+fn forecast(routes: &[Route], flow: &Flow) -> Option<String> {
+    let (remaining, chain) = routes.iter().filter_map(|route| Some((route.remaining?, &route.chain))).min()?;
+    let place = if routes.len() > 1 { format!("in chain {chain}, ") } else { String::new() };
+    let emails = if flow.waiting().next().is_some() { "the others wait too" } else { "emails wait" };
+    Some(format!("{place}after {} more, {emails}", wording::number(remaining)))
 }
 
 impl Route {

@@ -27,7 +27,7 @@ fn problems(keys: &[&str]) -> Vec<Problem> {
 fn route(chain: &str, senders: [&str; 3], risk: Option<Severity>) -> Route {
     let names = |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned));
     let flow = Flow { senders: Priority::ALL.into_iter().zip(senders.map(names)).collect(), risk };
-    Route { chain: chain.to_owned(), providers: names("p q"), flow, waiting: Vec::new() }
+    Route { chain: chain.to_owned(), providers: names("p q"), flow, waiting: Vec::new(), remaining: None }
 }
 
 #[test]
@@ -60,12 +60,43 @@ fn the_headline_says_whether_email_is_going_out() {
         (
             &["!PROVIDER_DAILY_LIMIT provider=q"],
             one(["q", "", ""], None),
-            "Email is going out through q, but NORMAL and BULK emails have to wait.",
+            "NORMAL and BULK emails have to wait, and HIGH emails go through q.",
         ),
     ];
     for (keys, routes, expected) in cases {
         let headline = Situation::new(&problems(keys), routes).headline;
         assert!(headline.starts_with(expected), "{keys:?}: {headline}");
+    }
+}
+
+#[test]
+fn the_headline_warns_before_a_plan_is_used_up_and_then_begins_with_what_waits() {
+    let nearly_used = |senders| vec![Route { remaining: Some(1), ..route("a", senders, None) }];
+    let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
+    let (limit, holding_limit) = ("PROVIDER_DAILY_LIMIT provider=q", "!PROVIDER_MONTHLY_LIMIT provider=q");
+    for (key, routes, severity, expected) in [
+        (limit, nearly_used(["q"; 3]), warning, "Email is going out through q; after 1 more, emails wait."),
+        (
+            limit,
+            nearly_used(["q", "q", ""]),
+            warning,
+            "Email is going out through q, but BULK emails have to wait; after 1 more, the others wait too.",
+        ),
+        (
+            limit,
+            vec![route("a", ["", "", "p"], None)],
+            warning,
+            "HIGH and NORMAL emails have to wait, and BULK emails go through p.",
+        ),
+        (
+            holding_limit,
+            nearly_used(["q", "q", ""]),
+            critical,
+            "BULK emails have to wait, and HIGH and NORMAL emails go through q.",
+        ),
+    ] {
+        let situation = Situation::new(&problems(&[key]), routes);
+        assert_eq!((situation.severity, situation.headline.as_str()), (severity, expected));
     }
 }
 

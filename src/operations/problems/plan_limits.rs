@@ -1,5 +1,6 @@
 //! Words the problems of providers that are near a limit of their plan.
 
+use postrider_email::message::Priority;
 use postrider_monitoring::{
     problem::{Problem, ProblemSubject, RELOAD, Severity},
     wording,
@@ -58,7 +59,21 @@ fn fate_of_further(judgment: &Judgment<'_>, view: &ProviderView, usage: &LimitUs
         let effects = judgment.effects(view, &DemotionScope::default());
         return format!("It gets no emails until {reset}. {}", judgment.describe_effects(&effects, "they", "wait"));
     }
-    format!("It gets no BULK emails until {reset}. They wait unless another provider takes them.")
+    let name = &view.provider.name;
+    let chains = judgment.chains_with(name);
+    let mut sentences = Vec::new();
+    for chain in chains.iter().filter(|chain| chain.flow.main().contains(name)) {
+        let Some(remaining) = chain.remaining else { continue };
+        let place = if judgment.chains.len() > 1 { format!("in chain {}, ", chain.route.chain) } else { String::new() };
+        sentences
+            .push(wording::capitalized(&format!("{place}after {} more, emails wait.", wording::number(remaining))));
+    }
+    sentences.push(if chains.iter().any(|chain| chain.flow.senders.contains_key(&Priority::Bulk)) {
+        format!("It gets no BULK emails until {reset}. They wait unless another provider takes them.")
+    } else {
+        format!("Until {reset}, it has only its reserve left.")
+    });
+    sentences.join(" ")
 }
 
 fn fate_of_waiting(usage: &LimitUsage, facts: &Facts) -> String {

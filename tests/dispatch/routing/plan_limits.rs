@@ -352,7 +352,7 @@ async fn unmarked_emails_wait_at_the_reserve_with_a_critical_problem_until_the_f
         assert!(at_backup().await.unwrap().next_step.contains("turn off the providers before backup"));
         let list = OperatorServiceClient::new(process.channel()).list_problems(ListProblemsRequest {}).await;
         let headline = list.unwrap().into_inner().headline;
-        assert_eq!(headline, "Email is going out through backup, but NORMAL and BULK emails have to wait.");
+        assert_eq!(headline, "NORMAL and BULK emails have to wait, and HIGH emails go through backup.");
 
         let reset = SendEmailRequest { sensitive: true, ..email_to("reset@example.net") };
         assert_eq!(sent_by(&process, reset).await, "backup");

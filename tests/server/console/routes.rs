@@ -285,6 +285,31 @@ async fn a_backup_at_its_reserve_is_none_for_a_chain_of_bulk_emails() {
 }
 
 #[tokio::test]
+async fn the_last_email_of_a_backup_is_announced_and_then_the_headline_begins_with_what_waits() {
+    let with_news = |setup: Setup| {
+        let setup = setup.set("chains.default", ["alpha", "beta"]).set("chains.news", ["gamma"]);
+        setup.route("priorities = ['bulk']", "news")
+    };
+    let mut site = Site::start(&[Working, AtReserve, Working], with_news).await;
+    site.app.database.execute("update provider_daily_count set recipients = 999 where provider = 'beta'").await;
+    assert_eq!(list_now(&site.app).await.headline, "Email is going out through alpha, and BULK emails through gamma.");
+
+    site.enter(0, Down).await;
+    let overview = site.visitor.get("").await;
+    overview.assert(200, "and BULK emails through gamma; in chain default, after 1 more, emails wait.");
+    overview.assert(200, "has used 999 of its daily limit of 1,000 In chain default, after 1 more, emails wait.");
+    assert!(overview.body.contains("headline warning") && !overview.body.contains("no BULK"), "{}", overview.body);
+
+    assert_eq!(site.send(Priority::Normal).await, Some("beta"));
+    let waiting = site.app.send(email_to("bob@example.net")).await;
+    let overview = site.visitor.get("").await;
+    overview.assert(200, "Overview HIGH and NORMAL emails have to wait, and BULK emails go through gamma.");
+    assert!(overview.body.contains("headline bad"), "{}", overview.body);
+    site.app.cancel(&waiting).await;
+    site.app.finish().await;
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn a_backup_that_declines_a_few_emails_in_an_outage_is_still_said_to_send() {
     check_declining_backup(413, 4).await;

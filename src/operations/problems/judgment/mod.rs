@@ -36,6 +36,8 @@ pub(super) struct JudgedChain<'a> {
     pub is_paced: bool,
     /// Who gets its emails. In an outage, nobody does.
     pub flow: Flow,
+    /// See [`ChainRoute::remaining`].
+    pub remaining: Option<u64>,
 }
 
 /// Whether a chain sends, and why not.
@@ -99,6 +101,7 @@ impl<'a> Judgment<'a> {
                 chain: chain.route.chain.to_owned(),
                 providers: chain.route.views().map(|view| view.provider.name.clone()).collect(),
                 flow: chain.flow.clone(),
+                remaining: chain.remaining,
                 waiting: lanes.iter().map(|lane| lane.priority).collect(),
             }
         });
@@ -126,7 +129,8 @@ impl<'a> JudgedChain<'a> {
         if verdict.is_outage() {
             flow.senders.values_mut().for_each(Vec::clear);
         }
-        Self { route, verdict, is_affected, is_paced, flow }
+        let remaining = route.remaining().filter(|_| !verdict.is_outage());
+        Self { route, verdict, is_affected, is_paced, flow, remaining }
     }
 }
 
