@@ -31,6 +31,7 @@ impl Situation {
         let lead = incident.lead;
         let (subject, lead_subject) = (&problem.subject, &lead.subject);
         match (lead.code, problem.code) {
+            _ if incident.all().any(|cause| problem.is_counted_by(cause)) => true,
             (_, Code::NoSecondProvider) => incident.problems().any(|cause| {
                 matches!(cause.code, Code::ProviderFailing | Code::ProviderOff) && self.is_in_chain(cause, problem)
             }),
@@ -97,11 +98,16 @@ impl<'a> Incident<'a> {
 impl Problem {
     /// Whether it adds nothing to another problem of its incident. The problem of a provider says already whether its
     /// chain has another one.
-    pub fn is_implied_by(&self, cause: &Self) -> bool {
+    fn is_implied_by(&self, cause: &Self) -> bool {
         let stops_provider = matches!(cause.code, Code::ProviderFailing | Code::ProviderOff | Code::ProviderDemoted);
-        (self.code == Code::NoSecondProvider || self.sums_up_providers)
+        let follows_from_provider = (self.code == Code::NoSecondProvider || self.sums_up_providers)
             && affects_whole_provider(cause)
-            && (stops_provider || cause.code.is_plan_limit())
+            && (stops_provider || cause.code.is_plan_limit());
+        follows_from_provider || self.is_counted_by(cause)
+    }
+
+    fn is_counted_by(&self, cause: &Self) -> bool {
+        self.counted_by.as_ref().is_some_and(|key| *key == cause.key())
     }
 }
 

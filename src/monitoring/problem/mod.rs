@@ -191,6 +191,8 @@ pub struct Problem {
     pub is_at_rate_limit: bool,
     /// For `NOTHING_SENT`, whether it only sums up the problems of the providers. This is not shown.
     pub sums_up_providers: bool,
+    /// For a warning about a delayed lane, the key of the problem that counts its waiting emails. This is not shown.
+    pub counted_by: Option<String>,
 }
 
 /// How one problem replaces another in the list.
@@ -354,6 +356,7 @@ impl Problem {
             stalled_calls: 0,
             is_at_rate_limit: false,
             sums_up_providers: false,
+            counted_by: None,
         }
     }
 

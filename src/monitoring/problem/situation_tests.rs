@@ -147,3 +147,18 @@ fn a_provider_that_stops_several_chains_is_shown_alone() {
     let delays = self::problems(&["!LANE_DELAYED chain=a client=x", "!LANE_DELAYED chain=b client=x"]);
     assert_eq!(situation.incidents(problems.iter().chain(&delays)).len(), 1);
 }
+
+#[test]
+fn a_lane_whose_emails_another_problem_counts_is_shown_only_without_that_problem() {
+    let situation = Situation::new(&[], vec![route("a", ["q"; 3], None)]);
+    let mut problems = problems(&["LANE_DELAYED chain=a client=x", "PROVIDER_FAILING provider=p"]);
+    problems[0].counted_by = Some(problems[1].key());
+    for (listed, expected) in
+        [(&problems[..], ProblemCode::ProviderFailing), (&problems[..1], ProblemCode::LaneDelayed)]
+    {
+        let incidents = situation.incidents(listed);
+        let shown =
+            Vec::from_iter(incidents.iter().flat_map(|incident| incident.problems()).map(|problem| problem.code));
+        assert_eq!((incidents.len(), shown), (1, vec![expected]));
+    }
+}

@@ -7,6 +7,7 @@ use std::{
 };
 
 use postrider_config::{LimitPeriod, Settings};
+use postrider_email::message::MessageId;
 use postrider_monitoring::problem::{Problem, ProblemCode, merge};
 use postrider_shared_health::UnavailableReason;
 use postrider_store::{
@@ -73,6 +74,7 @@ pub(super) struct WaitingEmails {
     pub lane: LaneId,
     pub chain: String,
     pub count: u64,
+    pub oldest: MessageId,
     pub answers: ProviderAnswers,
 }
 
@@ -255,7 +257,13 @@ async fn read_waiting(finder: &ProblemFinder<'_>, backlog: &Backlog) -> Result<V
         let is_waiting = !message.status.is_finished() && !message.status.is_failed() && !message.is_paused;
         let answers = finder.statuses.provider_answers(&message, now);
         if is_waiting && answers.finds_no_provider {
-            waiting.push(WaitingEmails { lane: group.lane, chain: message.chain, count: group.count, answers });
+            waiting.push(WaitingEmails {
+                lane: group.lane,
+                chain: message.chain,
+                count: group.count,
+                oldest: group.oldest,
+                answers,
+            });
         }
     }
     Ok(waiting)

@@ -13,6 +13,7 @@ use super::{
     RELOAD,
     facts::{Counts, Facts},
     judgment::{Judgment, Verdict},
+    waits::WaitNotes,
 };
 use crate::queues::{Queue, QueueFacts};
 
@@ -26,7 +27,7 @@ const LONG_DEFERRAL: Duration = Duration::HOUR;
 /// The wait limit for a message with the priority `BULK`, or one behind an hourly limit. A newsletter can take hours.
 const LONG_MAILING: Duration = Duration::hours(4);
 
-pub(super) fn find(judgment: &Judgment<'_>) -> Vec<Problem> {
+pub(super) fn find(judgment: &Judgment<'_>, notes: &WaitNotes) -> Vec<Problem> {
     let facts = judgment.facts;
     let Facts { now, providers, lanes, settings, .. } = facts;
     let Some(Counts { backlog, last_hour, .. }) = &facts.counts else { return Vec::new() };
@@ -54,7 +55,7 @@ pub(super) fn find(judgment: &Judgment<'_>) -> Vec<Problem> {
             Some(_) if is_at_reserve => Some(Severity::Critical),
             delay => delay,
         };
-        lane_problem(&due.lane, backlog, delay, queue, *now)
+        lane_problem(&due.lane, backlog, delay, queue, notes, *now)
     });
     problems.collect()
 }
@@ -69,6 +70,7 @@ fn lane_problem(
     backlog: LaneBacklog,
     delay: Option<Severity>,
     queue: Option<&Queue>,
+    notes: &WaitNotes,
     now: OffsetDateTime,
 ) -> Option<Problem> {
     let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", wording::age(oldest.since, now)));
@@ -86,8 +88,10 @@ fn lane_problem(
     };
     let statuses = Filter::default().statuses_among(Status::is_queued);
     let messages = AffectedMessages::matching(Filter { statuses, lane: Some(lane.clone()), ..Filter::default() });
+    let is_minor_delay = !lane.paused && problem.severity == Severity::Warning;
     Some(Problem {
         subject,
+        counted_by: backlog.oldest.filter(|_| is_minor_delay).and_then(|oldest| notes.counting(oldest.id)),
         since: if lane.paused { lane.paused_since } else { backlog.oldest.map(|oldest| oldest.since) },
         example: backlog.oldest.map(|oldest| oldest.id),
         messages: Some(AffectedMessages { count: backlog.waiting, ..messages }),

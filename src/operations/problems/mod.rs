@@ -188,7 +188,7 @@ fn word(judgment: &Judgment<'_>) -> Vec<Problem> {
     problems.extend(facts.providers.iter().filter_map(demotions::refused_events));
     problems.extend(demotions::missing_events(facts));
     problems.extend(backups::find(facts));
-    problems.extend(lanes::find(judgment));
+    problems.extend(lanes::find(judgment, &notes));
     problems
 }
 

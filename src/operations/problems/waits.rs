@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use postrider_email::delivery::ProviderName;
+use postrider_email::{delivery::ProviderName, message::MessageId};
 use postrider_monitoring::{
     problem::{ProblemCode, ProblemSubject},
     wording,
@@ -26,6 +26,8 @@ pub(super) struct WaitNote {
     messages: u64,
     /// For each chain, why no provider takes some of its emails.
     sentences: Vec<String>,
+    /// The oldest email of each group that the sentences count.
+    counted: Vec<MessageId>,
     /// A provider that is set aside for them, and its reply.
     refusal: Option<(ProviderName, String)>,
 }
@@ -52,6 +54,7 @@ impl WaitNotes {
             let Some(key) = key else { continue };
             let note = notes.entry(key).or_default();
             note.sentences.push(reasons(name, &groups));
+            note.counted.extend(groups.iter().map(|emails| emails.oldest));
             note.refusal = note.refusal.take().or_else(|| refusal.cloned());
         }
         Self(notes)
@@ -59,6 +62,11 @@ impl WaitNotes {
 
     pub(super) fn of(&self, code: ProblemCode, subject: &ProblemSubject) -> WaitNote {
         self.0.get(&subject.key(code)).cloned().unwrap_or_default()
+    }
+
+    /// The key of the problem that counts the oldest email of a lane among those that no provider takes.
+    pub(super) fn counting(&self, oldest: MessageId) -> Option<String> {
+        self.0.iter().find(|(_, note)| note.counted.contains(&oldest)).map(|(key, _)| key.clone())
     }
 
     /// The note of an outage in which so many messages wait.

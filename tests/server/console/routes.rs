@@ -317,6 +317,41 @@ async fn a_backup_that_declines_a_few_emails_in_an_outage_is_still_said_to_send(
     check_declining_backup(400, 2).await;
 }
 
+#[tokio::test]
+async fn a_delayed_lane_has_no_card_while_the_problem_of_a_provider_counts_its_emails() {
+    let with_breaker =
+        |setup: Setup| setup.set("providers.alpha.breaker.consecutive_failures", 1).set("retry.pause", "1h");
+    let site = Site::start(&[Down, Working], with_breaker).await;
+    assert_eq!(site.send(Priority::Normal).await, Some("beta"));
+    site.gateways[1].set_fault("status:413".parse().unwrap()).unwrap();
+    site.app.send_all(emails("invoice", 2)).await;
+    let counts_them = |detail: &str| detail.contains("No provider takes 2 emails");
+    until("they are counted", || async { problems(&site.app).await.iter().any(|one| counts_them(&one.detail)) }).await;
+
+    // Only the list's clock is ahead. Six minutes later, the next attempt would not be overdue.
+    let postpone = "update pending set due_at = now() + interval '10 minutes' where due_at is not null";
+    let mut list = ListProblemsResponse::default();
+    for _ in 0..100 {
+        site.app.set_clock_ahead(Duration::ZERO);
+        site.app.database.execute(postpone).await;
+        list = list_after(&site.app, 360).await;
+        // A probe may have come in between.
+        if list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning) {
+            break;
+        }
+    }
+    let shown = Vec::from_iter(list.problems.iter().filter(|problem| !problem.is_implied));
+    assert!(matches!(shown[..], [problem] if counts_them(&problem.detail)), "{list:#?}");
+    let lane = list.problems.iter().find(|problem| problem.code == "LANE_DELAYED").expect("programs still get it");
+    assert_eq!((lane.severity(), lane.incident), (ProblemSeverity::Warning, shown[0].incident), "{list:#?}");
+
+    // Emails that are overdue make it critical.
+    let list = list_after(&site.app, 1_200).await;
+    let lane = list.problems.iter().find(|problem| problem.code == "LANE_DELAYED").expect("it is listed");
+    assert_eq!((lane.severity(), lane.is_implied), (ProblemSeverity::Critical, false), "{list:#?}");
+    site.app.finish().await;
+}
+
 /// The backup declines `few` emails, and then one more.
 async fn check_declining_backup(status: u16, few: usize) {
     let with_breaker =
@@ -416,10 +451,14 @@ async fn list_now(app: &TestApp) -> ListProblemsResponse {
 
 /// The problems after 40 seconds without a further attempt.
 async fn list_later(app: &TestApp) -> ListProblemsResponse {
+    list_after(app, 40).await
+}
+
+async fn list_after(app: &TestApp, seconds: i64) -> ListProblemsResponse {
     for _ in 0..100 {
         // The last heartbeat must not seem old. The next one undoes this.
-        app.database.execute("update dispatcher set seen_at = now() + interval '40 seconds'").await;
-        app.set_clock_ahead(Duration::seconds(40));
+        app.database.execute(&format!("update dispatcher set seen_at = now() + interval '{seconds} seconds'")).await;
+        app.set_clock_ahead(Duration::seconds(seconds));
         let list = list_now(app).await;
         if !list.problems.iter().any(|problem| problem.summary.contains("role")) {
             return list;
