@@ -1,4 +1,4 @@
-//! Keeps the list of problems and the results of rehearsals up to date for metrics.
+//! Keeps the list of problems, the longest waits and the results of rehearsals up to date for metrics.
 //!
 //! An export never waits for the database: it gets the last list, and asks for the next one. So a process whose metrics
 //! nobody collects reads no list.
@@ -6,6 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use postrider_email::message::Priority;
 use postrider_monitoring::{
     problem::{Problem, ProblemCode},
     telemetry::{self, ProblemGauges, ProblemLabels},
@@ -31,8 +32,11 @@ pub(super) async fn run(operator: &Operator, interval: Duration) {
     });
     loop {
         wanted.notified().await;
-        let problems = operator.problems().await;
-        let mut gauges = gauges(&problems);
+        let findings = operator.findings().await;
+        let mut gauges = gauges(&findings.problems);
+        if let Some(facts) = findings.facts {
+            gauges.oldest_waiting = Priority::ALL.map(|priority| (priority, facts.longest_wait(priority))).to_vec();
+        }
         // Otherwise the database has a fault, and waiting for it would delay that news.
         if gauges.is_complete {
             gauges.rehearsals = rehearsal_rows(operator).await;

@@ -11,6 +11,7 @@ mod catalogue;
 pub mod collector;
 mod delivery_time;
 mod end_to_end;
+mod late_mail;
 mod prometheus;
 mod protocols;
 mod refusals;

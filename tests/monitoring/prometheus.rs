@@ -161,6 +161,19 @@ fn the_dashboards_show_problems_limits_backups_demotions_and_webhooks() {
     }
 }
 
+#[test]
+fn the_dashboards_show_how_long_mail_waits_and_which_provider_sends_it() {
+    let queries = queries();
+    let query_of = |panel: &str| queries.iter().find(|(place, ..)| place == panel).expect(panel);
+    for panel in ["service: Mail is late by", "outbox: Mail is late by"] {
+        assert_eq!(
+            query_of(panel).1,
+            r#"max(postrider_outbox_oldest_waiting_seconds{job="postrider", priority!="BULK"})"#
+        );
+    }
+    assert_eq!(query_of("service: Email goes through").2, ["provider"]);
+}
+
 /// A query as Grafana sends it.
 fn filled_in(query: &str) -> String {
     query.replace("$__rate_interval", "30s").replace("$job", "postrider").replace("$provider", ".+")

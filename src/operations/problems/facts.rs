@@ -4,10 +4,11 @@ use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 use postrider_config::{LimitPeriod, Settings};
-use postrider_email::message::MessageId;
+use postrider_email::message::{MessageId, Priority};
 use postrider_monitoring::problem::{Problem, ProblemCode, merge};
 use postrider_shared_health::UnavailableReason;
 use postrider_store::{
@@ -179,6 +180,15 @@ impl Facts {
 }
 
 impl ChainFacts {
+    /// How long the oldest message of this priority had waited when they were counted, or zero. Those that are deferred
+    /// or paused wait for somebody else, and are left out.
+    pub fn longest_wait(&self, priority: Priority) -> Duration {
+        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.priority == priority && !lane.paused);
+        let oldest = lanes.filter_map(|lane| self.backlog.lane(lane.id).oldest_not_deferred);
+        let waits = oldest.filter_map(|oldest| Duration::try_from(self.backlog.counted_at - oldest.since).ok());
+        waits.max().unwrap_or_default()
+    }
+
     /// Reads them without a time limit, for a page whose list of problems is incomplete.
     pub(crate) async fn read(finder: &ProblemFinder<'_>) -> Result<Self, StoreError> {
         let store = finder.store;

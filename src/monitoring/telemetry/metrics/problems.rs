@@ -1,8 +1,9 @@
-//! The list of problems, and the emails that had a backup, as metrics.
+//! The list of problems, the longest waits, and the emails that had a backup, as metrics.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use opentelemetry::KeyValue;
+use postrider_email::message::Priority;
 
 use super::{gauge, gauge_by};
 
@@ -17,6 +18,8 @@ pub type ProblemLabels = [(&'static str, String); 8];
 pub struct ProblemGauges {
     pub counts: BTreeMap<ProblemLabels, u64>,
     pub is_complete: bool,
+    /// How long the oldest message of each priority has waited that is neither deferred nor paused.
+    pub oldest_waiting: Vec<(Priority, Duration)>,
     /// Each row is a chain, a result of the rehearsal, and how many of the chain's latest emails had it.
     pub rehearsals: Vec<(String, &'static str, u64)>,
 }
@@ -27,6 +30,12 @@ pub fn observe_problems(read: impl Fn() -> ProblemGauges + Clone + Send + Sync +
     gauge_by("postrider.problems", "The problems that need attention.", "{problem}", move || {
         let counts = list().counts.into_iter();
         counts.map(|(labels, count)| (count, labels.map(|(name, value)| KeyValue::new(name, value))))
+    });
+    let waits = read.clone();
+    let description = "How long the oldest message that is neither deferred nor paused has waited, by priority.";
+    gauge_by("postrider.outbox.oldest_waiting", description, "s", move || {
+        let ages = waits().oldest_waiting.into_iter();
+        ages.map(|(priority, age)| (age.as_secs(), [KeyValue::new("priority", priority.as_str())]))
     });
     let chains = read.clone();
     let description = "The latest emails of each chain, by whether another provider would have taken them.";
