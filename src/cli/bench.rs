@@ -11,7 +11,7 @@ use postrider_monitoring::telemetry;
 use secrecy::SecretString;
 
 use super::{
-    CommandError, ExitStatus,
+    CommandError, ExitStatus, duration,
     output::{self, Format},
     serve::StopSignals,
 };
@@ -38,9 +38,9 @@ pub(super) struct Bench {
     /// Messages in the queue while claims are timed (backlog).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=20_000_000))]
     backlog: Option<u64>,
-    /// Seconds that a long transaction stays open (held).
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3_600))]
-    held: Option<u64>,
+    /// How long a transaction stays open, such as 90 or 2m (held).
+    #[arg(long, value_name = "SECONDS", value_parser = duration::parser(1..=3_600))]
+    held: Option<Duration>,
     /// Messages in the partition that is removed (retention).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=20_000_000))]
     retired: Option<u64>,
@@ -84,7 +84,7 @@ impl Bench {
         scale.messages = self.messages.unwrap_or(scale.messages);
         scale.callers = self.callers.map_or(scale.callers, usize::from);
         scale.backlog = self.backlog.unwrap_or(scale.backlog);
-        scale.open_transaction_duration = self.held.map_or(scale.open_transaction_duration, Duration::from_secs);
+        scale.open_transaction_duration = self.held.unwrap_or(scale.open_transaction_duration);
         scale.expired_messages = self.retired.unwrap_or(scale.expired_messages);
         scale.fairness_backlog = self.waiting.unwrap_or(scale.fairness_backlog);
         scale.large_messages = self.large.unwrap_or(scale.large_messages);

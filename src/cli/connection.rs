@@ -29,6 +29,7 @@ use tonic::{
 
 use super::{
     CommandError,
+    duration::{self, MAX_WAIT_SECONDS},
     transport::{self, CONNECT_TIMEOUT, Http1, Transport},
 };
 
@@ -89,9 +90,10 @@ pub(super) struct ConnectionOptions {
     #[arg(long, global = true, env = "POSTRIDER_API_KEY", value_name = "KEY", hide_env_values = true)]
     #[arg(value_parser = parse_secret)]
     api_key: Option<SecretString>,
-    /// Timeout of a call, in seconds.
-    #[arg(long, global = true, default_value_t = 30, value_name = "SECONDS", value_parser = seconds_parser(1))]
-    timeout: u64,
+    /// Timeout of a call: seconds, or with a unit, such as 2m.
+    #[arg(long, global = true, default_value = "30", value_name = "SECONDS")]
+    #[arg(value_parser = duration::parser(1..=MAX_WAIT_SECONDS))]
+    timeout: Duration,
 }
 
 /// The value of `--client` or `POSTRIDER_CLIENT`.
@@ -256,7 +258,7 @@ impl ConnectionOptions {
     }
 
     pub(super) fn timeout(&self) -> Duration {
-        Duration::from_secs(self.timeout)
+        self.timeout
     }
 
     /// Wraps `body` in a request whose deadline is `--timeout`.
@@ -319,12 +321,6 @@ fn key_file_error(file: &Path, cause: &str) -> CommandError {
 /// Parses a secret option. It accepts every value, because clap's error for a rejected value would print the secret.
 fn parse_secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
     Ok(text.into())
-}
-
-/// A parser for a number of seconds, from `min` to one day. The upper limit ensures that adding the value to the
-/// current time cannot overflow.
-pub(super) fn seconds_parser(min: u64) -> clap::builder::RangedU64ValueParser {
-    clap::value_parser!(u64).range(min..=86_400)
 }
 
 /// Configures TLS from the profile. Fails if the profile has TLS settings but the address is not `https`.

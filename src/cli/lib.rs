@@ -10,6 +10,7 @@ mod confirmation;
 mod connection;
 mod demo;
 mod dev;
+mod duration;
 mod eml;
 mod events;
 mod export;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
-    export,
+    duration, export,
     filter::{FilterArgs, ensure_filters_applied, not_blank, print_hint},
     output::{self, Format, FormatArg, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
@@ -68,7 +68,7 @@ pub(super) struct List {
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
     search: Option<String>,
     /// How long to look for partial matches of --search.
-    #[arg(long, default_value = "5s", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    #[arg(long, default_value = "5s", value_name = "DURATION", value_parser = duration::parser(0..=u64::MAX))]
     search_time: Duration,
     /// List the emails that were refused, instead of messages.
     #[arg(long)]

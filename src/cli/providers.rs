@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     CommandError, ExitStatus,
-    connection::{ConnectionOptions, OperatorClient, seconds_parser},
+    connection::{ConnectionOptions, OperatorClient},
+    duration::{self, MAX_WAIT_SECONDS},
     output::{Format, cell, clear_progress, show_progress, table},
     provider_usage::{
         coverage_json, coverage_text, forecast_json, limits_json, limits_table, totals_json, totals_table,
@@ -72,9 +73,10 @@ struct TestOptions {
     /// The addresses default to the settings checks.from and checks.to.
     #[arg(long, requires = "name")]
     full: bool,
-    /// How long --full waits for the delivery.
-    #[arg(long, requires = "full", default_value_t = 60, value_name = "SECONDS", value_parser = seconds_parser(0))]
-    wait: u64,
+    /// How long --full waits for the delivery, such as 90 or 2m.
+    #[arg(long, requires = "full", default_value = "60", value_name = "SECONDS")]
+    #[arg(value_parser = duration::parser(0..=MAX_WAIT_SECONDS))]
+    wait: Duration,
 }
 
 /// The options for a test email.
@@ -152,9 +154,9 @@ impl Providers {
         exit_status_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
     }
 
-    /// Returns the step "delivery" when no event is expected any more, or after this many seconds.
-    async fn wait_for_delivery(&self, client: &mut OperatorClient, id: &str, seconds: u64) -> TestStep {
-        let deadline = Instant::now() + Duration::from_secs(seconds);
+    /// Returns the step "delivery" when no event is expected any more, or after `timeout`.
+    async fn wait_for_delivery(&self, client: &mut OperatorClient, id: &str, timeout: Duration) -> TestStep {
+        let deadline = Instant::now() + timeout;
         loop {
             let request = GetTestDeliveryRequest { message_id: id.to_owned() };
             let delivery = match client.get_test_delivery(self.service.request(request)).await {
@@ -164,7 +166,7 @@ impl Providers {
             if !delivery.awaited || Instant::now() >= deadline {
                 return delivery.step.unwrap_or_default();
             }
-            show_progress(&format!("waiting up to {seconds} s for the provider's event"));
+            show_progress(&format!("waiting up to {} s for the provider's event", timeout.as_secs_f64()));
             sleep(POLL_INTERVAL).await;
         }
     }

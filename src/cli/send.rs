@@ -10,7 +10,8 @@ use tonic_types::StatusExt as _;
 
 use super::{
     CommandError, ExitStatus,
-    connection::{self, ConnectionOptions},
+    connection::ConnectionOptions,
+    duration::{self, MAX_WAIT_SECONDS},
     eml,
     input_files::{self, parse_mailbox, parse_timestamp, read_attachment},
     output::{self, Format, FormatArg},
@@ -117,10 +118,11 @@ pub(super) struct Send {
     validate_only: bool,
     /// Wait until it is sent or has failed, 60 s at most.
     ///
-    /// A value sets another maximum, in seconds. Each failed attempt is shown immediately, on standard error.
+    /// A value sets another maximum: seconds, or with a unit, such as 2m. Each failed attempt is shown immediately, on
+    /// standard error.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60")]
-    #[arg(value_parser = connection::seconds_parser(0))]
-    wait: Option<u64>,
+    #[arg(value_parser = duration::parser(0..=MAX_WAIT_SECONDS))]
+    wait: Option<Duration>,
     /// Output format.
     ///
     /// JSON output is one line; --wait adds another with the resulting status.
@@ -166,8 +168,7 @@ impl Send {
         self.report(&response)?;
         match self.wait {
             // With `--validate-only`, the response has no message ID, so there is nothing to wait for.
-            Some(seconds) if !response.message_id.is_empty() => {
-                let timeout = Duration::from_secs(seconds);
+            Some(timeout) if !response.message_id.is_empty() => {
                 let last = status::wait(&self.service, &mut client, &response.message_id, timeout).await?;
                 self.format().print_line(&status_output::to_json(&last), &status_output::to_text(&last))?;
                 Ok(status_output::exit_status(last.status()))

@@ -17,6 +17,7 @@ mod selection;
 mod send;
 mod settings;
 mod show;
+mod spellings;
 mod status;
 mod terminal;
 mod version;
