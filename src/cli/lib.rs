@@ -146,6 +146,11 @@ Examples:
     Completions(Completions),
     Proto(proto::Proto),
     Bench(bench::Bench),
+    /// Print the version of this program.
+    #[command(after_help = "\
+Examples:
+  postrider version")]
+    Version,
 }
 
 /// The commands as `--help` lists them.
@@ -154,7 +159,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Client commands", &["send", "status", "watch", "events"]),
     ("Message commands", &["list", "show", "resend", "retry", "cancel", "erase"]),
     ("Operator commands", &["problems", "overview", "providers", "lanes", "suppressions", "webhooks"]),
-    ("Other commands", &["dev", "demo", "bench", "proto", "completions"]),
+    ("Other commands", &["dev", "demo", "bench", "proto", "completions", "version"]),
 ];
 
 /// The first steps, which `--help` shows above the commands.
@@ -234,6 +239,7 @@ impl Cli {
             Command::Dev(dev) => dev.run().boxed_local().await,
             Command::Demo(demo) => demo.run().boxed_local().await,
             Command::Bench(bench) => bench.run().boxed_local().await,
+            Command::Version => output::print_result(&Self::command().render_version()).map(|()| ExitStatus::Done),
         }
     }
 }

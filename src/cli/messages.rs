@@ -77,7 +77,7 @@ pub(super) struct List {
     #[arg(long, value_name = "COUNT")]
     limit: Option<usize>,
     /// Output format. CSV has one row for each recipient, for a spreadsheet.
-    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
     output: ListFormat,
     /// Short for `--output json`.
     #[arg(long, hide = true)]

@@ -39,6 +39,8 @@ pub(super) struct Lanes {
 
 #[derive(Debug, Subcommand)]
 enum LanesAction {
+    /// Show the lanes. This is the default.
+    List,
     /// Hold back the messages of a lane until it is resumed.
     Pause(LaneName),
     /// Continue to send the messages of a lane.
@@ -61,19 +63,25 @@ impl Lanes {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut operator = self.service.connect_as_operator().await?;
         match &self.action {
-            None => {
+            None | Some(LanesAction::List) => {
                 let ListLanesResponse { lanes, queues } =
                     operator.list_lanes(self.service.request(ListLanesRequest {})).await?.into_inner();
                 let json = lanes.iter().map(|lane| lane_json(lane, &queues)).collect();
                 self.format.print(&json, &(lanes_table(&lanes) + &queues_text(&queues)))?;
             }
-            Some(action) => self.set(action, &mut operator).await?,
+            Some(action @ (LanesAction::Pause(lane) | LanesAction::Resume(lane))) => {
+                self.set(action, lane, &mut operator).await?;
+            }
         }
         Ok(ExitStatus::Done)
     }
 
-    async fn set(&self, action: &LanesAction, operator: &mut OperatorClient) -> Result<(), CommandError> {
-        let (LanesAction::Pause(lane) | LanesAction::Resume(lane)) = action;
+    async fn set(
+        &self,
+        action: &LanesAction,
+        lane: &LaneName,
+        operator: &mut OperatorClient,
+    ) -> Result<(), CommandError> {
         let paused = matches!(action, LanesAction::Pause(_));
         let (chain, priority, client) = (&lane.chain, Priority::from(lane.priority), &lane.of_client);
         let request =

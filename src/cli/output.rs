@@ -27,7 +27,7 @@ pub(super) const SUBJECT_WIDTH: usize = 60;
 #[derive(Debug, Args)]
 pub(super) struct Format {
     /// Output format.
-    #[arg(long, global = true, value_enum, default_value_t, value_name = "FORMAT")]
+    #[arg(long, short, global = true, value_enum, default_value_t, value_name = "FORMAT")]
     pub(super) output: FormatArg,
     /// Short for `--output json`.
     #[arg(long, global = true, hide = true)]

@@ -49,6 +49,8 @@ pub(super) struct Providers {
 
 #[derive(Debug, Subcommand)]
 enum ProvidersAction {
+    /// Show the state of each provider. This is the default.
+    List,
     /// Turn a provider off or on, in every process.
     Set {
         /// Name of the provider in the settings.
@@ -121,7 +123,9 @@ impl Providers {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         let response = match &self.action {
-            None => client.list_providers(self.service.request(ListProvidersRequest {})).await?.into_inner(),
+            None | Some(ProvidersAction::List) => {
+                client.list_providers(self.service.request(ListProvidersRequest {})).await?.into_inner()
+            }
             Some(ProvidersAction::Set { name, mode }) => {
                 let request = SetProviderModeRequest { provider: name.clone(), mode: ProviderMode::from(*mode).into() };
                 let provider = client.set_provider_mode(self.service.request(request)).await?.into_inner().provider;

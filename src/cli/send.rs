@@ -114,7 +114,7 @@ pub(super) struct Send {
     #[arg(long, value_name = "TIME")]
     expire_at: Option<String>,
     /// Only check the email; store nothing.
-    #[arg(long)]
+    #[arg(long, visible_alias = "dry-run")]
     validate_only: bool,
     /// Wait until it is sent or has failed, 60 s at most.
     ///
@@ -126,7 +126,7 @@ pub(super) struct Send {
     /// Output format.
     ///
     /// JSON output is one line; --wait adds another with the resulting status.
-    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
     output: FormatArg,
     /// The same as `--output json`.
     #[arg(long, hide = true)]

@@ -22,12 +22,8 @@ Examples:
   postrider webhooks --of-client billing --limit 500
   postrider webhooks retry billing")]
 pub(super) struct Webhooks {
-    /// List only those of this client.
-    #[arg(long, value_name = "NAME", value_parser = not_blank)]
-    of_client: Option<String>,
-    /// List at most this many; default: 50.
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..=1_000_000))]
-    limit: Option<i32>,
+    #[command(flatten)]
+    list: ListOptions,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
@@ -36,8 +32,20 @@ pub(super) struct Webhooks {
     action: Option<WebhooksAction>,
 }
 
+#[derive(Debug, Args)]
+struct ListOptions {
+    /// List only those of this client.
+    #[arg(long, value_name = "NAME", value_parser = not_blank)]
+    of_client: Option<String>,
+    /// List at most this many; default: 50.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i32).range(1..=1_000_000))]
+    limit: Option<i32>,
+}
+
 #[derive(Debug, Subcommand)]
 enum WebhooksAction {
+    /// List the webhooks that have failed. This is the default.
+    List(ListOptions),
     /// Post the failed webhooks of a client again.
     Retry {
         /// The client.
@@ -54,7 +62,8 @@ enum WebhooksAction {
 impl Webhooks {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         match &self.action {
-            None => self.list().await?,
+            None => self.list(&self.list).await?,
+            Some(WebhooksAction::List(options)) => self.list(options).await?,
             Some(WebhooksAction::Retry { of_client, event_id, confirmation }) => {
                 self.retry(of_client, event_id.as_deref(), confirmation).await?;
             }
@@ -62,12 +71,14 @@ impl Webhooks {
         Ok(ExitStatus::Done)
     }
 
-    async fn list(&self) -> Result<(), CommandError> {
-        if self.of_client.is_none() {
+    /// Options may stand before the word `list`, or after it as `options`.
+    async fn list(&self, options: &ListOptions) -> Result<(), CommandError> {
+        let client = options.of_client.as_deref().or(self.list.of_client.as_deref());
+        if client.is_none() {
             self.service.refuse_client_option("use --of-client")?;
         }
-        let client = self.of_client.as_deref().unwrap_or_default();
-        let (failed, has_more) = self.failed_webhooks(client, self.limit.unwrap_or(50)).await?;
+        let limit = options.limit.or(self.list.limit).unwrap_or(50);
+        let (failed, has_more) = self.failed_webhooks(client.unwrap_or_default(), limit).await?;
         let table = output::table(["CLIENT", "EVENT", "ATTEMPTS", "NEXT ATTEMPT", "ERROR"], failed.iter().map(row));
         self.format.print(&json!({ "webhooks": failed.iter().map(to_json).collect::<Value>() }), &table)?;
         if has_more {
@@ -93,7 +104,7 @@ impl Webhooks {
     }
 
     async fn retry(&self, client: &str, event: Option<&str>, confirmation: &Confirmation) -> Result<(), CommandError> {
-        if self.limit.is_some() || self.of_client.as_ref().is_some_and(|other| other != client) {
+        if self.list.limit.is_some() || self.list.of_client.as_ref().is_some_and(|other| other != client) {
             return Err(CommandError::usage("--of-client and --limit apply to the list, not to retry"));
         }
         if event.is_none() && confirmation.is_needed() {

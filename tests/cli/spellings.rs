@@ -20,3 +20,42 @@ async fn every_duration_is_accepted_in_seconds_and_with_a_unit() {
     program.run([&EMAIL[..], &["--wait", "1m", "--timeout", "30s"]].concat()).await.expect_success();
     program.stop().await;
 }
+
+#[tokio::test]
+async fn a_noun_lists_with_and_without_the_verb() {
+    let (_gateway, program) = service().await;
+    program.run(["suppressions", "add", "ada@example.org"]).await.expect_success();
+    for (noun, shown) in
+        [("providers", "gateway"), ("lanes", "CHAIN"), ("webhooks", "EVENT"), ("suppressions", "ada@example.org")]
+    {
+        for arguments in [&[noun][..], &[noun, "list"]] {
+            let output = program.run(arguments).await;
+            assert!(output.expect_success().contains(shown), "{arguments:?}: {output:?}");
+        }
+    }
+    // `--client` is refused unless the command has seen `--of-client`.
+    for line in ["webhooks list --of-client shop --limit 5 --client ops", "webhooks --of-client shop list --client ops"]
+    {
+        program.run(line.split(' ')).await.expect_success();
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn the_output_format_has_a_short_option() {
+    let (_gateway, program) = service().await;
+    for command in [&EMAIL[..], &["list"], &["providers", "list"]] {
+        let output = program.run([command, &["-o", "json"]].concat()).await;
+        serde_json::from_str::<serde_json::Value>(output.expect_success()).expect("JSON");
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn a_dry_run_of_send_only_validates() {
+    let (_gateway, program) = service().await;
+    let output = program.run([&EMAIL[..], &["--dry-run"]].concat()).await;
+    assert_eq!(output.expect_success(), "valid; nothing was stored\n");
+    assert_eq!(program.stored().await, [0; 4]);
+    program.stop().await;
+}

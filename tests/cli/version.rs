@@ -1,4 +1,4 @@
-//! `postrider --version`.
+//! `postrider --version` and `postrider version`.
 
 use std::{path::Path, process::Command};
 
@@ -20,4 +20,10 @@ async fn the_version_is_followed_by_the_commit_of_the_checkout() {
     } else {
         assert!(commit.is_some() || rest.is_empty(), "{output:?}");
     }
+}
+
+#[tokio::test]
+async fn the_command_prints_the_same_as_the_option() {
+    let option = run(postrider(["--version"])).await;
+    assert_eq!(run(postrider(["version"])).await.expect_success(), option.expect_success());
 }

@@ -18,6 +18,8 @@ use super::{
     values::{enum_name, or_null, time_text},
 };
 
+const DEFAULT_LIMIT: usize = 50;
+
 /// Show and change the list of addresses that get no email.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -30,7 +32,7 @@ Examples:
   postrider suppressions export > suppressions.csv")]
 pub(super) struct Suppressions {
     #[command(subcommand)]
-    action: Action,
+    action: Option<Action>,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
@@ -39,14 +41,14 @@ pub(super) struct Suppressions {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// List entries, sorted by address.
+    /// List entries, sorted by address. This is the default.
     ///
     /// JSON output has one object per line.
     List {
         #[command(flatten)]
         selection: Selection,
         /// Maximum number of entries.
-        #[arg(long, default_value_t = 50, value_name = "COUNT")]
+        #[arg(long, default_value_t = DEFAULT_LIMIT, value_name = "COUNT")]
         limit: usize,
     },
     /// Suppress an address.
@@ -95,21 +97,22 @@ struct AddArgs {
 
 impl Suppressions {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let for_client = match &self.action {
-            Action::List { selection, .. } | Action::Export(selection) => &selection.filter.for_client,
-            Action::Add(arguments) => &arguments.for_client,
-            Action::Remove(remove) => &remove.filter.for_client,
-            Action::Import(import) => &import.for_client,
-        };
+        let for_client = self.action.as_ref().and_then(|action| match action {
+            Action::List { selection, .. } | Action::Export(selection) => selection.filter.for_client.as_ref(),
+            Action::Add(arguments) => arguments.for_client.as_ref(),
+            Action::Remove(remove) => remove.filter.for_client.as_ref(),
+            Action::Import(import) => import.for_client.as_ref(),
+        });
         if for_client.is_none() {
             self.service.refuse_client_option("use --for-client")?;
         }
         match &self.action {
-            Action::List { selection, limit } => self.list(selection.read()?, *limit).await,
-            Action::Add(arguments) => self.add(arguments).await,
-            Action::Remove(remove) => remove.run(&self.service, &self.format).await,
-            Action::Import(import) => import.run(&self.service, &self.format).await,
-            Action::Export(selection) => self.export(selection.read()?).await,
+            None => self.list(v1::SuppressionFilter::default(), DEFAULT_LIMIT).await,
+            Some(Action::List { selection, limit }) => self.list(selection.read()?, *limit).await,
+            Some(Action::Add(arguments)) => self.add(arguments).await,
+            Some(Action::Remove(remove)) => remove.run(&self.service, &self.format).await,
+            Some(Action::Import(import)) => import.run(&self.service, &self.format).await,
+            Some(Action::Export(selection)) => self.export(selection.read()?).await,
         }?;
         Ok(ExitStatus::Done)
     }
