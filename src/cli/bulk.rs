@@ -1,6 +1,8 @@
 //! `postrider cancel` and `postrider erase`: commands that change many messages.
 
-use clap::Args;
+use std::slice;
+
+use clap::{Args, builder::NonEmptyStringValueParser};
 use postrider_email::delivery;
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
@@ -16,6 +18,7 @@ use super::{
     connection::{ConnectionOptions, EmailClient, OperatorClient},
     filter::{FilterArgs, SelectedMessages, id_selection, subjects_table},
     output::{self, Format},
+    status::{get_status_by_key, key_error},
     status_output,
     values::status_name,
 };
@@ -76,12 +79,17 @@ impl BulkOptions {
 #[command(after_help = "\
 Examples:
   postrider cancel 01a231ab-bfb8-7e39-84bf-7aabb408eade
+  postrider cancel --idempotency-key invoice-4711
   postrider cancel --subject 'Payment reminder' --dry-run
   postrider cancel --tag newsletter")]
 pub(super) struct Cancel {
     /// Message IDs, as printed by `send`.
     #[arg(value_name = "MESSAGE_ID")]
     message_ids: Vec<String>,
+    /// The idempotency key of the message, in place of its ID.
+    #[arg(long, alias = "key", value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(conflicts_with_all = ["message_ids", "all"])]
+    idempotency_key: Option<String>,
     /// Every message that is not finished.
     #[arg(long)]
     all: bool,
@@ -91,10 +99,30 @@ pub(super) struct Cancel {
 
 impl Cancel {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        match self.options.select(&self.message_ids, self.all, |status| !status.is_finished())? {
+        // A key stands for an ID, so it excludes filters too.
+        let named = self.idempotency_key.as_ref().map_or(self.message_ids.as_slice(), slice::from_ref);
+        let selected = self.options.select(named, self.all, |status| !status.is_finished())?;
+        if let Some(key) = &self.idempotency_key {
+            return Box::pin(self.cancel_by_key(key)).await;
+        }
+        match selected {
             SelectedMessages::Ids(ids) if !self.options.dry_run => self.cancel_each(&ids).await,
             selected => self.cancel_all(selected).await,
         }
+    }
+
+    /// A key is unique only within its client, so this finds only the caller's own message.
+    async fn cancel_by_key(&self, key: &str) -> Result<ExitStatus, CommandError> {
+        let service = &self.options.service;
+        let mut client = service.connect().await?;
+        if self.options.dry_run {
+            let id = get_status_by_key(service, &mut client, key).await?.message_id;
+            return self.cancel_all(SelectedMessages::Ids(vec![id])).await;
+        }
+        let mut operator = service.connect_as_operator().await?;
+        let request = service.request(CancelEmailRequest { idempotency_key: key.to_owned(), ..Default::default() });
+        let response = client.cancel_email(request).await.map_err(|status| key_error(&status))?.into_inner();
+        self.report(&response.message_id, &response, &mut client, &mut operator).await
     }
 
     async fn cancel_each(&self, message_ids: &[String]) -> Result<ExitStatus, CommandError> {
@@ -104,14 +132,7 @@ impl Cancel {
         let mut first_failure = None;
         for id in message_ids {
             match self.cancel_one(id, &mut client, &mut operator).await {
-                Ok(response) => {
-                    let mut unsent = Some(Vec::new());
-                    if response.status() == v1::Status::SuccessSent {
-                        unsent = Box::pin(self.unsent_recipients(id, &mut client, &mut operator)).await;
-                    }
-                    self.print(id, &response, unsent.as_deref())?;
-                    worst = worst.max(exit_status(response.status()));
-                }
+                Ok(response) => worst = worst.max(self.report(id, &response, &mut client, &mut operator).await?),
                 Err(status) => {
                     // Continue with the other messages. The first failure is returned at the end.
                     let failure = CommandError::from_status(&status).with_prefix(id);
@@ -161,6 +182,22 @@ impl Cancel {
             result: message.result,
             message_id: id.to_owned(),
         })
+    }
+
+    /// Prints what became of one message, and returns its exit code.
+    async fn report(
+        &self,
+        id: &str,
+        response: &CancelEmailResponse,
+        client: &mut EmailClient,
+        operator: &mut OperatorClient,
+    ) -> Result<ExitStatus, CommandError> {
+        let mut unsent = Some(Vec::new());
+        if response.status() == v1::Status::SuccessSent {
+            unsent = Box::pin(self.unsent_recipients(id, client, operator)).await;
+        }
+        self.print(id, response, unsent.as_deref())?;
+        Ok(exit_status(response.status()))
     }
 
     /// Who gets nothing of a sent message; `None` if its status cannot be read, as with a key that may only send.

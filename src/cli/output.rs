@@ -346,7 +346,7 @@ impl CommandError {
 }
 
 /// The reason in `google.rpc.ErrorInfo`.
-fn reason(status: &tonic::Status) -> String {
+pub(super) fn reason(status: &tonic::Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 

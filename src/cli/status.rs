@@ -107,7 +107,7 @@ async fn get_status(
 }
 
 /// A key is unique only within its client, so this does not fall back to the operators' calls.
-async fn get_status_by_key(
+pub(super) async fn get_status_by_key(
     service: &ConnectionOptions,
     client: &mut EmailClient,
     key: &str,
@@ -117,14 +117,24 @@ async fn get_status_by_key(
     Ok(response.into_inner())
 }
 
-/// An older service ignores the key, and refuses the empty message ID.
-fn key_error(status: &tonic::Status) -> CommandError {
+/// The advice if a call by idempotency key is denied, or finds nothing among the caller's own messages.
+const SEARCH_ADVICE: &str = "operators search the messages of every client: postrider list --search KEY";
+
+/// Converts the error of a call that names its message by an idempotency key.
+pub(super) fn key_error(status: &tonic::Status) -> CommandError {
+    // An older service ignores the key, and refuses the empty message ID.
     let violations = status.get_details_bad_request().map(|details| details.field_violations).unwrap_or_default();
     if violations.iter().any(|violation| violation.field == "message_id") {
         let text = "the service is too old to find a message by its idempotency key\n  give the message ID instead";
         return CommandError::Refused(text.to_owned());
     }
-    CommandError::from_status(status)
+    match CommandError::from_status(status) {
+        CommandError::NotFound(text) => CommandError::NotFound(format!("{text}\n  {SEARCH_ADVICE}")),
+        CommandError::Refused(text) if output::reason(status) == "SCOPE_MISSING" => {
+            CommandError::Refused(format!("{text}\n  {SEARCH_ADVICE}"))
+        }
+        failure => failure,
+    }
 }
 
 #[cfg(test)]

@@ -62,6 +62,24 @@ async fn waiting_messages_are_canceled_and_each_is_reported() {
 }
 
 #[tokio::test]
+async fn an_idempotency_key_takes_the_place_of_the_id() {
+    let (_gateway, program) = service().await;
+    program.run(["lanes", "pause", "default", "normal", "shop"]).await.expect_success();
+    let id = send(&program, &["--client", "shop", "--idempotency-key", "invoice-4711"]).await;
+    let by_key = ["cancel", "--idempotency-key", "invoice-4711", "--client", "shop"];
+    for more in ["--all", "--tag=invoice", id.as_str()] {
+        assert_eq!(program.run([&by_key[..], &[more]].concat()).await.code, 2, "{more}");
+    }
+    let other = program.run(["cancel", "--idempotency-key", "invoice-4711", "--client", "news"]).await;
+    assert!(other.code == 4 && other.err.contains("postrider list --search KEY"), "{other:?}");
+
+    assert_eq!(program.run([&by_key[..], &["--dry-run"]].concat()).await.expect_success(), "1 would be canceled\n");
+    assert_eq!(program.run(["status", "--client", "shop", &id]).await.code, 10, "it still waits");
+    assert_eq!(program.run(by_key).await.expect_success(), format!("{id}  CANCELED\n"));
+    program.stop().await;
+}
+
+#[tokio::test]
 async fn an_operator_cancels_a_message_of_any_client() {
     let client = |name: &str| format!("[clients.{name}]\nkeys = [\"{}\"]\n", KeyHash::from_key(name.as_bytes()));
     let clients = [client("shop"), client("other"), client("operator"), "scopes = [\"operate\"]\n".into()].concat();

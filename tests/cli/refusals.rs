@@ -46,3 +46,18 @@ async fn errors_for_wrong_calls_name_the_right_one() {
     );
     program.stop().await;
 }
+
+#[tokio::test]
+async fn an_operator_is_told_how_to_find_an_idempotency_key() {
+    let client = |name: &str| format!("[clients.{name}]\nkeys = [\"{}\"]\n", KeyHash::from_key(name.as_bytes()));
+    let program = Program::serve(&format!("{NOBODY}{}{}scopes = [\"operate\"]\n", client("shop"), client("ops"))).await;
+    let sent = program.run([&EMAIL[..], &["--api-key", "shop", "--idempotency-key", "invoice-4711"]].concat()).await;
+    let id = sent.expect_success().split(' ').next().expect("an id");
+    for command in ["status", "cancel"] {
+        let output = program.run([command, "--idempotency-key", "invoice-4711", "--api-key", "ops"]).await;
+        assert!(output.code == 5 && output.err.contains("postrider list --search KEY"), "{output:?}");
+    }
+    let found = program.run(["list", "--search", "invoice-4711", "--api-key", "ops"]).await;
+    assert!(found.expect_success().contains(id), "{found:?}");
+    program.stop().await;
+}
