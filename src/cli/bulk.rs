@@ -364,7 +364,11 @@ impl Erase {
             let found = self.erase(&mut client, Pass::Count).await?;
             let details = sender_warning(found.as_sender).map(|warning| warning + "\n").unwrap_or_default();
             let messages = counted(found.count, "message", "messages") + &and_refused(found.refused_emails);
-            confirmation::ask(&details, &format!("Erase {messages} with this address, of every client?"))?;
+            confirmation::ask(
+                &self.service,
+                &details,
+                &format!("Erase {messages} with this address, of every client?"),
+            )?;
         }
         let mode = if self.dry_run { Pass::Count } else { Pass::Erase };
         let EraseMessagesResponse { count, as_sender, still_on_their_way, refused_emails, .. } =

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use clap::Args;
 
-use super::{CommandError, output};
+use super::{CommandError, connection::ConnectionOptions, output};
 
 /// The option that skips the question.
 #[derive(Debug, Args)]
@@ -21,9 +21,9 @@ impl Confirmation {
     }
 }
 
-/// Shows the details and the question. Fails unless the answer is yes.
-pub(super) fn ask(details: &str, question: &str) -> Result<(), CommandError> {
-    output::prompt(&format!("{details}{question} [y/N] "))?;
+/// Shows the details, the server and the question. Fails unless the answer is yes.
+pub(super) fn ask(service: &ConnectionOptions, details: &str, question: &str) -> Result<(), CommandError> {
+    output::prompt(&format!("{details}Server: {}\n{question} [y/N] ", service.url()?))?;
     let mut answer = String::new();
     io::stdin()
         .read_line(&mut answer)

@@ -4,17 +4,15 @@
 use std::{
     env,
     error::Error,
-    ffi::OsStr,
     io,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use clap::{
-    Arg, Args, Command,
-    builder::{StringValueParser, TypedValueParser},
-    parser::ValueSource,
+    Args, ValueHint,
+    builder::{PathBufValueParser, StringValueParser},
 };
 use http::{Uri, uri::Authority};
 use postrider_config::{self as config, Pem, Profile, read_certificates, read_private_key, show_file};
@@ -30,6 +28,8 @@ use tonic::{
 use super::{
     CommandError,
     duration::{self, MAX_WAIT_SECONDS},
+    output,
+    sourced::{self, Sourced, WithSource, overriding_variable},
     transport::{self, CONNECT_TIMEOUT, Http1, Transport},
 };
 
@@ -49,12 +49,14 @@ pub(super) struct ConnectionOptions {
     /// https:// uses TLS, http:// does not. Without a scheme, TLS is used for every host but this machine (127.0.0.1,
     /// ::1, localhost).
     #[arg(long, global = true, env = "POSTRIDER_ADDRESS", value_name = "URL")]
-    address: Option<String>,
+    #[arg(value_parser = WithSource(StringValueParser::new()))]
+    address: Option<Sourced<String>>,
     /// Name of the calling client.
     ///
     /// Only for a service without authentication. It is not a filter.
-    #[arg(long, global = true, env = "POSTRIDER_CLIENT", value_name = "NAME", value_parser = CallerParser)]
-    client: Option<Caller>,
+    #[arg(long, global = true, env = "POSTRIDER_CLIENT", value_name = "NAME")]
+    #[arg(value_parser = WithSource(StringValueParser::new()))]
+    client: Option<Sourced<String>>,
     /// The profile to use.
     ///
     /// It supplies the values that no option or variable sets. Default: the profile `default`, if there is one.
@@ -69,61 +71,39 @@ pub(super) struct ConnectionOptions {
     ///
     /// Only those in this file are trusted. Default: those that browsers trust.
     #[arg(long, global = true, env = "POSTRIDER_CA_FILE", value_name = "FILE", hide_env_values = true)]
-    ca_file: Option<PathBuf>,
+    #[arg(value_parser = WithSource(PathBufValueParser::new()), value_hint = ValueHint::AnyPath)]
+    ca_file: Option<Sourced<PathBuf>>,
     /// The name in the service's certificate.
     ///
     /// Needed if it differs from the host of the address, as with a port forward.
     #[arg(long, global = true, env = "POSTRIDER_SERVER_NAME", value_name = "NAME")]
-    server_name: Option<String>,
+    #[arg(value_parser = WithSource(StringValueParser::new()))]
+    server_name: Option<Sourced<String>>,
     /// The client certificate (PEM).
     #[arg(long, global = true, env = "POSTRIDER_CERTIFICATE_FILE", value_name = "FILE", hide_env_values = true)]
-    certificate_file: Option<PathBuf>,
+    #[arg(value_parser = WithSource(PathBufValueParser::new()), value_hint = ValueHint::AnyPath)]
+    certificate_file: Option<Sourced<PathBuf>>,
     /// Its private key (PEM).
     #[arg(long, global = true, env = "POSTRIDER_KEY_FILE", value_name = "FILE", hide_env_values = true)]
-    key_file: Option<PathBuf>,
+    #[arg(value_parser = WithSource(PathBufValueParser::new()), value_hint = ValueHint::AnyPath)]
+    key_file: Option<Sourced<PathBuf>>,
     /// The file with the API key.
     #[arg(long, global = true, env = "POSTRIDER_API_KEY_FILE", value_name = "FILE", hide_env_values = true)]
-    api_key_file: Option<PathBuf>,
+    #[arg(value_parser = WithSource(PathBufValueParser::new()), value_hint = ValueHint::AnyPath)]
+    api_key_file: Option<Sourced<PathBuf>>,
     /// The API key.
     ///
     /// Prefer the file or the variable: other users of the machine can see the options of a program.
     #[arg(long, global = true, env = "POSTRIDER_API_KEY", value_name = "KEY", hide_env_values = true)]
-    #[arg(value_parser = parse_secret)]
-    api_key: Option<SecretString>,
+    #[arg(value_parser = WithSource(parse_secret))]
+    api_key: Option<Sourced<SecretString>>,
     /// Timeout of a call: seconds, or with a unit, such as 2m.
     #[arg(long, global = true, default_value = "30", value_name = "SECONDS")]
     #[arg(value_parser = duration::parser(1..=MAX_WAIT_SECONDS))]
     timeout: Duration,
-}
-
-/// The value of `--client` or `POSTRIDER_CLIENT`.
-#[derive(Clone, Debug)]
-struct Caller {
-    name: String,
-    /// Whether the name came from the command line rather than the environment.
-    is_from_command_line: bool,
-}
-
-#[derive(Clone)]
-struct CallerParser;
-
-impl TypedValueParser for CallerParser {
-    type Value = Caller;
-
-    fn parse_ref(&self, command: &Command, option: Option<&Arg>, value: &OsStr) -> Result<Caller, clap::Error> {
-        self.parse_ref_(command, option, value, ValueSource::CommandLine)
-    }
-
-    fn parse_ref_(
-        &self,
-        command: &Command,
-        option: Option<&Arg>,
-        value: &OsStr,
-        source: ValueSource,
-    ) -> Result<Caller, clap::Error> {
-        let name = StringValueParser::new().parse_ref(command, option, value)?;
-        Ok(Caller { name, is_from_command_line: source == ValueSource::CommandLine })
-    }
+    /// The result of `resolve`. A command may connect several times, but warns once.
+    #[arg(skip)]
+    resolved: OnceLock<Profile>,
 }
 
 /// A channel that adds the [`CallMetadata`] to each call.
@@ -151,7 +131,7 @@ impl ConnectionOptions {
     /// client.
     pub(super) fn refuse_client_option(&self, advice: &str) -> Result<(), CommandError> {
         match &self.client {
-            Some(Caller { is_from_command_line: true, .. }) => Err(CommandError::Usage(format!(
+            Some(client) if !client.is_from_variable() => Err(CommandError::Usage(format!(
                 "--client names the caller and is not a filter: {advice}\n  to name the caller, set POSTRIDER_CLIENT"
             ))),
             _ => Ok(()),
@@ -167,14 +147,8 @@ impl ConnectionOptions {
     }
 
     async fn connection(&self) -> Result<ServiceChannel, CommandError> {
-        // An email address given here by mistake would parse as a URL, and the API key would be sent to its domain.
-        if self.address.as_ref().is_some_and(|address| address.contains('@') && !address.contains("://")) {
-            return Err(CommandError::usage(
-                "--address is the URL of the service, and does not select an email address",
-            ));
-        }
-        let profile = self.override_profile(self.read_profile()?)?;
-        let address = &with_scheme(profile.address.as_deref().unwrap_or(DEFAULT_ADDRESS));
+        let profile = self.resolve()?;
+        let address = &self.url()?;
         let endpoint = Endpoint::from_shared(address.clone())
             .ok()
             .filter(|endpoint| matches!(endpoint.uri().scheme_str(), Some("http" | "https")))
@@ -187,16 +161,42 @@ impl ConnectionOptions {
                 self.address_source()
             )));
         }
-        let endpoint = configure_tls(endpoint, &profile)?;
-        let caller = CallMetadata::new(&profile)?;
+        let endpoint = configure_tls(endpoint, profile)?;
+        let caller = CallMetadata::new(profile, &self.key_source())?;
         let http1 = Http1 {
             address: endpoint.uri().clone(),
-            tls: http1_tls(&profile)?,
-            server_name: profile.server_name,
+            tls: http1_tls(profile)?,
+            server_name: profile.server_name.clone(),
             timeout: self.timeout(),
         };
         let transport = Box::pin(transport::choose(endpoint.connect().await, http1)).await;
         Ok(InterceptedService::new(transport.map_err(|error| connection_error(address, &error))?, caller))
+    }
+
+    /// The URL of the service.
+    pub(super) fn url(&self) -> Result<String, CommandError> {
+        Ok(with_scheme(self.resolve()?.address.as_deref().unwrap_or(DEFAULT_ADDRESS)))
+    }
+
+    /// Combines the options with the profile. The first call warns of the variables that override other values.
+    fn resolve(&self) -> Result<&Profile, CommandError> {
+        if let Some(resolved) = self.resolved.get() {
+            return Ok(resolved);
+        }
+        // An email address given here by mistake would parse as a URL, and the API key would be sent to its domain.
+        if sourced::value(&self.address).is_some_and(|address| address.contains('@') && !address.contains("://")) {
+            return Err(CommandError::usage(
+                "--address is the URL of the service, and does not select an email address",
+            ));
+        }
+        let profile = self.read_profile()?;
+        let resolved = self.override_profile(profile.clone())?;
+        self.warn_of_overridden_profile(&profile, &resolved)?;
+        if let Some(key) = &resolved.api_key {
+            self.warn_of_overridden_key(key, &profile)?;
+            output::set_key_source(self.key_source());
+        }
+        Ok(self.resolved.get_or_init(|| resolved))
     }
 
     /// The error message for an invalid address.
@@ -209,12 +209,25 @@ impl ConnectionOptions {
         if self.address.is_some() { "--address" } else { "the profile's address" }
     }
 
+    fn profile_name(&self) -> &str {
+        self.profile.as_deref().unwrap_or(DEFAULT_PROFILE)
+    }
+
+    /// Where the API key comes from, if there is one.
+    fn key_source(&self) -> String {
+        match (&self.api_key, &self.api_key_file) {
+            (Some(key), _) => key.source.clone(),
+            (None, Some(file)) => format!("{} ({})", file.source, show_file(&file.value)),
+            (None, None) => format!("the profile {:?}", self.profile_name()),
+        }
+    }
+
     /// Loads the requested profile, or else the profile `default`. Returns an empty profile if none was requested and
     /// `default` does not exist.
     fn read_profile(&self) -> Result<Profile, CommandError> {
         let home = env::home_dir();
         let file = self.profiles.clone().or_else(|| default_profiles_file(home.as_deref()));
-        let name = self.profile.as_deref().unwrap_or(DEFAULT_PROFILE);
+        let name = self.profile_name();
         let Some(file) = file else {
             if self.profile.is_some() {
                 return Err(CommandError::usage("--profile: there is no home directory"));
@@ -238,23 +251,63 @@ impl ConnectionOptions {
     /// the API key and its file.
     fn override_profile(&self, profile: Profile) -> Result<Profile, CommandError> {
         let api_key = match (&self.api_key, &self.api_key_file) {
-            (Some(key), _) => Some(key.clone()),
-            (None, Some(file)) => Some(read_key(file)?),
+            (Some(key), _) => Some(key.value.clone()),
+            (None, Some(file)) => Some(read_key(&file.value).map_err(|error| error.with_prefix(&file.source))?),
             (None, None) => profile.api_key,
         };
         let (certificate_file, key_file) = match (&self.certificate_file, &self.key_file) {
             (None, None) => (profile.certificate_file, profile.key_file),
-            (certificate, key) => (certificate.clone(), key.clone()),
+            (certificate, key) => (sourced::value(certificate), sourced::value(key)),
         };
         Ok(Profile {
-            address: self.address.clone().or(profile.address),
-            client_id: self.client.as_ref().map(|caller| caller.name.clone()).or(profile.client_id),
-            ca_file: self.ca_file.clone().or(profile.ca_file),
-            server_name: self.server_name.clone().or(profile.server_name),
+            address: sourced::value(&self.address).or(profile.address),
+            client_id: sourced::value(&self.client).or(profile.client_id),
+            ca_file: sourced::value(&self.ca_file).or(profile.ca_file),
+            server_name: sourced::value(&self.server_name).or(profile.server_name),
             certificate_file,
             key_file,
             api_key,
         })
+    }
+
+    /// Warns of each variable that differs from the profile, since a user may have forgotten that it is set.
+    fn warn_of_overridden_profile(&self, profile: &Profile, resolved: &Profile) -> Result<(), CommandError> {
+        let overridden = format!("the profile {:?}", self.profile_name());
+        if let Some(variable) = overriding_variable(&self.address, &profile.address, |a, b| is_other_service(a, b)) {
+            let url = with_scheme(resolved.address.as_deref().unwrap_or_default());
+            warn_of_variable(variable, &format!("{overridden}, so the server is {url}"))?;
+        }
+        let variables = [
+            overriding_variable(&self.client, &profile.client_id, String::ne),
+            overriding_variable(&self.server_name, &profile.server_name, String::ne),
+            overriding_variable(&self.ca_file, &profile.ca_file, |a, b| is_other_file(a, b)),
+            overriding_variable(&self.certificate_file, &profile.certificate_file, |a, b| is_other_file(a, b)),
+            overriding_variable(&self.key_file, &profile.key_file, |a, b| is_other_file(a, b)),
+        ];
+        variables.into_iter().flatten().try_for_each(|variable| warn_of_variable(variable, &overridden))
+    }
+
+    /// Warns if `key` comes from a variable, and differs from the key that would be used without it.
+    fn warn_of_overridden_key(&self, key: &SecretString, profile: &Profile) -> Result<(), CommandError> {
+        let is_same = |other: &SecretString| other.expose_secret() == key.expose_secret();
+        let variable = match (&self.api_key, &self.api_key_file) {
+            (Some(given), _) if given.is_from_variable() => &given.source,
+            (None, Some(file)) if file.is_from_variable() => &file.source,
+            _ => return Ok(()),
+        };
+        if let (Some(_), Some(file)) = (&self.api_key, &self.api_key_file) {
+            // Reading a pipe only to compare its key could block, or consume the command's input.
+            if !file.value.is_file() || !read_key(&file.value).is_ok_and(|other| is_same(&other)) {
+                return warn_of_variable(variable, &file.source);
+            }
+            if !file.is_from_variable() {
+                return Ok(());
+            }
+        }
+        if profile.api_key.as_ref().is_none_or(is_same) {
+            return Ok(());
+        }
+        warn_of_variable(variable, &format!("the profile {:?}", self.profile_name()))
     }
 
     pub(super) fn timeout(&self) -> Duration {
@@ -270,7 +323,7 @@ impl ConnectionOptions {
 }
 
 impl CallMetadata {
-    fn new(profile: &Profile) -> Result<Self, CommandError> {
+    fn new(profile: &Profile, key_source: &str) -> Result<Self, CommandError> {
         let mut entries = Vec::new();
         if let Some(name) = &profile.client_id {
             let value =
@@ -282,7 +335,7 @@ impl CallMetadata {
             let mut value: MetadataValue<Ascii> = bearer
                 .as_bytes()
                 .try_into()
-                .map_err(|_| CommandError::usage("the API key contains invalid characters"))?;
+                .map_err(|_| CommandError::Usage(format!("{key_source}: the API key contains invalid characters")))?;
             value.set_sensitive(true);
             entries.push(("authorization", value));
         }
@@ -294,6 +347,21 @@ impl CallMetadata {
 fn with_scheme(address: &str) -> String {
     let Ok(authority) = address.parse::<Authority>() else { return address.to_owned() };
     format!("{}://{address}", if config::is_loopback(authority.host()) { "http" } else { "https" })
+}
+
+fn is_other_service(address: &str, other: &str) -> bool {
+    with_scheme(address).trim_end_matches('/') != with_scheme(other).trim_end_matches('/')
+}
+
+fn is_other_file(file: &Path, other: &Path) -> bool {
+    let locate = |file: &Path| file.canonicalize().unwrap_or_else(|_| file.to_owned());
+    locate(file) != locate(other)
+}
+
+fn warn_of_variable(variable: &str, overridden: &str) -> Result<(), CommandError> {
+    output::print_note(&format!(
+        "warning: {variable} overrides {overridden}; unset the variable if that is not intended"
+    ))
 }
 
 fn default_profiles_file(home: Option<&Path>) -> Option<PathBuf> {

@@ -337,7 +337,7 @@ impl SelectedMessages {
         }
         let question = format!("{verb} {}?", counted(counts.values().sum(), "message", "messages"));
         let rows = counts.into_iter().map(|(name, count)| [name, count.to_string()]);
-        confirmation::ask(&(subjects + "\n" + &table(["CLIENT", "MESSAGES"], rows)), &question)?;
+        confirmation::ask(service, &(subjects + "\n" + &table(["CLIENT", "MESSAGES"], rows)), &question)?;
         Ok(Self::Ids(confirmed))
     }
 

@@ -32,6 +32,7 @@ mod retry;
 mod send;
 mod serve;
 mod show;
+mod sourced;
 mod sql_intake;
 mod status;
 mod status_output;

@@ -10,6 +10,7 @@ use std::{
     io::{self, ErrorKind, IsTerminal as _, Write},
     ops::ControlFlow,
     process::ExitCode,
+    sync::OnceLock,
 };
 
 use clap::{Args, ValueEnum};
@@ -213,14 +214,22 @@ pub(super) const SUPPRESSED_ADVICE: &str =
 const ADVICE: [(&str, &str); 6] = [
     ("RECIPIENT_SUPPRESSED", SUPPRESSED_ADVICE),
     ("CREDENTIALS_MISSING", "use --api-key-file, or --certificate-file and --key-file"),
-    (
-        "CREDENTIALS_UNKNOWN",
-        "check the file of --api-key-file or --certificate-file, and [clients] of the server's settings",
-    ),
+    ("CREDENTIALS_UNKNOWN", "check the API key or the certificate, and [clients] of the server's settings"),
     ("SCOPE_MISSING", "call as a client that has the scope: --profile, --api-key-file"),
     ("CLIENT_MISMATCH", "leave out --client: it names the caller, and selects no messages"),
     ("IDEMPOTENCY_KEY_REUSED", "use another --idempotency-key for another email"),
 ];
+
+/// The reasons of the errors that another API key could prevent.
+const KEY_REASONS: [&str; 3] = ["CREDENTIALS_UNKNOWN", "SCOPE_MISSING", "CLIENT_MISMATCH"];
+
+/// Where the command's API key came from. It is global because `?` converts the error of any call, without a context.
+static KEY_SOURCE: OnceLock<String> = OnceLock::new();
+
+/// Lets errors about the API key name its source: an option, a variable or a profile.
+pub(super) fn set_key_source(source: String) {
+    KEY_SOURCE.get_or_init(|| source);
+}
 
 /// The result of a command that ran without an error, with its exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -289,6 +298,9 @@ impl CommandError {
     /// Converts a gRPC status to an error. Its text lists the invalid fields, and ends with advice if there is any.
     pub(super) fn from_status(status: &tonic::Status) -> Self {
         let mut text = format!("{:?}: {}", status.code(), describe(status));
+        if let Some(source) = KEY_SOURCE.get().filter(|_| KEY_REASONS.contains(&reason(status).as_str())) {
+            text.push_str(&format!("\n  the API key came from {source}"));
+        }
         if let Some((_, advice)) = ADVICE.iter().find(|(code, _)| *code == reason(status)) {
             text.push_str(&format!("\n  {advice}"));
         }

@@ -173,7 +173,7 @@ impl Resend {
             return Ok(());
         }
         let details = format!("Not reached: {}\n--to ADDRESS sends to one alone.\n", plan.not_reached.join(", "));
-        confirmation::ask(&details, &format!("Send it again to all {all} recipients?"))
+        confirmation::ask(&self.service, &details, &format!("Send it again to all {all} recipients?"))
     }
 
     /// Whether the dry run found a suppression that would block the copy.

@@ -48,7 +48,11 @@ impl ResendMatching<'_> {
             let subjects = self.copied_subjects(&mut client, &plan).await?;
             let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
             let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
-            confirmation::ask(&(subjects + &resent_lines(&plan) + &skipped_lines(&plan) + &warnings), &question)?;
+            confirmation::ask(
+                self.service,
+                &(subjects + &resent_lines(&plan) + &skipped_lines(&plan) + &warnings),
+                &question,
+            )?;
             self.request.max_count = plan.count;
         }
         let totals = self.call_all_pages(&mut client, self.request.clone()).await?;

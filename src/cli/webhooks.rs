@@ -112,7 +112,7 @@ impl Webhooks {
             let count = failed.len() as u64;
             if count > 0 {
                 let question = format!("Post {} of client {client} again?", counted(count, "event", "events"));
-                confirmation::ask("", &question)?;
+                confirmation::ask(&self.service, "", &question)?;
             }
         }
         let request = RetryWebhooksRequest { client: client.into(), event_id: event.unwrap_or_default().into() };

@@ -10,6 +10,7 @@ use postrider_devtools::sandbox::http::Fault;
 use postrider_proto::v1::Status;
 use postrider_test_support::{
     caller::email_to,
+    port::ReservedPort,
     postgres::Database,
     process::Process,
     program::{NOBODY, Program, address, postrider},
@@ -76,6 +77,24 @@ async fn an_idempotency_key_takes_the_place_of_the_id() {
     assert_eq!(program.run([&by_key[..], &["--dry-run"]].concat()).await.expect_success(), "1 would be canceled\n");
     assert_eq!(program.run(["status", "--client", "shop", &id]).await.code, 10, "it still waits");
     assert_eq!(program.run(by_key).await.expect_success(), format!("{id}  CANCELED\n"));
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn a_variable_that_overrides_the_address_of_the_profile_is_named_once() {
+    let (_gateway, program) = service().await;
+    let staging = ReservedPort::any();
+    program.workspace.write("profiles.toml", format!("[staging]\naddress = \"http://{}\"\n", staging.address));
+    let warning = format!(
+        "postrider: warning: POSTRIDER_ADDRESS overrides the profile \"staging\", so the server is {};",
+        program.address
+    );
+    // With an ID, the command connects twice.
+    for (selection, code) in [("--all", 0), ("01a231ab-bfb8-7e39-84bf-7aabb408eade", 4)] {
+        let output = program.run(["cancel", selection, "--profiles", "profiles.toml", "--profile", "staging"]).await;
+        assert!(output.code == code && output.err.starts_with(&warning), "{output:?}");
+        assert_eq!(output.err.matches("warning").count(), 1, "{output:?}");
+    }
     program.stop().await;
 }
 

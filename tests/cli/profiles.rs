@@ -169,6 +169,42 @@ async fn a_profile_sets_address_and_credentials() {
 }
 
 #[tokio::test]
+async fn a_variable_that_differs_from_a_profile_or_a_key_file_causes_a_warning() {
+    let workspace = Workspace::new(&TestCa::new(), None).await;
+    let address = &workspace.address;
+    workspace.write("same.key", "s3cret-1\n");
+    workspace.write("other.key", "s3cret-2\n");
+    let profile = format!(
+        "[default]\naddress = {address:?}\nca_file = \"../ca.pem\"\napi_key = \"s3cret-1\"\nclient_id = \"shop\"\n"
+    );
+    workspace.write("postrider/profiles.toml", &profile);
+    for (options, variable, overridden) in [
+        (&[][..], ("POSTRIDER_API_KEY", "s3cret-2"), "the profile \"default\""),
+        (&[], ("POSTRIDER_API_KEY_FILE", "other.key"), "the profile \"default\""),
+        (&[], ("POSTRIDER_CLIENT", "news"), "the profile \"default\""),
+        (&["--api-key-file", "other.key"], ("POSTRIDER_API_KEY", "s3cret-1"), "--api-key-file"),
+        (&["--api-key-file", "missing.key"], ("POSTRIDER_API_KEY", "s3cret-1"), "--api-key-file"),
+    ] {
+        let output = workspace.ask(options, &[variable]).await;
+        let warning = format!("postrider: warning: {} overrides {overridden};", variable.0);
+        assert!(output.code == 0 && output.err.starts_with(&warning), "{variable:?}: {output:?}");
+    }
+
+    // Equal values need no warning, and neither does an option.
+    let with_slash = format!("{address}/");
+    let equal = [
+        ("POSTRIDER_ADDRESS", with_slash.as_str()),
+        ("POSTRIDER_CA_FILE", "ca.pem"),
+        ("POSTRIDER_API_KEY", "s3cret-1"),
+        ("POSTRIDER_API_KEY_FILE", "same.key"),
+    ];
+    for options in [&[][..], &["--api-key", "s3cret-2", "--client", "news"]] {
+        let output = workspace.ask(options, &equal).await;
+        assert_eq!((output.code, output.err.as_str()), (0, ""), "{options:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_service_without_a_trusted_certificate_gets_no_credentials() {
     let ca = TestCa::new();
     let workspace = Workspace::new(&ca, None).await;

@@ -1,7 +1,7 @@
 //! Errors of failed calls: what happened, and what to do.
 
 use postrider_config::KeyHash;
-use postrider_test_support::program::{NOBODY, Program};
+use postrider_test_support::program::{NOBODY, Program, run};
 
 use super::{EMAIL, service};
 
@@ -11,13 +11,36 @@ async fn an_unauthenticated_user_is_told_how_to_authenticate() {
     let program = Program::serve(&format!("{NOBODY}{clients}")).await;
     for (options, advice) in [
         (&[][..], "use --api-key-file"),
-        (&["--api-key", "another"], "check the file of --api-key-file"),
+        (&["--api-key", "another"], "check the API key or the certificate"),
         (&["--api-key", "s3cret"], "call as a client that has the scope"),
         (&["--api-key", "s3cret", "--client", "other"], "leave out --client"),
     ] {
         let output = program.run([&["overview"], options].concat()).await;
         assert_eq!((output.code, output.out.as_str()), (5, ""), "{output:?}");
         assert!(output.err.contains(&format!("\n  {advice}")), "{output:?}");
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn an_error_about_a_key_names_its_source_and_not_the_key() {
+    let clients = format!("[clients.shop]\nkeys = [\"{}\"]\n", KeyHash::from_key(b"s3cret"));
+    let program = Program::serve(&format!("{NOBODY}{clients}")).await;
+    program.workspace.write("old.key", "s3cret-old\n");
+    program.workspace.write("profiles.toml", "[default]\napi_key = \"s3cret-old\"\n");
+    for (line, variable, code, expected) in [
+        ("overview --api-key s3cret-old", None, 5, "the API key came from --api-key\n"),
+        ("overview --api-key-file old.key", None, 5, "the API key came from --api-key-file (old.key)\n"),
+        ("overview --profiles profiles.toml", None, 5, "the API key came from the profile \"default\"\n"),
+        // This key is known, but lacks the scope.
+        ("overview --api-key-file old.key", Some("POSTRIDER_API_KEY"), 5, "the API key came from POSTRIDER_API_KEY\n"),
+        ("overview", Some("POSTRIDER_API_KEY_FILE"), 2, "POSTRIDER_API_KEY_FILE: the API key's file ***"),
+    ] {
+        let mut command = program.postrider(line.split(' '));
+        command.envs(variable.map(|name| (name, "s3cret")));
+        let output = run(command).await;
+        assert!(output.code == code && output.err.contains(expected), "{line}: {output:?}");
+        assert!(!output.err.contains("s3cret"), "{line}: {output:?}");
     }
     program.stop().await;
 }

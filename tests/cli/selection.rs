@@ -132,16 +132,25 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
     let changes = async || program.database().count("audit_log").await;
 
     for (line, question, result) in [
-        ("suppressions import list.csv", "(all) MANUAL 2 Suppress 2 addresses? [y/N]", "2 added"),
-        ("suppressions remove --domain example.org", "(all) MANUAL 2 Remove 2 entries? [y/N]", "entries removed: 2"),
-        ("cancel --status not_yet_sent", "CLIENT MESSAGES news 2 Cancel 2 messages? [y/N]", "2 were canceled"),
-        ("retry --all", "CLIENT MESSAGES shop 1 Retry 1 message? [y/N]", "1 will be retried"),
-        ("erase nobody@example.com", "Erase 0 messages with this address, of every client? [y/N]", "0 were erased"),
+        ("suppressions import list.csv", "(all) MANUAL 2 SERVER Suppress 2 addresses? [y/N]", "2 added"),
+        (
+            "suppressions remove --domain example.org",
+            "(all) MANUAL 2 SERVER Remove 2 entries? [y/N]",
+            "entries removed: 2",
+        ),
+        ("cancel --status not_yet_sent", "CLIENT MESSAGES news 2 SERVER Cancel 2 messages? [y/N]", "2 were canceled"),
+        ("retry --all", "CLIENT MESSAGES shop 1 SERVER Retry 1 message? [y/N]", "1 will be retried"),
+        (
+            "erase nobody@example.com",
+            "SERVER Erase 0 messages with this address, of every client? [y/N]",
+            "0 were erased",
+        ),
     ] {
+        let question = question.replace("SERVER", &format!("Server: {}", program.address));
         let before = changes().await;
         let declined = answering(&program, line, "").await;
         let shown = declined.out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(declined.code == 1 && shown.contains(question), "{line}: {declined:?}");
+        assert!(declined.code == 1 && shown.contains(&question), "{line}: {declined:?}");
         assert_eq!(changes().await, before, "{line}");
         let confirmed = answering(&program, line, "y").await;
         assert!(confirmed.expect_success().contains(result), "{line}: {confirmed:?}");

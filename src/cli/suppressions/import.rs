@@ -77,7 +77,7 @@ impl ImportFile {
             let mut client = service.connect_as_operator().await?;
             if found > 0 && self.confirmation.is_needed() {
                 let question = format!("Suppress {}?", counted(found, "address", "addresses"));
-                confirmation::ask(&counts_table(&entries.counts), &question)?;
+                confirmation::ask(service, &counts_table(&entries.counts), &question)?;
             }
             for csv in entries.parts.into_files() {
                 let (csv, import_id) = (csv.into(), import_id.clone());

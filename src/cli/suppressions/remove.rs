@@ -168,7 +168,7 @@ impl Remove {
             let plan = call_all_pages(requests, None, service, &mut client).await?;
             if must_ask && plan.removed > 0 {
                 let question = format!("Remove {}?", counted(plan.removed, "entry", "entries"));
-                confirmation::ask(&counts_table(&plan.counts), &question)?;
+                confirmation::ask(service, &counts_table(&plan.counts), &question)?;
             }
             // The entries wait for their turn at the providers, so that a run after an interruption still finds them.
             let batch_size = if at_providers { 1 } else { BATCH_SIZE };
