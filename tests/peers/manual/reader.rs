@@ -41,7 +41,7 @@ impl<'a> Reader<'a> {
                 self.exports = self.filled_in(block);
                 return;
             }
-            "sh" if block.contains("curl ") => "sh -e".to_owned(),
+            "sh" if block.contains("curl ") || block.starts_with("psql ") => "sh -e".to_owned(),
             "text" if block.contains("send_email(") => {
                 format!("psql --no-psqlrc --set ON_ERROR_STOP=1 {}", word_after("  SQL ", &self.dev.printed))
             }
@@ -102,6 +102,7 @@ impl<'a> Reader<'a> {
             .replace("127.0.0.1:50051", self.dev.caller.url().trim_start_matches("http://"))
             .replace("127.0.0.1:2525", &self.dev.submission.to_string())
             .replace("http://127.0.0.1:8025/", &self.dev.inbox)
+            .replace("postgres://shop:shop@127.0.0.1:25432/postrider", word_after("  SQL ", &self.dev.printed))
             .replace("MESSAGE_ID", &self.message_id)
     }
 }

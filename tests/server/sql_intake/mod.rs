@@ -5,5 +5,6 @@ mod function;
 mod publication;
 mod readers;
 mod refusals;
+mod replace_outbox;
 mod slot;
 mod source;
