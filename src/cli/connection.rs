@@ -273,7 +273,9 @@ impl ConnectionOptions {
     /// Warns of each variable that differs from the profile, since a user may have forgotten that it is set.
     fn warn_of_overridden_profile(&self, profile: &Profile, resolved: &Profile) -> Result<(), CommandError> {
         let overridden = format!("the profile {:?}", self.profile_name());
-        if let Some(variable) = overriding_variable(&self.address, &profile.address, |a, b| is_other_service(a, b)) {
+        // A profile that was asked for means the default server if it has no address.
+        let address = profile.address.clone().or_else(|| self.profile.is_some().then(|| DEFAULT_ADDRESS.to_owned()));
+        if let Some(variable) = overriding_variable(&self.address, &address, |a, b| is_other_service(a, b)) {
             let url = with_scheme(resolved.address.as_deref().unwrap_or_default());
             warn_of_variable(variable, &format!("{overridden}, so the server is {url}"))?;
         }

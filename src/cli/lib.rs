@@ -249,6 +249,7 @@ impl Cli {
 /// rejects the others.
 fn command_first(mut arguments: Vec<OsString>) -> Vec<OsString> {
     let options = ConfigFile::augment_args(connection::ConnectionOptions::augment_args(clap::Command::new("options")));
+    let options = options.arg(clap::Arg::new("output").short('o').long("output"));
     let mut command_index = 1;
     while let Some(argument) = arguments.get(command_index).and_then(|argument| argument.to_str()) {
         match argument.split_once('=') {

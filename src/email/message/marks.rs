@@ -1,5 +1,5 @@
 //! Decides what an email's marks mean: its priority, its expiry, and the ways to make it sensitive. The table in
-//! `docs/sending.md` shows the same to users.
+//! `docs/reference.md` shows the same to users.
 
 use std::time::Duration;
 
