@@ -2,7 +2,7 @@
 --
 -- Stop the worker first. The application can keep running. Adapt the lines marked ADAPT, and run this file once, as a
 -- role that owns the table and may call send_email. If `status` is an enum or has a check, first allow the values
--- HANDED_OVER and NEEDS_REVIEW.
+-- HANDED_OVER and NEEDS_REVIEW. To switch again after going back, drop the function and leave out the `alter table`.
 
 begin;
 
@@ -49,7 +49,8 @@ begin
         reason := 'it was due over 3 days ago';
     else
         begin
-            -- ADAPT: the email. The key must differ from those of the client's other tables and applications.
+            -- ADAPT: the email. The key must differ from those of the client's other tables and applications, and from
+            -- those of an earlier switch. If the file is optional, leave `attachments` out where it is null.
             new_message_id := postrider_intake.send_email(jsonb_build_object(
                 'idempotencyKey', 'outbox-' || new.id,
                 'sendAt', send_at,
