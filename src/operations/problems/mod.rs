@@ -135,6 +135,8 @@ impl ProblemFinder<'_> {
         };
 
         let rest = async {
+            // This is cheap, and so is listed even if the counts take too long.
+            problems.extend(self.store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
             facts.read(self).await?;
             self.read_other_topics(facts, problems).await
         };
@@ -148,7 +150,6 @@ impl ProblemFinder<'_> {
 
     async fn read_other_topics(&self, facts: &Facts, problems: &mut Vec<Problem>) -> Result<(), StoreError> {
         let store = self.store;
-        problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
         if let Some(Counts { backlog, last_hour, .. }) = &facts.counts {
             problems.extend(messages::find(store, &self.settings, facts.now, backlog, last_hour).await?);
             problems.extend(providers::many_bounces(store, last_hour).await?);

@@ -24,6 +24,8 @@ pub(in crate::problems) enum LimitState {
 
 impl Judgment<'_> {
     pub(in crate::problems) fn limit_state(&self, view: &ProviderView, usage: &LimitUsage) -> Option<LimitState> {
+        // Without the counts, a limit that holds emails would look like a mere warning.
+        self.facts.counts.as_ref()?;
         let waiting = self.facts.waiting().iter();
         let at_reserve = Vec::from_iter(waiting.filter(|emails| emails.reserve_at(view) == Some(usage.period)));
         if !at_reserve.is_empty() {
