@@ -299,8 +299,10 @@ impl<'a> Candidate<'a> {
             let Some(recipient) = result.recipients.get(usize::from(index.0)) else { continue };
             let skip = match recipient.result {
                 EmailResult::NotArrived => continue,
-                // `check_unsent` skips the whole message, with a step that suits a lost reply.
-                EmailResult::Unknown if may_have_been_sent(self.first, &[index]) => continue,
+                // `check_unsent` skips the whole message, and suggests a retry.
+                EmailResult::Unknown if may_have_been_sent(self.first, &[index]) && !self.first.forbids_retry => {
+                    continue;
+                }
                 EmailResult::Unknown | EmailResult::Sent => ResendSkip::MayHaveArrived(recipient.reason),
                 EmailResult::Pending => ResendSkip::Pending,
                 EmailResult::Delivered => ResendSkip::Delivered,
