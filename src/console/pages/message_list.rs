@@ -253,7 +253,7 @@ fn result(row: &ListRow) -> Markup {
     let is_sent_again = row.recipients.get(row.deciding).is_some_and(|recipient| recipient.is_sent_again);
     html! {
         (row.headline().map_or_else(|| Severity::Neutral.badge("Unreadable"), |headline| format::result_badge(headline.result)))
-        @if let Some(status) = status { " " small { (format::label(status.as_str())) } }
+        @if let Some(status) = status { " " small.activity { (format::label(status.as_str())) } }
         @if row.copy_of().is_some() { " " small { "Copy" } }
         @if is_sent_again { " " small { "Sent again" } }
     }
