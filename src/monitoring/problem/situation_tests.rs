@@ -72,8 +72,10 @@ fn the_headline_says_whether_email_is_going_out() {
 #[test]
 fn the_headline_warns_before_a_plan_is_used_up_and_then_begins_with_what_waits() {
     let nearly_used = |senders| vec![Route { remaining: Some(1), ..route("a", senders, None) }];
-    let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
-    let (limit, holding_limit) = ("PROVIDER_DAILY_LIMIT provider=q", "!PROVIDER_MONTHLY_LIMIT provider=q");
+    let warning = Some(Severity::Warning);
+    let critical = Some(Severity::Critical);
+    let limit = "PROVIDER_DAILY_LIMIT provider=q";
+    let holding_limit = "!PROVIDER_MONTHLY_LIMIT provider=q";
     for (key, routes, severity, expected) in [
         (limit, nearly_used(["q"; 3]), warning, "Email is going out through q; after 1 more, emails wait."),
         (

@@ -180,7 +180,8 @@ mod tests {
             (Verdict::WorksWithoutBackup, false, false),
             (Verdict::NoDispatcher, false, false),
         ] {
-            let (chain, client) = ("default".to_owned(), ClientId::new("shop"));
+            let chain = "default".to_owned();
+            let client = ClientId::new("shop");
             let lane =
                 Lane { id: LaneId::new(1), chain, priority: Priority::Normal, client, paused, paused_since: None };
             assert_eq!(is_part_of_outage(&lane, &verdict), expected, "{verdict:?} {paused}");
@@ -201,7 +202,8 @@ mod tests {
             (Priority::Bulk, false, 239, 239, None),
             (Priority::Bulk, false, 240, 240, Some(Severity::Warning)),
         ] {
-            let (chain, client) = ("default".to_owned(), ClientId::new("shop"));
+            let chain = "default".to_owned();
+            let client = ClientId::new("shop");
             let lane = Lane { id: LaneId::new(1), chain, priority, client, paused: false, paused_since: None };
             let due = LaneDue { lane, earliest: Some(now - Duration::minutes(overdue)) };
             let oldest = Some(OldestWaiting { id, since: now - Duration::minutes(waited) });
