@@ -18,6 +18,21 @@ import grpc
 
 from .api import foreign_message
 
+# Keeps providers set aside, although the restored data is up to 26 hours old. A backoff is at most one hour.
+PROLONG_BACKOFFS = """
+update postrider.pending set skipped = (
+    select jsonb_agg(
+        case when skip ? 'refused_at'
+            then skip || jsonb_build_object('until', (skip ->> 'until')::timestamptz + interval '2 days')
+            else skip
+        end
+        order by nth
+    )
+    from jsonb_array_elements(skipped) with ordinality as skips (skip, nth)
+)
+where skipped @? '$[*].refused_at'
+"""
+
 
 def wait_until(condition, timeout):
     """Whether the condition comes true in time."""
@@ -155,6 +170,8 @@ class Postgres:
         if "announced_size bigint" in dump:
             # It also holds for the size that a relay has announced, and for the senders that this relay has refused.
             self.sql("outbox", "update postrider.provider_check set account = null where announced_size is not null")
+        if '"refused_at"' in dump:
+            self.sql("outbox", PROLONG_BACKOFFS)
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
