@@ -344,7 +344,8 @@ async fn assert_result(app: &TestApp, cell: &Cell, kind: &str) -> Option<String>
         }
         return None;
     };
-    let waiting = app.wait(&id, |status| status.waiting_for.contains(cause)).await;
+    // While a probe of the relay is due, the email has a due time and does wait for a dispatcher.
+    let waiting = app.wait(&id, |status| status.next_attempt_at.is_none() && status.waiting_for.contains(cause)).await;
     assert!(
         waiting.waiting_for.contains("provider relay") && !waiting.waiting_for.contains("dispatcher"),
         "{waiting:?}"
