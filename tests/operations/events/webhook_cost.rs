@@ -62,9 +62,13 @@ fn posting_both_logs(gateway: &HttpServer, endpoint: &HttpPeer) -> Setup {
 }
 
 /// The pages that a process reads from its start until it has sent the emails and posted their webhooks.
+///
+/// `pending` and `tally` are left out. A starting process scans their dead rows, whose number depends on how many
+/// earlier emails had to wait, and so on the machine's load.
 async fn pages_of_emails(database: &Database, name: &str) -> i64 {
     let pages = "select sum(heap_blks_read + heap_blks_hit + coalesce(idx_blks_read + idx_blks_hit, 0))::bigint
-        from pg_statio_user_tables";
+        from pg_statio_user_tables
+        where relname not in ('pending', 'tally')";
     database.store.close().await;
     database.sessions_ended().await;
     let before: i64 = database.scalar(pages).await;
@@ -130,7 +134,7 @@ async fn pages_stay_few_after_emails_during_a_report(port: u16) {
 
     let pages = pages_of_emails(&database, "cleo").await;
     eprintln!("{pages} pages instead of {usual}");
-    assert!(pages <= 3 * usual, "{pages} pages instead of {usual}");
+    assert!(pages <= 2 * usual, "{pages} pages instead of {usual}");
     report.commit().await.unwrap();
 }
 
