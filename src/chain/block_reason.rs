@@ -95,7 +95,7 @@ impl Chain {
         let situation = Situation {
             attempts: &[],
             may_continue: true,
-            is_impatient: false,
+            prefers_duplicate_to_delay: false,
             expires_in: None,
             slow_after: policy.slow_after,
             deadline: now,

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use postrider_email::delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal};
-use postrider_provider::{MissingCapability, Patience};
+use postrider_provider::{FailoverTimeouts, MissingCapability};
 use postrider_shared_health::{Availability, DemotionStrength, Rank, Unavailable, UnavailableReason};
 use tokio::time::Instant;
 
@@ -16,20 +16,20 @@ use super::wait_rule::BetterProvider;
 
 /// While another provider could take an email, this is how long one may take to get ready for its content. Two silent
 /// providers then cost less than 30 seconds.
-const PATIENCE_BEFORE_CONTENT: Duration = Duration::from_secs(12);
+const TIMEOUT_BEFORE_CONTENT: Duration = Duration::from_secs(12);
 
 /// The same if the others have been failing too. A provider that is slow and works then gets the email.
-const PATIENCE_BESIDE_FAILING: Duration = Duration::from_secs(25);
+const TIMEOUT_BESIDE_FAILING: Duration = Duration::from_secs(25);
 
 /// The same for the reply to the content of an urgent email.
-const PATIENCE_AFTER_CONTENT: Duration = Duration::from_secs(60);
+const TIMEOUT_AFTER_CONTENT: Duration = Duration::from_secs(60);
 
 /// After this long, an email leaves a silent last provider if another one [is worth another try](is_worth_another_try).
 /// With the delay before the next round, that is less than 30 seconds.
-pub(crate) const PATIENCE_AT_LAST: Duration = Duration::from_secs(21);
+pub(crate) const TIMEOUT_AT_LAST_PROVIDER: Duration = Duration::from_secs(21);
 
 /// For how long after it was accepted an urgent email waits for a rate limit, if a working provider could take it.
-pub(crate) const PATIENCE_AT_RATE_LIMIT: Duration = Duration::from_secs(3);
+pub(crate) const TIMEOUT_AT_RATE_LIMIT: Duration = Duration::from_secs(3);
 
 /// The current state of one provider, as far as it matters to one email.
 #[derive(Clone, Debug)]
@@ -117,7 +117,7 @@ pub(crate) struct Situation<'a> {
     pub(crate) may_continue: bool,
     /// Whether a late email is worse than a duplicate: it is urgent, its policy is `RESEND`, and it has lost no reply
     /// yet. Relays that all confirm late would otherwise each be cut off in turn, and send a copy every time.
-    pub(crate) is_impatient: bool,
+    pub(crate) prefers_duplicate_to_delay: bool,
     pub(crate) expires_in: Option<Duration>,
     /// The longest wait for a better provider (`events.slow_after`).
     pub(crate) slow_after: Duration,
@@ -141,7 +141,7 @@ pub(crate) enum Step {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Queue {
-    pub(crate) providers: Vec<(usize, Patience)>,
+    pub(crate) providers: Vec<(usize, FailoverTimeouts)>,
     /// How long to wait for our own limits.
     pub(crate) until: Instant,
     /// Whether the email takes one of a provider's places for diverted emails.
@@ -318,7 +318,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
         return Step::Skip(index, Answer::Full);
     }
 
-    let patience = patience(candidates, index, situation);
+    let failover_timeouts = failover_timeouts(candidates, index, situation);
     let until = match diverted_from {
         _ if overflows => situation.now,
         Some(demoted) => situation.wait_end_of(demoted),
@@ -326,7 +326,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
     };
     let rate_wait_end = candidate.rate_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
     let until = rate_wait_end.map_or(until, |end| end.min(until));
-    let mut providers = vec![(index, patience)];
+    let mut providers = vec![(index, failover_timeouts)];
     // An email that would wait here to the end keeps its turn at the busy ones that work, which may be free sooner.
     if until == situation.deadline && !has_demotions(candidates) {
         let is_working = |other: &usize| candidates[*other].availability.rank == Rank::Working;
@@ -338,7 +338,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
         providers,
         until,
         needs_place: diverted_from.is_some(),
-        has_alternative: patience.before_content.is_some()
+        has_alternative: failover_timeouts.before_content.is_some()
             && candidate.availability.rank == Rank::Working
             && !candidate.is_preferred(),
     })
@@ -368,7 +368,7 @@ fn queue_for_busy(
         candidate.has_slots && (candidate.has_place || !needs_place || candidate.is_preferred())
     };
     let with_room = busy.iter().copied().filter(|&index| has_room(&candidates[index]));
-    let providers: Vec<_> = with_room.map(|index| (index, patience(candidates, index, situation))).collect();
+    let providers: Vec<_> = with_room.map(|index| (index, failover_timeouts(candidates, index, situation))).collect();
     (situation.now < until && !providers.is_empty()).then_some(Queue {
         providers,
         until,
@@ -384,7 +384,7 @@ fn has_demotions(candidates: &[Candidate]) -> bool {
 /// How long the email waits for a silent provider: briefly if another could take it, and otherwise as long as the
 /// provider's timeouts allow (but see [`is_worth_another_try`]). Beside a provider that is known to be failing, even
 /// one that has failed in this round counts as able to take the email, if that failure may have been a stray one.
-fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Patience {
+fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> FailoverTimeouts {
     let is_failing = candidates[index].availability.rank == Rank::Failing;
     let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
         let may_be_asked = match other.turn {
@@ -399,12 +399,15 @@ fn patience(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -
     let is_promising = |other: &Candidate| other.failing_for.is_zero() && !situation.has_waited_for(other);
     let alternatives = candidates.iter().enumerate().filter(is_alternative);
     let times = alternatives
-        .map(|(_, other)| if is_promising(other) { PATIENCE_BEFORE_CONTENT } else { PATIENCE_BESIDE_FAILING });
-    let Some(before_content) = times.min() else { return Patience::default() };
+        .map(|(_, other)| if is_promising(other) { TIMEOUT_BEFORE_CONTENT } else { TIMEOUT_BESIDE_FAILING });
+    let Some(before_content) = times.min() else { return FailoverTimeouts::default() };
     // The next provider must have its turn before the email expires.
     let half_time = situation.expires_in.map_or(Duration::MAX, |time| time / 2);
-    let after_content = half_time.clamp(PATIENCE_BEFORE_CONTENT, PATIENCE_AFTER_CONTENT);
-    Patience { before_content: Some(before_content), after_content: situation.is_impatient.then_some(after_content) }
+    let after_content = half_time.clamp(TIMEOUT_BEFORE_CONTENT, TIMEOUT_AFTER_CONTENT);
+    FailoverTimeouts {
+        before_content: Some(before_content),
+        after_content: situation.prefers_duplicate_to_delay.then_some(after_content),
+    }
 }
 
 /// Whether an email that waits at a silent last provider should go back to the one at `index`: that one works again
@@ -487,12 +490,12 @@ impl Situation<'_> {
 
     /// Whether the provider has only just begun to fail, and has cost the email little time.
     fn may_be_stray(&self, candidate: &Candidate) -> bool {
-        candidate.failing_for < PATIENCE_AT_LAST && !self.has_waited_for(candidate)
+        candidate.failing_for < TIMEOUT_AT_LAST_PROVIDER && !self.has_waited_for(candidate)
     }
 
-    /// Whether the provider has used up the email's patience in this round.
+    /// Whether the provider has used up a failover timeout of the email in this round.
     fn has_waited_for(&self, candidate: &Candidate) -> bool {
-        self.attempts_at(candidate).any(|attempt| attempt.duration >= PATIENCE_BEFORE_CONTENT)
+        self.attempts_at(candidate).any(|attempt| attempt.duration >= TIMEOUT_BEFORE_CONTENT)
     }
 
     /// Whether the provider has refused the email in this round, in a way that a short wait does not change.

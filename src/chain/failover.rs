@@ -20,7 +20,7 @@ use postrider_email::{
     message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
 };
 use postrider_monitoring::telemetry::{self, log};
-use postrider_provider::{CallProgress, ConversionCache, Fit, Patience, SendRequest};
+use postrider_provider::{CallProgress, ConversionCache, FailoverTimeouts, Fit, SendRequest};
 use postrider_shared_health::Rank;
 use tokio::time::{Instant, sleep};
 use tower::Service;
@@ -204,7 +204,7 @@ impl FailoverRound {
             return Some(Instant::now());
         }
         let waited = Duration::try_from(provider.now() - self.offer.message.accepted_at).unwrap_or_default();
-        Some(Instant::now() + decision::PATIENCE_AT_RATE_LIMIT.saturating_sub(waited))
+        Some(Instant::now() + decision::TIMEOUT_AT_RATE_LIMIT.saturating_sub(waited))
     }
 
     fn situation(&self) -> Situation<'_> {
@@ -213,7 +213,7 @@ impl FailoverRound {
         Situation {
             attempts: &self.round.attempts,
             may_continue: !self.offered.is_empty(),
-            is_impatient: may_resend && self.offer.is_urgent(now) && !self.offer.unknown_before,
+            prefers_duplicate_to_delay: may_resend && self.offer.is_urgent(now) && !self.offer.unknown_before,
             expires_in: self.offer.times.expire_at.map(|at| (at - now).try_into().unwrap_or_default()),
             slow_after: self.offer.demotion_policy.slow_after,
             deadline: self.offer.deadline,
@@ -297,7 +297,7 @@ impl FailoverRound {
     async fn try_providers(&mut self, candidates: &[Candidate], queue: Queue) {
         let Some(&(first_index, _)) = queue.providers.first() else { return };
         let mut admissions = FuturesUnordered::new();
-        for (index, patience) in queue.providers {
+        for (index, failover_timeouts) in queue.providers {
             let provider = &self.providers[candidates[index].position].provider;
             if !self.prepare(provider).await {
                 return;
@@ -306,7 +306,9 @@ impl FailoverRound {
             let has_backup = self.has_backup(provider, candidates);
             let call =
                 CallContext { has_alternative: queue.has_alternative, has_backup, ..self.call_context(provider) };
-            admissions.push(async move { (provider.admission.admit(call, queue.until).await, index, patience, place) });
+            admissions.push(async move {
+                (provider.admission.admit(call, queue.until).await, index, failover_timeouts, place)
+            });
         }
         let first = tokio::select! {
             biased;
@@ -320,9 +322,9 @@ impl FailoverRound {
         drop(admissions);
 
         match first {
-            Some((Ok(permits), index, patience, _place)) => {
+            Some((Ok(permits), index, failover_timeouts, _place)) => {
                 self.record_providers_before(candidates, index);
-                self.attempt(candidates[index].position, permits, patience).await;
+                self.attempt(candidates[index].position, permits, failover_timeouts).await;
             }
             Some((Err(unavailable), index, ..)) => {
                 // If it has turned out to be failing, it keeps its turn, and the next step puts it last.
@@ -348,7 +350,7 @@ impl FailoverRound {
     }
 
     /// Calls the provider, unless a plan limit has no room or the attempt log ends the round.
-    async fn attempt(&mut self, position: usize, permits: Permits, patience: Patience) {
+    async fn attempt(&mut self, position: usize, permits: Permits, failover_timeouts: FailoverTimeouts) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
         let heavier = self.heavier_provider_after(position);
         let call = CallContext { is_by_lesser_weight: heavier.is_some(), ..self.call_context(&provider) };
@@ -375,12 +377,12 @@ impl FailoverRound {
             mime: self.mime.clone(),
             recipients: self.offered.clone(),
             deadline: self.offer.deadline,
-            patience,
+            failover_timeouts,
             progress: progress.clone(),
             traceparent: String::new(),
         };
         log.watch_attempt(provider.name(), &request, &skipped);
-        let is_last_of_several = patience.before_content.is_none() && self.providers.len() > 1;
+        let is_last_of_several = failover_timeouts.before_content.is_none() && self.providers.len() > 1;
         let attempt = tokio::select! {
             biased;
             attempt = provider.send(permits, request, skipped) => attempt,
@@ -411,7 +413,7 @@ impl FailoverRound {
     /// Tells the call to the last provider when another one is worth another try.
     async fn watch_other_providers(&self, position: usize, progress: &CallProgress) -> Infallible {
         let since = self.chain.clock.now();
-        sleep(decision::PATIENCE_AT_LAST).await;
+        sleep(decision::TIMEOUT_AT_LAST_PROVIDER).await;
         while progress.is_unsent() && !progress.has_alternative() {
             let candidates = self.candidates();
             for (index, other) in candidates.iter().enumerate().filter(|(_, other)| other.position != position) {

@@ -124,7 +124,7 @@ pub struct SendRequest {
     /// When the adapter must have finished. A slow upload [extends](CallProgress::extend) it.
     pub deadline: Instant,
     /// The shorter waits that apply because another provider could take the email.
-    pub patience: Patience,
+    pub failover_timeouts: FailoverTimeouts,
     /// How far the attempt has got.
     pub progress: CallProgress,
     /// The `traceparent` of this attempt; empty if there is none.
@@ -134,7 +134,7 @@ pub struct SendRequest {
 /// How long an attempt waits for a silent provider. The default leaves that to the adapter's own timeouts. A timeout
 /// that the settings name explicitly takes precedence.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Patience {
+pub struct FailoverTimeouts {
     /// How long the provider may take, in total, until it is ready for the content. It does not have the email then.
     pub before_content: Option<Duration>,
     /// How long an SMTP server may take for its reply to the final dot. The outcome is unknown then.

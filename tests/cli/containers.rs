@@ -6,7 +6,7 @@ use std::{
     process::{Command as StdCommand, Stdio},
 };
 
-use postrider_test_support::{caller::PATIENCE, dev::Dev, program::terminate};
+use postrider_test_support::{caller::WAIT_TIMEOUT, dev::Dev, program::terminate};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::{net::TcpListener, process::Command, time::timeout};
 
@@ -26,11 +26,11 @@ async fn as_process_1_a_command_that_waits_is_stopped_by_a_signal() {
         unshare.env("POSTRIDER_DATABASE__URL", format!("postgres://user:password@{address}/postrider"));
         unshare.env("POSTRIDER_ADDRESS", format!("http://{address}")).stderr(Stdio::null());
         let mut parent = unshare.spawn().unwrap();
-        let _connection = timeout(PATIENCE, silent.accept()).await.expect("it connects").unwrap();
+        let _connection = timeout(WAIT_TIMEOUT, silent.accept()).await.expect("it connects").unwrap();
 
         let children = fs::read_to_string(format!("/proc/{0}/task/{0}/children", parent.id().unwrap())).unwrap();
         kill_process(Pid::from_raw(children.trim().parse().unwrap()).unwrap(), signal).unwrap();
-        let status = timeout(PATIENCE, parent.wait()).await.expect("it stops").unwrap();
+        let status = timeout(WAIT_TIMEOUT, parent.wait()).await.expect("it stops").unwrap();
         assert_eq!(status.code(), Some(code), "{command}");
     }
 }

@@ -2,7 +2,7 @@
 
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to},
+    caller::{WAIT_TIMEOUT, email_to},
     documents::read,
     invoice::pdf_attachment,
     port::ReservedPort,
@@ -65,7 +65,7 @@ async fn connect(proxy: &ReverseProxy) -> EmailServiceClient<Channel> {
     let ca = Certificate::from_pem(read(proxy.ca_file()));
     let tls = ClientTlsConfig::new().ca_certificate(ca);
     let endpoint = Channel::from_shared(format!("https://{}", proxy.address)).unwrap().tls_config(tls).unwrap();
-    EmailServiceClient::new(endpoint.timeout(PATIENCE).connect().await.unwrap())
+    EmailServiceClient::new(endpoint.timeout(WAIT_TIMEOUT).connect().await.unwrap())
 }
 
 async fn send_two_invoices(client: &mut EmailServiceClient<Channel>) {

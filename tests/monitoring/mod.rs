@@ -245,8 +245,8 @@ async fn metrics_of_the_outbox_are_exported() {
 /// Makes more spans than the export can hold, and ends.
 async fn work_and_end() {
     let started = Instant::now();
-    let impatient = config::Telemetry { flush_limit: Duration::from_millis(500), ..settings() };
-    let guard = telemetry::init(&impatient, &Web::default()).unwrap();
+    let short_flush_limit = config::Telemetry { flush_limit: Duration::from_millis(500), ..settings() };
+    let guard = telemetry::init(&short_flush_limit, &Web::default()).unwrap();
     for _ in 0..5000 {
         attempt(&accept(&called_with_context()), OutcomeClass::Accepted);
     }

@@ -8,7 +8,7 @@ use std::{
 
 use postrider_monitoring::problem::ProblemCode;
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     documents::read,
     installed::{installed, repository},
     port::ReservedPort,
@@ -185,7 +185,7 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
     let traffic = Traffic::with_every_metric().await;
     let prometheus = Prometheus::start(traffic.web.url.trim_start_matches("http://")).await;
 
-    let (mut open, deadline) = (queries(), Instant::now() + PATIENCE);
+    let (mut open, deadline) = (queries(), Instant::now() + WAIT_TIMEOUT);
     assert!(open.len() > 50);
     for index in 0.. {
         traffic.happens(index).await;

@@ -13,7 +13,7 @@ use opentelemetry_proto::tonic::{
 use postrider_devtools::sandbox::http::{Fault, HttpOptions, HttpServer};
 use postrider_proto::v1::{Priority, ProviderMode, SendEmailRequest, SetLaneModeRequest, Status};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, emails, held, until},
+    caller::{WAIT_TIMEOUT, email_to, emails, held, until},
     database_relay::DatabaseRelay,
     faulty_store::FaultyStore,
     invoice::Invoice,
@@ -136,7 +136,7 @@ impl Trace {
         let is_last = |span: &Span| span.name == "end" || value(span, "postrider.status") == "SUCCESS_SENT";
         until("the end is exported", || async { Self::of(received, id).0.iter().any(is_last) }).await;
         // A span arrives after its children, and each process exports its own.
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let mut trace = Self::of(received, id);
         while !trace.is_whole() {
             assert!(Instant::now() < deadline, "a span is missing:\n{trace}");

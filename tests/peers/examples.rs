@@ -21,7 +21,7 @@ use std::{
 
 use postrider_proto::v1::{Mailbox, SendEmailRequest};
 use postrider_test_support::{
-    caller::{Caller, PATIENCE, email_to},
+    caller::{Caller, WAIT_TIMEOUT, email_to},
     documents::{blocks, files},
     program::{CommandOutput, NOBODY, Program, postrider, run},
 };
@@ -65,7 +65,7 @@ impl Example {
 
     /// Runs a compiler, which may take long on a busy machine.
     async fn compile(&self, compiler: &mut Command) {
-        let output = tokio::time::timeout(PATIENCE * 10, compiler.current_dir(&self.folder).output()).await;
+        let output = tokio::time::timeout(WAIT_TIMEOUT * 10, compiler.current_dir(&self.folder).output()).await;
         let output = output.expect("it ends in time").expect("the compiler starts");
         let printed = [output.stdout, output.stderr].concat();
         assert!(output.status.success(), "{compiler:?}: {}", String::from_utf8_lossy(&printed));
@@ -279,7 +279,7 @@ async fn leaves_a_machine_that_has_vanished(send: Command, mut keep_calling: Com
 
     host.replace_machine();
     assert_ne!(call().await, "EMAIL_RESULT_SENT");
-    let recovered = timeout(PATIENCE, async { while call().await != "EMAIL_RESULT_SENT" {} }).await;
+    let recovered = timeout(WAIT_TIMEOUT, async { while call().await != "EMAIL_RESULT_SENT" {} }).await;
     recovered.expect("the example connects again");
     drop(process);
     drop(host);

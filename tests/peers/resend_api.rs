@@ -3,7 +3,7 @@
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider_config::KeyHash;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     dev::Dev,
     http_peer::{Behaviour, HttpPeer, Received, response},
     installed::{installed, repository},
@@ -28,7 +28,7 @@ async fn check(mut client: Command, url_variable: &str, stored: i64) -> Value {
 
     assert_eq!(program.database().count("message").await, stored);
     let inbox = sink.inbox();
-    inbox.wait_until(|inbox| inbox.count() == 3, PATIENCE).await.expect("three emails arrive");
+    inbox.wait_until(|inbox| inbox.count() == 3, WAIT_TIMEOUT).await.expect("three emails arrive");
     let mail = &inbox.by_recipient("ada@example.org")[0];
     let invoice: Value = serde_json::from_slice(mail.content.bytes().expect("it is kept")).expect("JSON");
     assert_eq!(invoice["from"]["name"], "Müller, Shop");

@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use postrider_proto::v1::Status;
 use postrider_test_support::{
-    caller::{Caller, PATIENCE, email_to, emails, history},
+    caller::{Caller, WAIT_TIMEOUT, email_to, emails, history},
     postgres::Database,
     program::{address, postrider},
     setup::Setup,
@@ -60,7 +60,7 @@ impl Service {
     /// Reads the log up to a line that contains the text, and returns that line.
     async fn read_until(&mut self, text: &str) -> String {
         loop {
-            let line = timeout(PATIENCE, self.lines.next_line()).await.expect("a line in time").expect("text");
+            let line = timeout(WAIT_TIMEOUT, self.lines.next_line()).await.expect("a line in time").expect("text");
             let line = line.unwrap_or_else(|| panic!("the log ended without {text:?}:\n{}", self.log));
             self.log += &format!("{line}\n");
             if line.contains(text) {
@@ -79,7 +79,7 @@ async fn idle_connections(caller: &Caller, count: usize) -> Vec<TcpStream> {
 }
 
 async fn assert_email_is_sent(caller: &Caller) {
-    let id = timeout(PATIENCE, caller.send(email_to("ada@example.net"))).await.expect("the call is answered");
+    let id = timeout(WAIT_TIMEOUT, caller.send(email_to("ada@example.net"))).await.expect("the call is answered");
     let events = history(&caller.wait_for(&id, Status::SuccessSent).await);
     assert_eq!(events.iter().filter(|event| event.contains("ATTEMPT")).count(), 1, "{events:?}");
 }
@@ -125,7 +125,7 @@ async fn email_goes_on_while_nobody_reads_the_log() {
     // At this level, each email writes hundreds of lines.
     let (mut service, caller) = Service::start("true", Setup::new().set("telemetry.log_level", "trace")).await;
     for request in emails("ada", 400) {
-        timeout(PATIENCE, caller.send(request)).await.expect("the call is answered");
+        timeout(WAIT_TIMEOUT, caller.send(request)).await.expect("the call is answered");
     }
     assert_email_is_sent(&caller).await;
 

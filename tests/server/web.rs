@@ -8,7 +8,7 @@ use postrider_devtools::sandbox::{
 };
 use postrider_proto::v1::ProviderMode;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, emails, until},
+    caller::{WAIT_TIMEOUT, email_to, emails, until},
     own_server::own_server,
     postgres::Database,
     process::Process,
@@ -136,7 +136,7 @@ async fn silent_connections_make_room_for_a_probe() {
     }
     assert_eq!(web.get("/livez").await.0, 200);
     for oldest in &mut silent[..3] {
-        assert_eq!(timeout(PATIENCE, oldest.read(&mut [0])).await.expect("it is closed").expect("in order"), 0);
+        assert_eq!(timeout(WAIT_TIMEOUT, oldest.read(&mut [0])).await.expect("it is closed").expect("in order"), 0);
     }
     service.finish().await;
 }

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     chromium::{Chromium, Scripts, in_time},
 };
 
@@ -77,7 +77,7 @@ impl Browser {
     /// Retries a script until it returns true. It may fail meanwhile, as it does while a page is replaced.
     #[boxed]
     pub async fn wait(&self, script: &str, arguments: &[&str]) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             let result = self.try_run(script, arguments).await.map_err(|error| error.to_string());
             if result == Ok(Value::Bool(true)) {

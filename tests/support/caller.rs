@@ -22,7 +22,7 @@ use tonic::{
 use tonic_health::pb::{HealthCheckRequest, health_check_response::ServingStatus, health_client::HealthClient};
 
 /// The maximum time of any wait: a busy machine may stand still for half a minute.
-pub const PATIENCE: Duration = Duration::from_secs(120);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Clone)]
 pub struct Caller {
@@ -74,7 +74,7 @@ impl Caller {
     /// Sends until the email is accepted, and returns the message's id. Its key makes retries safe.
     #[boxed]
     pub async fn send(&self, request: SendEmailRequest) -> String {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             match self.try_send(request.clone()).await {
                 Ok(id) => return id,
@@ -127,7 +127,7 @@ impl Caller {
         let request = WatchStatusRequest { message_id: id.to_owned(), until_failed: true, until_reported: false };
         let mut changes = self.client.clone().watch_status(request).await.expect("it may be watched").into_inner();
         let mut told = Vec::new();
-        while let Some(change) = timeout(PATIENCE, changes.message()).await.expect("in time").expect("no error") {
+        while let Some(change) = timeout(WAIT_TIMEOUT, changes.message()).await.expect("in time").expect("no error") {
             told.extend(change.message);
         }
         told
@@ -184,7 +184,7 @@ impl Caller {
             while !done.get() {
                 ids.extend(self.send_all(emails(&format!("after-{}", ids.len()), 100)).await);
                 let expected = ids.len() as u64 - 50;
-                inbox.wait_until(|inbox| inbox.count() >= expected, PATIENCE).await.expect("they arrive");
+                inbox.wait_until(|inbox| inbox.count() >= expected, WAIT_TIMEOUT).await.expect("they arrive");
             }
         };
         tokio::join!(sending, async {
@@ -207,7 +207,7 @@ impl Caller {
     /// Reads the status until the condition holds.
     pub async fn wait(&self, id: &str, is_so: impl Fn(&GetStatusResponse) -> bool) -> GetStatusResponse {
         let start = Instant::now();
-        let deadline = start + PATIENCE;
+        let deadline = start + WAIT_TIMEOUT;
         loop {
             match self.ask(id).await {
                 Ok(status) if is_so(&status) => return status,
@@ -300,7 +300,7 @@ pub async fn until<F: Future<Output = bool>>(what: &str, is_so: impl Fn() -> F) 
             sleep(poll_delay(start.elapsed())).await;
         }
     };
-    timeout(PATIENCE, looking).await.unwrap_or_else(|_| panic!("this did not happen in time: {what}"));
+    timeout(WAIT_TIMEOUT, looking).await.unwrap_or_else(|_| panic!("this did not happen in time: {what}"));
 }
 
 /// The delay before a condition is checked again. It grows with the wait, since each check takes CPU time from the work

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 use url::Url;
 
-use super::caller::{PATIENCE, until};
+use super::caller::{WAIT_TIMEOUT, until};
 
 /// Runs the driver in a process group of its own. When standard input is closed, it kills the group and removes the
 /// folder. That also happens if the tests are killed.
@@ -69,12 +69,12 @@ impl Chromium {
         let capabilities = json!({
             // The certificates of the tests are signed by their own CA.
             "acceptInsecureCerts": true,
-            "timeouts": { "script": PATIENCE.as_millis(), "pageLoad": PATIENCE.as_millis() },
+            "timeouts": { "script": WAIT_TIMEOUT.as_millis(), "pageLoad": WAIT_TIMEOUT.as_millis() },
             "goog:loggingPrefs": { "browser": "WARNING" },
             "goog:chromeOptions": {
                 "binary": on_path("chromium"),
                 "args": flags,
-                "browserStartupTimeout": PATIENCE.as_millis(),
+                "browserStartupTimeout": WAIT_TIMEOUT.as_millis(),
                 "prefs": { "profile.default_content_setting_values.javascript": javascript },
             },
         });
@@ -101,7 +101,7 @@ impl Chromium {
 
 /// Waits for a command of WebDriver. The client has no time limit, and those of the driver need a driver that answers.
 pub(super) async fn in_time<T>(command: impl Future<Output = T>) -> T {
-    timeout(2 * PATIENCE, command).await.expect("chromedriver answers in time")
+    timeout(2 * WAIT_TIMEOUT, command).await.expect("chromedriver answers in time")
 }
 
 struct Driver(Child);

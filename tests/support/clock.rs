@@ -12,7 +12,7 @@ use tokio::{
     time,
 };
 
-use super::caller::PATIENCE;
+use super::caller::WAIT_TIMEOUT;
 
 /// Drives Tokio's clock in small steps until it is dropped. The runtime polls its sockets between any two steps.
 ///
@@ -47,7 +47,7 @@ impl TestClock {
             loop {
                 thread::sleep(interval);
                 // The usual speed returns in the end, so that a test that hangs reaches its timeouts.
-                let step = if is_slow() && started_at.elapsed() < PATIENCE { interval / 50 } else { interval };
+                let step = if is_slow() && started_at.elapsed() < WAIT_TIMEOUT { interval / 50 } else { interval };
                 if sender.blocking_send(step).is_err() {
                     break;
                 }

@@ -8,7 +8,7 @@ use tokio::{
 };
 
 use super::{
-    caller::{Caller, PATIENCE},
+    caller::{Caller, WAIT_TIMEOUT},
     program::postrider,
 };
 
@@ -53,7 +53,7 @@ impl Dev {
         let mut lines = BufReader::new(process.stdout.as_mut().expect("its output")).lines();
         let mut printed = String::new();
         while !printed.contains("Press Ctrl-C to stop it.") {
-            let line = timeout(PATIENCE, lines.next_line()).await.expect("in time").unwrap().expect("it runs");
+            let line = timeout(WAIT_TIMEOUT, lines.next_line()).await.expect("in time").unwrap().expect("it runs");
             printed += &(line + "\n");
         }
         let caller = Caller::at(format!("http://{}", address_of("gRPC", &printed)));

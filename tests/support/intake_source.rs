@@ -10,7 +10,7 @@ use tokio::process::Command;
 use uuid::Uuid;
 
 use super::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     own_server::from_template,
     postgres::Database,
     process::Process,
@@ -72,7 +72,7 @@ impl Shop {
     pub async fn new(reader: &str) -> Self {
         let (server, outbox) = tokio::join!(logical_server(), Database::new());
         let url = server.url("postgres");
-        let sql = PgPoolOptions::new().max_connections(24).acquire_timeout(PATIENCE).connect_lazy(&url).unwrap();
+        let sql = PgPoolOptions::new().max_connections(24).acquire_timeout(WAIT_TIMEOUT).connect_lazy(&url).unwrap();
         let shop = Self { sql, outbox, setup: reading_by(reader).set("intake.shop.url", url), server };
         sql_intake::install(&shop.setup.settings(&shop.outbox), "shop").await.unwrap();
         shop.execute(ORDERS).await;

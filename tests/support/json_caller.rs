@@ -6,7 +6,7 @@ use postrider_primitives::boxed;
 use reqwest::{Client, ClientBuilder, RequestBuilder, header::HeaderMap};
 use serde_json::{Value, json};
 
-use super::caller::PATIENCE;
+use super::caller::WAIT_TIMEOUT;
 
 /// A client with a connection pool of its own.
 pub struct JsonCaller {
@@ -25,7 +25,7 @@ pub struct JsonAnswer {
 pub fn client_builder() -> ClientBuilder {
     // The client needs a crypto provider. Another test may have installed it already.
     drop(postrider_config::crypto_provider().install_default());
-    Client::builder().no_proxy().timeout(PATIENCE).tls_certs_only([])
+    Client::builder().no_proxy().timeout(WAIT_TIMEOUT).tls_certs_only([])
 }
 
 /// A request that the default settings accept.

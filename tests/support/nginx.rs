@@ -11,7 +11,7 @@ use postrider_primitives::boxed;
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
-use super::{caller::PATIENCE, certificates::Pair, installed::installed, port::ReservedPort};
+use super::{caller::WAIT_TIMEOUT, certificates::Pair, installed::installed, port::ReservedPort};
 
 const PROGRAM: &str = "/usr/sbin/nginx";
 
@@ -35,7 +35,7 @@ impl Nginx {
     pub async fn start_with(locations: &str, tls: Option<&Pair>, parameters: &str) -> Self {
         let port = ReservedPort::any();
         let mut nginx = Self::spawn(port.address, locations, tls, parameters);
-        let listens = timeout(PATIENCE, nginx.listens()).await.expect("nginx starts in time");
+        let listens = timeout(WAIT_TIMEOUT, nginx.listens()).await.expect("nginx starts in time");
         assert!(listens, "{}", fs::read_to_string(nginx.folder.path().join("error.log")).unwrap());
         nginx
     }

@@ -27,7 +27,7 @@ use time::OffsetDateTime;
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     postgres::Database,
 };
 
@@ -284,7 +284,7 @@ pub async fn until_blocked_on(database: &Database, table: &str) {
     // A sleep would be long on a slow `TestClock`.
     let started_at = std::time::Instant::now();
     while database.count(&waiting).await == 0 {
-        assert!(started_at.elapsed() < PATIENCE, "no statement waits for {table}");
+        assert!(started_at.elapsed() < WAIT_TIMEOUT, "no statement waits for {table}");
     }
 }
 

@@ -20,7 +20,7 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, postgres::PgConnectOp
 use tempfile::TempDir;
 use tokio::{net::TcpStream, time::sleep};
 
-use super::{caller::PATIENCE, installed::installed, port::ReservedPort, postgres::Database};
+use super::{caller::WAIT_TIMEOUT, installed::installed, port::ReservedPort, postgres::Database};
 
 const PROGRAM: &str = "/usr/sbin/pgbouncer";
 
@@ -114,7 +114,7 @@ impl Pgbouncer {
     async fn wait_until_it_listens(&mut self) {
         let started = Instant::now();
         while TcpStream::connect(self.port.address).await.is_err() {
-            assert!(started.elapsed() < PATIENCE, "pgbouncer does not listen");
+            assert!(started.elapsed() < WAIT_TIMEOUT, "pgbouncer does not listen");
             assert!(self.process.try_wait().expect("it can be asked for").is_none(), "pgbouncer does not start");
             sleep(Duration::from_millis(5)).await;
         }

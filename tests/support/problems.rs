@@ -4,7 +4,7 @@ use postrider_primitives::boxed;
 use postrider_proto::v1::{ListProblemsRequest, Problem, operator_service_client::OperatorServiceClient};
 use tokio::time::{Duration, Instant, sleep};
 
-use super::caller::{Caller, PATIENCE};
+use super::caller::{Caller, WAIT_TIMEOUT};
 
 /// Waits until the list has one problem with this code that meets the condition, and returns it.
 pub async fn listed(caller: &Caller, code: &str, is_so: impl Fn(&Problem) -> bool) -> Problem {
@@ -34,7 +34,7 @@ pub async fn problems(caller: &Caller) -> Vec<Problem> {
 }
 
 async fn wait(caller: &Caller, code: &str, is_so: impl Fn(&[Problem]) -> bool) -> Vec<Problem> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let (found, others): (Vec<_>, Vec<_>) =
             problems(caller).await.into_iter().partition(|problem| problem.code == code);

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::{
-    caller::{Caller, PATIENCE},
+    caller::{Caller, WAIT_TIMEOUT},
     postgres::Database,
     program::{address, peak_memory, postrider},
     setup::Setup,
@@ -184,7 +184,7 @@ impl Process {
     /// Waits for its end.
     #[boxed]
     pub async fn ended(mut self) -> ExitStatus {
-        timeout(PATIENCE, self.child.wait()).await.expect("it ends in time").expect("it can be waited for")
+        timeout(WAIT_TIMEOUT, self.child.wait()).await.expect("it ends in time").expect("it can be waited for")
     }
 
     /// Asks it to stop, which must succeed.
@@ -216,7 +216,7 @@ impl Deref for Process {
 async fn line_with(log: &watch::Receiver<String>, what: &str) -> String {
     let find = |log: &String| log.lines().find(|line| line.contains(what)).map(str::to_owned);
     let mut changes = log.clone();
-    match timeout(PATIENCE, changes.wait_for(|log| find(log).is_some())).await {
+    match timeout(WAIT_TIMEOUT, changes.wait_for(|log| find(log).is_some())).await {
         Ok(Ok(log)) => find(&log).expect("it was there"),
         Ok(Err(_)) => panic!("it ended without a line with {what:?}: {}", *log.borrow()),
         Err(_) => panic!("there came no line with {what:?}: {}", *log.borrow()),

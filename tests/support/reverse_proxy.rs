@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     certificates::TestCa,
     documents::{blocks, blocks_under},
     installed::installed,
@@ -70,7 +70,7 @@ impl ReverseProxy {
                 sleep(Duration::from_millis(10)).await;
             }
         };
-        timeout(PATIENCE, listening).await.expect("it listens in time");
+        timeout(WAIT_TIMEOUT, listening).await.expect("it listens in time");
         Self { address, _process: process, _port: port, folder }
     }
 

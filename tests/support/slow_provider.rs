@@ -14,7 +14,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{caller::PATIENCE, checks::passing_checks, slow_relay};
+use super::{caller::WAIT_TIMEOUT, checks::passing_checks, slow_relay};
 
 /// The time until it answers, in milliseconds.
 const ANSWERS_AFTER: RangeInclusive<u64> = 1..=200;
@@ -80,7 +80,7 @@ impl SlowProvider {
     pub async fn takes_mail_of(&self, is_one: impl Fn(&str) -> bool) {
         let mut arrivals = self.arrivals.clone();
         let takes = |arrivals: &Vec<Arrival>| arrivals.iter().any(|a| !a.is_answered && is_one(&a.by));
-        let taken = timeout(PATIENCE, arrivals.wait_for(takes)).await;
+        let taken = timeout(WAIT_TIMEOUT, arrivals.wait_for(takes)).await;
         taken.expect("something is sent").expect("the provider runs");
     }
 

@@ -11,7 +11,7 @@ use tokio::{
 };
 use tokio_rustls::{TlsConnector, rustls::ClientConfig};
 
-use super::caller::PATIENCE;
+use super::caller::WAIT_TIMEOUT;
 
 trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -59,7 +59,7 @@ impl SmtpClient {
             self.0.write_all(bytes.as_ref()).await?;
             self.0.flush().await
         };
-        drop(timeout(PATIENCE, written).await.expect("the server reads"));
+        drop(timeout(WAIT_TIMEOUT, written).await.expect("the server reads"));
     }
 
     /// The next reply without its last CRLF. It is empty if the server has closed the connection.
@@ -68,7 +68,7 @@ impl SmtpClient {
         let mut reply = String::new();
         loop {
             let mut line = String::new();
-            let read = timeout(PATIENCE, self.0.read_line(&mut line)).await.expect("a reply in time");
+            let read = timeout(WAIT_TIMEOUT, self.0.read_line(&mut line)).await.expect("a reply in time");
             if read.is_err() || !line.ends_with("\r\n") {
                 return String::new();
             }

@@ -89,7 +89,7 @@ pub fn send_request(message: Message, recipients: &[u16]) -> SendRequest {
         mime: Default::default(),
         recipients: recipients.iter().copied().map(RecipientIndex).collect(),
         deadline: Instant::now() + Duration::from_secs(20),
-        patience: Default::default(),
+        failover_timeouts: Default::default(),
         progress: Default::default(),
         traceparent: TRACEPARENT.to_owned(),
     }

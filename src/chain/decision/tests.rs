@@ -145,7 +145,7 @@ fn step(chain: &[&str], email: &str) -> String {
     let situation = Situation {
         attempts: &attempts,
         may_continue: email != "held back",
-        is_impatient: false,
+        prefers_duplicate_to_delay: false,
         expires_in: None,
         slow_after: seconds(300),
         deadline: if email == "late" { now } else { now + seconds(900) },

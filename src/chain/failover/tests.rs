@@ -540,9 +540,9 @@ async fn a_round_without_attempts_says_why_and_until_when() {
 
 #[tokio::test(start_paused = true)]
 async fn each_circuit_stays_open_as_long_as_its_own_settings_say() {
-    let mut patient = settings();
-    patient.breaker.open_for = Duration::from_secs(30);
-    let test = TestChain::with_settings([(MockProvider::new("a"), patient), (MockProvider::new("b"), settings())]);
+    let mut long_open = settings();
+    long_open.breaker.open_for = Duration::from_secs(30);
+    let test = TestChain::with_settings([(MockProvider::new("a"), long_open), (MockProvider::new("b"), settings())]);
     for name in ["a", "b"] {
         test.mock(name).will(vec![down(); 4]);
     }

@@ -62,7 +62,7 @@ pub(crate) async fn send_notice(
         mime: MimeCache::default(),
         recipients: recipients.clone(),
         deadline: Instant::now() + TEST_TIMEOUT,
-        patience: Default::default(),
+        failover_timeouts: Default::default(),
         progress: CallProgress::with_fixed_deadline(),
         traceparent: String::new(),
     };

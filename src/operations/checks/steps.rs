@@ -191,7 +191,7 @@ pub(super) async fn send(
         mime: MimeCache::default(),
         recipients,
         deadline,
-        patience: Default::default(),
+        failover_timeouts: Default::default(),
         progress: CallProgress::with_fixed_deadline(),
         traceparent: String::new(),
     };

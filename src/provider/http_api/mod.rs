@@ -285,7 +285,8 @@ impl HttpApiProvider {
         if end <= Instant::now() {
             return Err(timeout_failure.outcome(recipients, BodyProgress::Incomplete));
         }
-        let authorized_by = request.patience.before_content.map_or(end, |patience| end.min(Instant::now() + patience));
+        let authorized_by =
+            request.failover_timeouts.before_content.map_or(end, |timeout| end.min(Instant::now() + timeout));
         let mut http_request = match timeout_at(authorized_by, self.api.authorize(http_request)).await {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
             Err(_) if authorized_by < end => {

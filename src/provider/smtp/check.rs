@@ -16,13 +16,14 @@ use super::{
     timeouts::StageTimeouts,
 };
 use crate::{
-    Patience,
+    FailoverTimeouts,
     check::{CHECK_TIMEOUT, CheckFinding, reply_line},
 };
 
 impl SmtpProvider {
     pub(super) async fn check_server(&self) -> Check {
-        let timeouts = self.timeouts.start(Patience::default(), Instant::now() + CHECK_TIMEOUT, Default::default());
+        let timeouts =
+            self.timeouts.start(FailoverTimeouts::default(), Instant::now() + CHECK_TIMEOUT, Default::default());
         // If this counter rises after a refusal, the server still works on our other connections.
         let completed_commands = self.pool.completed_commands();
         let running_check = self.pool.count_check();

@@ -178,8 +178,8 @@ impl SmtpProvider {
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
         let mut remaining = request.recipients.clone();
         while !remaining.is_empty() {
-            // The server has finished any earlier envelope, so each one gets the whole patience.
-            let timeouts = self.timeouts.start(request.patience, request.deadline, request.progress.clone());
+            // The server has finished any earlier envelope, so each one gets the failover timeouts in full.
+            let timeouts = self.timeouts.start(request.failover_timeouts, request.deadline, request.progress.clone());
             let transaction = self.deliver_envelope(request, &mut message, &remaining, &timeouts).await;
             let part = transaction.outcome;
             remaining = transaction.remaining;

@@ -307,7 +307,7 @@ impl Extensions {
 mod tests {
     use super::*;
     use crate::{
-        Patience,
+        FailoverTimeouts,
         smtp::{
             failure::Cause,
             login::{ClientLogin, LoginSecret},
@@ -338,7 +338,7 @@ mod tests {
         let stream = ClientStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
         let timeouts = SmtpTimeouts::new(&SmtpProvider::new("relay.example"));
         let timeouts =
-            timeouts.start(Patience::default(), Instant::now() + Duration::from_secs(10), Default::default());
+            timeouts.start(FailoverTimeouts::default(), Instant::now() + Duration::from_secs(10), Default::default());
         let name = ClientId::Domain("client.example".to_owned());
         let Ok(mut session) = ClientSession::greet(stream, &name, &timeouts).await else { panic!("no greeting") };
 

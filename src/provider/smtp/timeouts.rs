@@ -1,4 +1,4 @@
-//! Decides how long each stage of an SMTP session may take, from the settings and the patience of an attempt.
+//! Decides how long each stage of an SMTP session may take, from the settings and the failover timeouts of an attempt.
 
 use std::{future::pending, net::SocketAddr, time::Duration};
 
@@ -8,12 +8,12 @@ use postrider_net::outbound::DEAD_AFTER;
 use tokio::time::{Instant, error::Elapsed, sleep, sleep_until, timeout_at};
 
 use super::failure::Stage;
-use crate::{CallProgress, Patience};
+use crate::{CallProgress, FailoverTimeouts};
 
 /// After this long without a reply, a server counts as silent.
 pub(super) const SILENCE: Duration = Duration::from_secs(5);
 
-/// A server that replies within this time is making progress, and may go on although the patience is used up.
+/// A server that replies within this time is making progress, and may go on after the failover timeout.
 const PROMPT_REPLY: Duration = Duration::from_secs(2);
 
 /// How often a silent call looks whether another provider could take the email.
@@ -36,7 +36,7 @@ pub(super) struct SmtpTimeouts {
 #[derive(Debug)]
 pub(super) struct StageTimeouts {
     settings: SmtpTimeouts,
-    patience: Patience,
+    failover_timeouts: FailoverTimeouts,
     started_at: Instant,
     /// The deadline of the whole send attempt.
     pub(super) deadline: Instant,
@@ -64,15 +64,29 @@ impl SmtpTimeouts {
         }
     }
 
-    /// The timeouts of an envelope or check that begins now. A timeout that the user has set overrides the patience.
-    pub(super) fn start(self, patience: Patience, deadline: Instant, progress: CallProgress) -> StageTimeouts {
-        let patience = Patience {
-            before_content: patience.before_content.filter(|_| !self.is_command_set),
-            after_content: patience.after_content.filter(|_| !self.is_data_set),
+    /// The timeouts of an envelope or check that begins now. A timeout that the user has set overrides the failover
+    /// timeout.
+    pub(super) fn start(
+        self,
+        failover_timeouts: FailoverTimeouts,
+        deadline: Instant,
+        progress: CallProgress,
+    ) -> StageTimeouts {
+        let failover_timeouts = FailoverTimeouts {
+            before_content: failover_timeouts.before_content.filter(|_| !self.is_command_set),
+            after_content: failover_timeouts.after_content.filter(|_| !self.is_data_set),
         };
         let started_at = Instant::now();
         let silence = Mutex::new(Silence { since: started_at, stage: Stage::Connect });
-        StageTimeouts { settings: self, patience, started_at, deadline, progress, silence, address: Mutex::default() }
+        StageTimeouts {
+            settings: self,
+            failover_timeouts,
+            started_at,
+            deadline,
+            progress,
+            silence,
+            address: Mutex::default(),
+        }
     }
 }
 
@@ -142,20 +156,20 @@ impl StageTimeouts {
             Stage::Body => command * 3 / 5,
             Stage::FinalDot => data,
         };
-        self.patience_left(stage).map_or(timeout, |left| left.min(timeout))
+        self.failover_time_left(stage).map_or(timeout, |left| left.min(timeout))
     }
 
-    /// When the patience for a stage that begins now is used up, or else the deadline of the attempt.
+    /// When the failover timeout for a stage that begins now is used up, or else the deadline of the attempt.
     pub(super) fn latest_end(&self, stage: Stage) -> Instant {
         let deadline = self.progress.extend(self.deadline);
-        self.patience_left(stage).map_or(deadline, |left| deadline.min(Instant::now() + left))
+        self.failover_time_left(stage).map_or(deadline, |left| deadline.min(Instant::now() + left))
     }
 
-    fn patience_left(&self, stage: Stage) -> Option<Duration> {
+    fn failover_time_left(&self, stage: Stage) -> Option<Duration> {
         if stage == Stage::FinalDot {
-            return self.patience.after_content;
+            return self.failover_timeouts.after_content;
         }
-        let total = self.patience.before_content?;
+        let total = self.failover_timeouts.before_content?;
         let left = total.saturating_sub(self.started_at.elapsed());
         let while_prompt = left.max(PROMPT_REPLY.min(total));
         let may_connect_slowly = self.settings.connect > total;
@@ -178,10 +192,10 @@ mod tests {
     const STAGES: [Stage; 10] = [Connect, Tls, Banner, Hello, Auth, Mail, Rcpt, Data, Body, FinalDot];
 
     #[tokio::test(start_paused = true)]
-    async fn a_stage_ends_with_its_timeout_the_patience_or_the_deadline() {
+    async fn a_stage_ends_with_its_timeout_the_failover_timeout_or_the_deadline() {
         let seconds = Duration::from_secs;
-        let full = Patience::default();
-        let short = Patience { before_content: Some(seconds(12)), after_content: Some(seconds(60)) };
+        let full = FailoverTimeouts::default();
+        let short = FailoverTimeouts { before_content: Some(seconds(12)), after_content: Some(seconds(60)) };
         let usual = || config::SmtpProvider::new("relay.example");
         let with_command = config::SmtpProvider { command_timeout: Some(seconds(300)), ..usual() };
         let with_data = config::SmtpProvider { data_timeout: Some(seconds(600)), ..usual() };
@@ -198,9 +212,12 @@ mod tests {
             (with_connect.clone(), short, 0, 3600, [30, 30, 12, 12, 12, 12, 12, 12, 24, 60]),
             (with_connect, short, 25, 3600, [30, 30, 2, 2, 2, 2, 2, 2, 24, 60]),
         ];
-        for (row, (settings, patience, elapsed, deadline, expected)) in table.into_iter().enumerate() {
-            let timeouts =
-                SmtpTimeouts::new(&settings).start(patience, Instant::now() + seconds(deadline), Default::default());
+        for (row, (settings, failover_timeouts, elapsed, deadline, expected)) in table.into_iter().enumerate() {
+            let timeouts = SmtpTimeouts::new(&settings).start(
+                failover_timeouts,
+                Instant::now() + seconds(deadline),
+                Default::default(),
+            );
             tokio::time::advance(seconds(elapsed)).await;
             assert_eq!(STAGES.map(|stage| (timeouts.until(stage) - Instant::now()).as_secs()), expected, "row {row}");
         }

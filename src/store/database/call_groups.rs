@@ -135,7 +135,7 @@ mod tests {
     async fn a_caller_that_stops_waiting_affects_no_other() {
         let groups = Groups::default();
         let until = |end, at| timeout(Duration::from_secs(end), call_at(&groups, 'a', at));
-        let (.., patient) = tokio::join!(until(5, 0), until(5, 1), until(15, 2), until(60, 3));
-        assert_eq!(patient, Ok(vec![2, 3]));
+        let (.., longest_waiting) = tokio::join!(until(5, 0), until(5, 1), until(15, 2), until(60, 3));
+        assert_eq!(longest_waiting, Ok(vec![2, 3]));
     }
 }

@@ -2,7 +2,7 @@
 
 use postrider_proto::v1::{StreamEventsRequest, WatchStatusRequest};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     process::Process,
 };
 use tonic::{Code, Streaming};
@@ -19,7 +19,7 @@ fn reason(status: &tonic::Status) -> String {
 /// Reads a stream to its end, and returns the reason of its error.
 async fn end_of<T>(mut stream: Streaming<T>) -> String {
     loop {
-        match tokio::time::timeout(PATIENCE, stream.message()).await.expect("it ends in time") {
+        match tokio::time::timeout(WAIT_TIMEOUT, stream.message()).await.expect("it ends in time") {
             Ok(Some(_)) => {}
             Ok(None) => return "no error".to_owned(),
             Err(status) => return reason(&status),

@@ -9,7 +9,7 @@ use std::{
 use futures_util::future::join_all;
 use postrider_devtools::sandbox::Inbox;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     setup::Setup,
 };
 
@@ -67,7 +67,7 @@ async fn a_hundred_reloads_fail_no_call_lose_and_duplicate_no_email_and_leak_not
             connection.clone().send_email(with_key("key", email_to(&address))).await.expect("no call fails");
             addresses.borrow_mut().insert(address);
             let expected = (addresses.borrow().len() as u64).saturating_sub(AHEAD);
-            inbox.wait_until(|inbox| inbox.count() >= expected, PATIENCE).await.expect("they arrive");
+            inbox.wait_until(|inbox| inbox.count() >= expected, WAIT_TIMEOUT).await.expect("they arrive");
         }
     };
     let reloads = async {
@@ -77,7 +77,7 @@ async fn a_hundred_reloads_fail_no_call_lose_and_duplicate_no_email_and_leak_not
             assert!(
                 ["added", "changed", "removed"].iter().all(|field| line[field].to_string().contains("providers.p"))
             );
-            inbox.wait_until(|inbox| inbox.count() >= enough, PATIENCE).await.expect("they arrive");
+            inbox.wait_until(|inbox| inbox.count() >= enough, WAIT_TIMEOUT).await.expect("they arrive");
         }
         is_done.set(true);
     };

@@ -147,9 +147,9 @@ async fn an_error_status_has_its_retry_after_and_nothing_is_stored() {
 #[tokio::test]
 async fn a_silent_provider_reads_and_never_answers() {
     let sink = sink().await;
-    let impatient = Client::builder().timeout(Duration::from_millis(200)).build().expect("a client");
+    let short_timeout_client = Client::builder().timeout(Duration::from_millis(200)).build().expect("a client");
     sink.set_fault(Fault::Silent).expect("the fault is set");
-    let error = post(&impatient, &sink, "k1", &mail("m1", &["a@example.org"])).await.expect_err("no answer");
+    let error = post(&short_timeout_client, &sink, "k1", &mail("m1", &["a@example.org"])).await.expect_err("no answer");
     assert!(error.is_timeout(), "{error:?}");
     assert_eq!(sink.inbox().count(), 0);
 }

@@ -8,7 +8,7 @@ use std::{
 use postrider_proto::v1::{GetStatusResponse, ProviderMode, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{Caller, PATIENCE, email_to, until},
+    caller::{Caller, WAIT_TIMEOUT, email_to, until},
     events::{
         Sent,
         undelivered::{count_reads, wait_until_read},
@@ -202,7 +202,7 @@ async fn an_email_stays_with_a_provider_whose_backup_is_not_shown_as_working() {
 
     for (mode, place) in [(ProviderMode::Off, BACKUP), (ProviderMode::On, PRIMARY)] {
         process.set_provider_mode("primary", mode).await.unwrap();
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while site.send(&process, code_to(BOB)).await.0.place != place {
             assert!(Instant::now() < deadline, "the process has not learned of the mode");
         }

@@ -8,7 +8,7 @@ use std::{mem, net::SocketAddr, time::Duration};
 use postrider_proto::v1::{OutcomeClass, Priority, SendEmailRequest, Status};
 use postrider_shared_health::Demotion;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     events::Sent,
     postgres::Database,
     process::Process,
@@ -129,7 +129,7 @@ impl Service {
     }
 
     async fn wait_for(&self, provider: &Provider, what: &str, is_so: impl Fn(&[Demotion]) -> bool) -> Vec<Demotion> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             let demotions = self.demotions(provider).await;
             if is_so(&demotions) {
@@ -142,7 +142,7 @@ impl Service {
 
     /// Waits until the metrics of both processes show so many demotions.
     async fn wait_until_known(&self, provider: &Provider, count: usize) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         for node in &self.nodes {
             while node.count_demotions(&provider.name).await != count {
                 assert!(Instant::now() < deadline, "{}: a process does not show {count} demotions", provider.name);
@@ -288,7 +288,7 @@ impl Chain {
         let is_due = |all: &[Demotion]| all.iter().all(|demotion| demotion.is_trial_due(OffsetDateTime::now_utc()));
         service.wait_for(&self.providers[place], "a trial is due", is_due).await;
         self.node = 1 - self.node;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let route = loop {
             let request = self.email(domain);
             let route = self.send(service, request).await;
@@ -308,7 +308,7 @@ impl Chain {
     /// Runs trials until both processes know that the demotion has ended, and returns their number. On a busy
     /// machine some are reported too late.
     pub async fn bring_back(&mut self, service: &Service, place: usize, domain: Option<&str>) -> usize {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let mut trials = 1;
         while let Some(demotion) = self.run_trial(service, place, domain).await {
             trials += 1;

@@ -8,7 +8,7 @@ use postrider_devtools::sandbox::postgres::Mode;
 use postrider_proto::v1::Status;
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, email_to, emails, has_unknown, history, until},
+    caller::{WAIT_TIMEOUT, email_to, emails, has_unknown, history, until},
     checks::passing_checks,
     database_relay::DatabaseRelay,
     outbox::until_blocked_on,
@@ -54,7 +54,7 @@ impl HeldGateway {
 
     async fn was_asked(&self, times: usize) {
         let mut asked = self.asked.clone();
-        let waited = timeout(PATIENCE, asked.wait_for(|keys| keys.len() >= times)).await;
+        let waited = timeout(WAIT_TIMEOUT, asked.wait_for(|keys| keys.len() >= times)).await;
         waited.expect("asked in time").expect("the gateway runs");
     }
 

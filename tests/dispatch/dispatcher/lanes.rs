@@ -7,7 +7,7 @@ use postrider_devtools::sandbox::{Inbox, http::Fault};
 use postrider_proto::v1::{Attachment, Priority, SendEmailRequest, SetLaneModeRequest, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, email_to, emails, until},
+    caller::{WAIT_TIMEOUT, email_to, emails, until},
     setup::Setup,
 };
 use tonic::Code;
@@ -15,7 +15,7 @@ use tonic::Code;
 use super::{arrived, gateway};
 
 async fn arrived_at(inbox: &Inbox, address: &str) {
-    let arrived = inbox.wait_until(|inbox| !inbox.by_recipient(address).is_empty(), PATIENCE).await;
+    let arrived = inbox.wait_until(|inbox| !inbox.by_recipient(address).is_empty(), WAIT_TIMEOUT).await;
     arrived.expect("it arrives");
 }
 

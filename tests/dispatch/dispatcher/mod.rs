@@ -29,7 +29,7 @@ use postrider_devtools::sandbox::{
     http::{HttpOptions, HttpServer},
     smtp::{SmtpOptions, SmtpServer},
 };
-use postrider_test_support::caller::PATIENCE;
+use postrider_test_support::caller::WAIT_TIMEOUT;
 
 async fn gateway() -> HttpServer {
     HttpServer::start(HttpOptions::default()).await.expect("a gateway")
@@ -41,6 +41,6 @@ async fn relay() -> SmtpServer {
 
 /// Waits until that many emails have arrived.
 async fn arrived(inbox: &Inbox, count: usize) {
-    let waited = inbox.wait_until(|inbox| inbox.count() >= count as u64, PATIENCE).await;
+    let waited = inbox.wait_until(|inbox| inbox.count() >= count as u64, WAIT_TIMEOUT).await;
     waited.unwrap_or_else(|_| panic!("{count} mails did not arrive, {} did", inbox.count()));
 }

@@ -10,7 +10,7 @@ use postrider_proto::v1::{ProviderMode, SendEmailRequest};
 use postrider_store::RetentionJob;
 use postrider_test_support::{
     bucket::Bucket,
-    caller::{Caller, PATIENCE, until},
+    caller::{Caller, WAIT_TIMEOUT, until},
     invoice::Invoice,
     postgres::Database,
     process::Process,
@@ -48,7 +48,7 @@ impl Callers {
     }
 
     async fn send_one(&self, number: usize) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let id = loop {
             let caller = self.current.borrow().clone();
             match caller.try_send(request(number)).await {
@@ -89,7 +89,7 @@ async fn all_emails_arrive_whole_through_failures_of_the_store_and_only_needed_o
     let all = to_send + to_send / SENT_PER_FAILED;
     let (service, accepted) = send_through_failures(&database, &bucket, &setup, all).await;
     for count in (0..=to_send as u64).step_by(500) {
-        provider.inbox().wait_until(|inbox| inbox.count() >= count, PATIENCE).await.expect("they arrive");
+        provider.inbox().wait_until(|inbox| inbox.count() >= count, WAIT_TIMEOUT).await.expect("they arrive");
     }
     until("all have ended", || async { database.count("pending where due_at is not null").await == 0 }).await;
     service.finish().await;

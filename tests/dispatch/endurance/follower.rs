@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use postrider_proto::v1::{
     StatusEventKind, StreamEventsRequest, StreamedEvent, email_service_client::EmailServiceClient,
 };
-use postrider_test_support::caller::PATIENCE;
+use postrider_test_support::caller::WAIT_TIMEOUT;
 use tokio::{
     task::JoinHandle,
     time::{Instant, sleep, timeout},
@@ -63,7 +63,7 @@ impl Follower {
 
 impl Reader {
     async fn catch_up(&mut self) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         let request = StreamEventsRequest { until_caught_up: true, ..Default::default() };
         while !self.read_for(Duration::from_secs(10), request.clone()).await {
             assert!(Instant::now() < deadline, "the events cannot be read");

@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_proto::v1::SendEmailRequest;
-use postrider_test_support::caller::{PATIENCE, email_to, held};
+use postrider_test_support::caller::{WAIT_TIMEOUT, email_to, held};
 use tokio::{
     task::{JoinHandle, JoinSet},
     time::{Instant, sleep, timeout},
@@ -92,7 +92,7 @@ async fn send_until(stop: CancellationToken, test_bed: Arc<TestBed>, caller: usi
 
 /// Sends an email until it is accepted, each time to any of the processes.
 pub async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: &mut usize) -> String {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let failure = match timeout(ANSWER, test_bed.any_caller().try_send(request.clone())).await {
             Ok(Ok(id)) => return id,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use futures_util::future::join_all;
 use postrider_proto::v1::Status;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -35,7 +35,9 @@ async fn every_email_that_got_250_is_sent_although_the_process_is_killed() {
         let enough = accepted.borrow().len() + rand::random_range(100..300);
         let killing = async {
             let mut accepted = accepted.subscribe();
-            drop(timeout(PATIENCE, accepted.wait_for(|ids| ids.len() >= enough)).await.expect("emails are accepted"));
+            drop(
+                timeout(WAIT_TIMEOUT, accepted.wait_for(|ids| ids.len() >= enough)).await.expect("emails are accepted"),
+            );
             service.kill().await;
         };
         tokio::join!(killing, join_all(clients.into_iter().map(|client| send_until_cut_off(client, &accepted))));

@@ -3,7 +3,7 @@
 use postrider_devtools::sandbox::http::{Fault, HttpServer};
 use postrider_proto::v1::{GetStatusResponse, Status};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, history},
+    caller::{WAIT_TIMEOUT, email_to, history},
     outbox::end_leases,
     postgres::Database,
     process::Process,
@@ -29,7 +29,7 @@ impl Reclaimed {
         let frozen = Process::start(&database, &setup).await;
         gateway.set_fault(Fault::Hold).unwrap();
         let id = frozen.send(email_to("ada@example.net")).await;
-        gateway.inbox().wait_until(|inbox| inbox.count() == 1, PATIENCE).await.expect("it is taken");
+        gateway.inbox().wait_until(|inbox| inbox.count() == 1, WAIT_TIMEOUT).await.expect("it is taken");
         frozen.freeze();
         end_leases(&database).await;
         gateway.set_fault(fault).unwrap();

@@ -107,7 +107,7 @@ async fn a_message_that_waits_for_a_busy_provider_expires() {
     let slow = app.send(email_to("slow@example.net")).await;
     gateway
         .inbox()
-        .wait_until(|inbox| inbox.count() == 1, postrider_test_support::caller::PATIENCE)
+        .wait_until(|inbox| inbox.count() == 1, postrider_test_support::caller::WAIT_TIMEOUT)
         .await
         .expect("taken");
     let behind = app.send(expiring("behind@example.net", 3_000)).await;

@@ -125,22 +125,26 @@ impl Adapter {
             Fault::RefusesOtherDomains => (Class::Declined, Scope::RecipientAtProvider, Signal::Healthy, LATENCY),
             Fault::StrayThrottle => THROTTLED,
             Fault::Down { .. } | Fault::StrayError => UNAVAILABLE,
-            Fault::Silent if is_relay => after(UNAVAILABLE, request.patience.before_content.unwrap_or(5 * MINUTE)),
+            Fault::Silent if is_relay => {
+                after(UNAVAILABLE, request.failover_timeouts.before_content.unwrap_or(5 * MINUTE))
+            }
             Fault::Silent => after(UNAVAILABLE, 10 * SECOND),
             Fault::LosesReplies { hangs: false, .. } => lost,
             Fault::LosesReplies { .. } if is_relay => {
-                after(lost, request.patience.after_content.unwrap_or(10 * MINUTE))
+                after(lost, request.failover_timeouts.after_content.unwrap_or(10 * MINUTE))
             }
             Fault::LosesReplies { .. } => after(lost, 30 * SECOND),
-            Fault::Slow if is_relay && request.patience.after_content.is_some_and(|time| time < 25 * SECOND) => {
-                after(lost, request.patience.after_content.unwrap())
+            Fault::Slow
+                if is_relay && request.failover_timeouts.after_content.is_some_and(|time| time < 25 * SECOND) =>
+            {
+                after(lost, request.failover_timeouts.after_content.unwrap())
             }
             Fault::Slow => after(ACCEPTED, 25 * SECOND),
-            Fault::GreetsLate(delay) => match request.patience.before_content.filter(|time| *time < delay) {
+            Fault::GreetsLate(delay) => match request.failover_timeouts.before_content.filter(|time| *time < delay) {
                 Some(time) => after(UNAVAILABLE, time),
                 None => after(ACCEPTED, delay),
             },
-            Fault::ConfirmsLate => match request.patience.after_content.filter(|time| *time < 70 * SECOND) {
+            Fault::ConfirmsLate => match request.failover_timeouts.after_content.filter(|time| *time < 70 * SECOND) {
                 Some(time) => after(lost, time),
                 None => after(ACCEPTED, 70 * SECOND),
             },

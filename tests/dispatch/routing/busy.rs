@@ -6,7 +6,7 @@ use postrider_devtools::sandbox::{Inbox, http::Fault};
 use postrider_proto::v1::{ProviderMode, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, email_to, emails, history},
+    caller::{WAIT_TIMEOUT, email_to, emails, history},
     setup::Setup,
 };
 
@@ -24,10 +24,10 @@ async fn messages_wait_for_a_provider_at_its_limit_or_go_to_the_next_as_configur
         let setup = Setup::new().http("first", &first.url()).http("second", &second.url());
         let setup = with_one_slot(setup).set("providers.first.when_busy", when_busy);
         let app = TestApp::start(&setup).await;
-        first.set_fault(Fault::Delay(PATIENCE)).unwrap();
+        first.set_fault(Fault::Delay(WAIT_TIMEOUT)).unwrap();
         let before = first.inbox().count();
         let slow = app.send(email_to(&format!("slow-{when_busy}@example.net"))).await;
-        first.inbox().wait_until(|inbox| inbox.count() > before, PATIENCE).await.expect("it is taken");
+        first.inbox().wait_until(|inbox| inbox.count() > before, WAIT_TIMEOUT).await.expect("it is taken");
         first.set_fault(Fault::None).unwrap();
         let behind = app.send(email_to(&format!("behind-{when_busy}@example.net"))).await;
         let settled = if when_busy == "wait" { Status::InProcess } else { Status::SuccessSent };
@@ -78,12 +78,12 @@ async fn a_message_always_waits_for_the_provider_that_may_have_it() {
     first.set_fault(Fault::DropAfterAccept).unwrap();
     let id = app.send(email_to("ada@example.net")).await;
     app.wait_for(&id, Status::RequiredResend).await;
-    first.set_fault(Fault::Delay(PATIENCE)).unwrap();
+    first.set_fault(Fault::Delay(WAIT_TIMEOUT)).unwrap();
     // The first provider is failing, so an email goes there only if there is no other.
     app.set_provider_mode("second", ProviderMode::Off).await.unwrap();
     let slow = app.send(email_to("slow@example.net")).await;
     let is_taken = |inbox: &Inbox| !inbox.by_recipient("slow@example.net").is_empty();
-    first.inbox().wait_until(is_taken, PATIENCE).await.expect("it is taken");
+    first.inbox().wait_until(is_taken, WAIT_TIMEOUT).await.expect("it is taken");
     app.set_provider_mode("second", ProviderMode::On).await.unwrap();
     first.set_fault(Fault::None).unwrap();
     app.database.end_retry_delays().await;

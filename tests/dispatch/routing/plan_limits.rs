@@ -11,7 +11,7 @@ use postrider_proto::v1::{
 };
 use postrider_shared_health::LimitCharge;
 use postrider_test_support::{
-    caller::{Caller, PATIENCE, email_to, emails, history, until},
+    caller::{Caller, WAIT_TIMEOUT, email_to, emails, history, until},
     chat::Chat,
     postfix::Postfix,
     postgres::Database,
@@ -148,7 +148,7 @@ async fn without_another_provider_emails_wait_until_the_limit_is_raised_or_the_d
     assert_eq!(small.inbox().count(), 6);
 
     database.set_clock("2041-02-27 00:00").await;
-    small.inbox().wait_until(|inbox| inbox.count() == 10, PATIENCE).await.expect("the next day takes four more");
+    small.inbox().wait_until(|inbox| inbox.count() == 10, WAIT_TIMEOUT).await.expect("the next day takes four more");
 
     sender.reload("providers.small.messages_per_day = 6", "");
     assert!(api.wait_for_all(&news, Status::SuccessSent).await.iter().all(|status| status.rounds == 1));

@@ -10,7 +10,7 @@ use postrider_devtools::sandbox::{
 use postrider_proto::v1::Status;
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, email_to, held, history},
+    caller::{WAIT_TIMEOUT, email_to, held, history},
     outbox::end_leases,
     postgres::Database,
     process::Process,
@@ -96,7 +96,7 @@ async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again
         first.set_fault(Fault::Delay(Duration::from_secs(60))).unwrap();
         let id = killed.send(request).await;
         let arrived = |inbox: &postrider_devtools::sandbox::Inbox| inbox.by_recipient(address).len() == 1;
-        first.inbox().wait_until(arrived, PATIENCE).await.expect("it is taken");
+        first.inbox().wait_until(arrived, WAIT_TIMEOUT).await.expect("it is taken");
         killed.kill().await;
         end_leases(&database).await;
         first.set_fault(Fault::None).unwrap();
@@ -163,7 +163,7 @@ async fn a_send_that_a_shutdown_interrupted_is_retried_with_the_same_provider() 
     first.set_fault(smtp::Fault::Delay { stage: Stage::Dot, by: Duration::from_secs(60) }).unwrap();
     let stopped = TestApp::start_on(database.clone(), &setup.clone().set("dispatch.drain_limit", "100ms")).await;
     let id = stopped.send(email_to("ada@example.net")).await;
-    first.inbox().wait_until(|inbox| inbox.count() == 1, PATIENCE).await.expect("it is taken");
+    first.inbox().wait_until(|inbox| inbox.count() == 1, WAIT_TIMEOUT).await.expect("it is taken");
     stopped.finish().await;
 
     first.set_fault(smtp::Fault::None).unwrap();

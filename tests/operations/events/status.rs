@@ -17,7 +17,7 @@ use postrider_proto::v1::{
 };
 use postrider_test_support::{
     app::TestApp,
-    caller::{Caller, PATIENCE, email_to, emails, until},
+    caller::{Caller, WAIT_TIMEOUT, email_to, emails, until},
     documents::blocks,
     events::reports::{delays, message, record},
     http_peer::HttpPeer,
@@ -251,7 +251,7 @@ async fn readers_at_two_processes_get_each_event_once_and_in_one_order_despite_s
         }
         seen
     };
-    let reading = timeout(PATIENCE, join_all([first.url(), second.url()].map(follow)));
+    let reading = timeout(WAIT_TIMEOUT, join_all([first.url(), second.url()].map(follow)));
     let (seen, _) = tokio::join!(reading, join_all(ids.chunks(10).map(write)));
     let all = read_asking(first.url(), &start).await.unwrap();
     assert!(seen.expect("no event is missed").iter().all(|seen| *seen == all));

@@ -12,7 +12,7 @@ use postrider_proto::v1::{
 use postrider_store::EventRecorder;
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     events::reports::{delays, message, of_client, record},
     own_server::own_server,
     postgres::Database,
@@ -47,7 +47,7 @@ async fn follow(url: &str, client: &str) -> Result<Events, Status> {
 }
 
 pub(super) async fn next(stream: &mut Events) -> Result<Option<StreamEventsResponse>, Status> {
-    timeout(PATIENCE, stream.message()).await.expect("a response")
+    timeout(WAIT_TIMEOUT, stream.message()).await.expect("a response")
 }
 
 async fn next_codes(stream: &mut Events) -> Vec<String> {
@@ -97,7 +97,7 @@ impl Reader {
 
     /// The code and the cursor of the next event.
     async fn next(&mut self) -> [String; 2] {
-        let line = timeout(PATIENCE, self.1.next_line()).await.expect("an event").expect("text").expect("no end");
+        let line = timeout(WAIT_TIMEOUT, self.1.next_line()).await.expect("an event").expect("text").expect("no end");
         let event: Value = serde_json::from_str(&line).expect("JSON");
         ["code", "cursor"].map(|name| event[name].as_str().expect("a text").to_owned())
     }
@@ -311,7 +311,7 @@ async fn the_command_resumes_on_another_connection_and_ends_when_its_pipe_is_clo
         }
     };
     tokio::select! {
-        ended = timeout(PATIENCE, child.wait()) => assert!(ended.expect("it ends").unwrap().success()),
+        ended = timeout(WAIT_TIMEOUT, child.wait()) => assert!(ended.expect("it ends").unwrap().success()),
         _ = async { tokio::join!(connection(), more_events) } => {}
     }
     app.finish().await;

@@ -11,7 +11,7 @@ use postrider_email::{delivery::OutcomeClass, message::MessageId};
 use postrider_proto::v1::Status;
 use postrider_store::ReportCheck;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     outbox::{Draft, attempt, claim, settlement},
     postgres::Database,
     process::Process,
@@ -158,7 +158,7 @@ async fn the_gap_in_positions_that_a_restore_leaves_is_passed_immediately() {
     assert_eq!(counts(&database).await[0], (4, 2));
     database.execute("select setval(pg_get_serial_sequence('delivery_event', 'position'), 1e15::bigint)").await;
     report(&database, &ids[1..]).await;
-    let counted = tokio::time::timeout(PATIENCE, counts(&database)).await;
+    let counted = tokio::time::timeout(WAIT_TIMEOUT, counts(&database)).await;
     assert_eq!(counted.expect("it does not read the gap batch by batch")[0], (1, 2));
 }
 

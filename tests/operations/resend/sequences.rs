@@ -22,7 +22,7 @@ use postrider_email::delivery::{
 };
 use postrider_proto::v1::{self as pb, message_selection::Selection, operator_service_client::OperatorServiceClient};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to},
+    caller::{WAIT_TIMEOUT, email_to},
     events::reports::{event, record},
     postgres::Database,
     process::Process,
@@ -240,7 +240,7 @@ impl<'a> Sequence<'a> {
         let read =
             "select id::text, recipients, exists (select from pending where id = message.id and failed_at is null)
                     from message where correlation_id = $1 order by message.id";
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         loop {
             let query = sqlx::query_as(read).bind(self.filter().correlation_id);
             let rows: Vec<(String, Vec<String>, bool)> = query.fetch_all(&self.database.sql).await.unwrap();

@@ -12,7 +12,7 @@ use postrider_devtools::sandbox::{
 use postrider_proto::v1::Status;
 use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     dev::Dev,
     documents::{blocks, read},
     own_server::own_server,
@@ -419,7 +419,7 @@ impl Shop {
         command.env("SERVER_PORT", port.number().to_string()).env("JAVA_TOOL_OPTIONS", QUICK_JVM);
         let output = || log.as_file().try_clone().unwrap();
         let process = command.stdout(output()).stderr(output()).spawn().unwrap();
-        let client = reqwest::Client::builder().timeout(PATIENCE).build().unwrap();
+        let client = reqwest::Client::builder().timeout(WAIT_TIMEOUT).build().unwrap();
         let shop = Self { process, port, log, client };
         until("the application starts", || async { shop.log().contains("Started ShopApplication") }).await;
         shop

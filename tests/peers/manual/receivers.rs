@@ -2,7 +2,7 @@
 
 use postrider_primitives::webhook_secret::WebhookSecret;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     documents::{blocks, read},
     http_peer::{Behaviour, HttpPeer, Received, response},
     installed::PYTHON,
@@ -160,7 +160,7 @@ impl Receiver {
     }
 
     async fn line(&mut self) -> String {
-        timeout(PATIENCE, self.output.next_line()).await.expect("in time").unwrap().expect("it runs")
+        timeout(WAIT_TIMEOUT, self.output.next_line()).await.expect("in time").unwrap().expect("it runs")
     }
 
     /// Returns the status of the response.

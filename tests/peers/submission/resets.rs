@@ -2,7 +2,7 @@
 
 use postrider_devtools::sandbox::smtp::SmtpServer;
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     documents::blocks,
     installed::{PYTHON, repository},
     program::{Program, run},
@@ -84,7 +84,7 @@ async fn a_reset_of_django_leaves_a_hanging_relay_like_a_marked_email() {
     drop(smtp);
 
     // Both give the relay a minute. An email that is not urgent gives it ten, which is longer than this test waits.
-    other_backup.inbox().wait_until(|inbox| inbox.count() == 1, PATIENCE).await.expect("the marked email arrives");
+    other_backup.inbox().wait_until(|inbox| inbox.count() == 1, WAIT_TIMEOUT).await.expect("the marked email arrives");
     until("the reset arrives", || async { backup.inbox().all().iter().any(|mail| content(mail).contains(LINK)) }).await;
     relay.set_fault("refuse".parse().unwrap()).unwrap();
     let (reset, marked) = (attempt_at_relay(&program).await, attempt_at_relay(&other).await);

@@ -117,10 +117,10 @@ async fn a_token_is_for_the_cloud_of_the_url_is_shared_and_is_replaced_once_if_i
 }
 
 #[tokio::test]
-async fn a_silent_token_server_uses_up_the_patience() {
+async fn a_silent_token_server_uses_up_the_failover_timeout() {
     let (entra, mut graph) = (HttpPeer::start(&[Behaviour::Silent]).await, HttpPeer::start(&[Behaviour::Silent]).await);
     let mut request = send_request(to_one(), &[0]);
-    request.patience.before_content = Some(Duration::from_millis(100));
+    request.failover_timeouts.before_content = Some(Duration::from_millis(100));
     let outcome = build(&account(&Way::to(&graph.base()), &entra.base(), None, None)).send(request).await;
     assert_eq!(summary(&outcome), "UNAVAILABLE PROVIDER credentials / failing");
     assert_eq!(outcome.cause.unwrap().as_str(), "no token in time");

@@ -9,9 +9,9 @@ use postrider_test_support::clock::TestClock;
 use tokio::time::Instant;
 
 use super::{
-    impatient, message, message_to, send, settings,
+    message, message_to, send, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
-    verdict,
+    verdict, with_short_timeouts,
 };
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
@@ -31,10 +31,10 @@ async fn ends(
 async fn a_timeout_before_the_final_dot_is_unavailable_and_after_it_unknown() {
     let _clock = TestClock::without_stalls();
     for moment in BEFORE_THE_DOT {
-        let end = ends(Script::default().on(moment, Action::Silence), impatient).await;
+        let end = ends(Script::default().on(moment, Action::Silence), with_short_timeouts).await;
         assert_eq!(end, (OutcomeClass::Unavailable, "timeout".to_owned(), FAILING, 0), "{moment}");
     }
-    let end = ends(Script::default().on(".", Action::Silence), impatient).await;
+    let end = ends(Script::default().on(".", Action::Silence), with_short_timeouts).await;
     assert_eq!(end, (OutcomeClass::OutcomeUnknown, "timeout".to_owned(), FAILING, 0));
 }
 
@@ -84,7 +84,7 @@ async fn an_email_whose_connection_is_lost_within_the_content_is_definitely_not_
         assert_eq!(verdict(&outcome), (class, code.to_owned()));
     }
     let peer = SmtpPeer::start([Script::default().on("body", Action::Stall)]).await;
-    let outcome = send(&impatient(peer.address), message_to(&["one"], &large)).await;
+    let outcome = send(&with_short_timeouts(peer.address), message_to(&["one"], &large)).await;
     assert_eq!(verdict(&outcome), (OutcomeClass::Unavailable, "timeout".to_owned()));
 }
 
@@ -199,7 +199,7 @@ async fn a_slow_reply_ends_at_the_timeout_of_its_stage() {
         ("MAIL", OutcomeClass::Unavailable),
         (".", OutcomeClass::OutcomeUnknown),
     ] {
-        let end = ends(Script::default().on(moment, Action::Trickle), impatient).await;
+        let end = ends(Script::default().on(moment, Action::Trickle), with_short_timeouts).await;
         assert_eq!(end, (class, "timeout".to_owned(), FAILING, 0), "{moment}");
     }
 }

@@ -13,9 +13,9 @@ use tempfile::TempDir;
 use tokio_rustls::TlsAcceptor;
 
 use super::{
-    impatient, message, provider, send, settings,
+    message, provider, send, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
-    verdict,
+    verdict, with_short_timeouts,
 };
 
 /// A certificate for `localhost` that is not trusted by default.
@@ -195,7 +195,7 @@ async fn tls_with_a_server_in_clear_text_is_misconfigured_and_with_a_silent_one_
 
     let peer = SmtpPeer::start([Script::default().on("banner", Action::Silence)]).await;
     let silent = Settings {
-        connect_timeout: impatient(peer.address).connect_timeout,
+        connect_timeout: with_short_timeouts(peer.address).connect_timeout,
         ..secured(&peer, SmtpTls::Implicit, &certificate)
     };
     assert_eq!(verdict(&send(&silent, message()).await), (OutcomeClass::Unavailable, "timeout".to_owned()));

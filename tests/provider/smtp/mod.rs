@@ -4,11 +4,11 @@ mod bursts;
 mod checks;
 mod disconnects;
 mod encryption;
+mod failover_timeouts;
 mod mime_email;
 mod odd_servers;
 mod other_server;
 mod own_sender;
-mod patience;
 mod pipelining;
 mod random_replies;
 mod real_postfix;
@@ -64,7 +64,7 @@ pub fn settings(server: SocketAddr) -> config::SmtpProvider {
 
 /// The same with short timeouts, for a server that does not respond. If a stage must succeed first, the test needs
 /// `TestClock::without_stalls`.
-fn impatient(server: SocketAddr) -> config::SmtpProvider {
+fn with_short_timeouts(server: SocketAddr) -> config::SmtpProvider {
     let little = Duration::from_millis(500);
     config::SmtpProvider {
         connect_timeout: little,
@@ -109,7 +109,7 @@ fn message_from_to(from: &str, to: &[&str]) -> SendRequest {
         mime: Default::default(),
         recipients,
         deadline: Instant::now() + Duration::from_secs(30),
-        patience: Default::default(),
+        failover_timeouts: Default::default(),
         progress: Default::default(),
         traceparent: String::new(),
     }

@@ -5,9 +5,9 @@ use postrider_provider::Provider;
 use postrider_test_support::clock::TestClock;
 
 use super::{
-    impatient, message, message_to, provider, send, settings,
+    message, message_to, provider, send, settings,
     smtp_peer::{Script, SmtpPeer, say},
-    verdict,
+    verdict, with_short_timeouts,
 };
 
 #[tokio::test]
@@ -15,7 +15,7 @@ async fn a_server_that_drops_pipelined_commands_gets_single_ones_from_then_on() 
     let _clock = TestClock::without_stalls();
     let dropping = || Script::default().dropping_groups();
     let peer = SmtpPeer::start([dropping(), dropping()]).await;
-    let relay = provider(&impatient(peer.address));
+    let relay = provider(&with_short_timeouts(peer.address));
     assert_eq!(verdict(&relay.send(message()).await), (OutcomeClass::Unavailable, "timeout".to_owned()));
     assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted);
     assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted);

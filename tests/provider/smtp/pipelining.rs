@@ -5,9 +5,9 @@ use postrider_provider::{Provider, smtp::SmtpProvider};
 use postrider_test_support::clock::TestClock;
 
 use super::{
-    classes, impatient, message, message_to, provider, settings,
+    classes, message, message_to, provider, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
-    verdict,
+    verdict, with_short_timeouts,
 };
 
 fn script() -> Script {
@@ -180,7 +180,7 @@ async fn if_a_reply_is_missing_no_recipient_is_taken_for_refused() {
     ];
     for (index, script) in table.into_iter().enumerate() {
         let peer = SmtpPeer::start([script]).await;
-        let relay = provider(&impatient(peer.address));
+        let relay = provider(&with_short_timeouts(peer.address));
         let outcome = relay.send(message_to(&["one", "two"], "Hello\r\n")).await;
         assert_eq!(classes(&outcome), [OutcomeClass::Unavailable; 2], "case {index}");
         assert_eq!(outcome.signal, ProviderSignal::Failing { retry_after: None }, "case {index}");
@@ -232,7 +232,7 @@ async fn a_server_that_does_not_respond_gets_no_quit() {
     let _clock = TestClock::without_stalls();
     for moment in ["MAIL", "RCPT", "DATA", "."] {
         let peer = SmtpPeer::start([script().on(moment, Action::Silence)]).await;
-        let relay = provider(&impatient(peer.address));
+        let relay = provider(&with_short_timeouts(peer.address));
         assert_ne!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted, "{moment}");
         peer.wait(|seen| seen.ended == [0]).await;
         assert!(!peer.seen().commands[0].contains(&"QUIT".to_owned()), "{moment}");

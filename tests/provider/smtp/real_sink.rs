@@ -7,7 +7,7 @@ use postrider_email::delivery::{
 };
 use postrider_test_support::smtp_sink::SmtpSink;
 
-use super::{impatient, message, message_to, send, settings, verdict};
+use super::{message, message_to, send, settings, verdict, with_short_timeouts};
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };
@@ -68,7 +68,7 @@ async fn a_timeout_is_definite_before_the_final_dot_and_unknown_after_it() {
     for (delay, class) in [("MAIL:30", Unavailable), ("DATA:30", Unavailable), (".:30", OutcomeUnknown)] {
         // With pipelining it would answer the other commands meanwhile, out of order.
         let sink = SmtpSink::start(&["-p", "-W", delay]).await;
-        let outcome = send(&impatient(sink.address), message()).await;
+        let outcome = send(&with_short_timeouts(sink.address), message()).await;
         assert_eq!((verdict(&outcome), outcome.signal), ((class, "timeout".to_owned()), FAILING), "{delay}");
     }
 }
@@ -79,7 +79,7 @@ async fn a_server_that_disconnects_within_the_content_has_not_taken_it() {
     let large = "x".repeat(78) + "\r\n";
     let large = large.repeat(200_000);
     let sink = SmtpSink::start(&["-A", "0"]).await;
-    let settings = Settings { data_timeout: impatient(sink.address).data_timeout, ..settings(sink.address) };
+    let settings = Settings { data_timeout: with_short_timeouts(sink.address).data_timeout, ..settings(sink.address) };
     let outcome = send(&settings, message_to(&["one"], &large)).await;
     let (class, code) = verdict(&outcome);
     assert!(matches!(class, Declined | Unavailable), "{class:?} {code}");

@@ -8,9 +8,9 @@ use postrider_provider::{Provider, smtp::SmtpProvider};
 use postrider_test_support::clock::TestClock;
 
 use super::{
-    impatient, message, provider, settings,
+    message, provider, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
-    verdict,
+    verdict, with_short_timeouts,
 };
 
 async fn class(relay: &SmtpProvider) -> OutcomeClass {
@@ -131,7 +131,7 @@ async fn a_connection_with_a_reply_outstanding_is_not_used_again() {
     let _clock = TestClock::without_stalls();
     for moment in ["MAIL", "RCPT", "DATA", "."] {
         let peer = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
-        let relay = provider(&impatient(peer.address));
+        let relay = provider(&with_short_timeouts(peer.address));
         assert_ne!(class(&relay).await, OutcomeClass::Accepted, "{moment}");
         peer.wait(|seen| seen.ended == [0]).await;
         assert_eq!(class(&relay).await, OutcomeClass::Accepted, "{moment}");

@@ -172,9 +172,9 @@ async fn the_reason_for_a_missing_token_is_reported_without_secrets() {
         ),
     ] {
         server.tokens.set_mode(mode);
-        let patience =
+        let command_timeout =
             if let TokenServerMode::Slow(_) = mode { Some(Duration::from_millis(500)) } else { usual.command_timeout };
-        let settings = Settings { command_timeout: patience, ..usual.clone() };
+        let settings = Settings { command_timeout, ..usual.clone() };
         let outcome = provider(&settings).send(message()).await;
         assert_eq!((verdict(&outcome).0, outcome.signal, cause(&outcome)), (class, health, expected), "{mode:?}");
     }
@@ -182,11 +182,11 @@ async fn the_reason_for_a_missing_token_is_reported_without_secrets() {
 }
 
 #[tokio::test]
-async fn a_silent_token_server_uses_up_the_patience() {
+async fn a_silent_token_server_uses_up_the_failover_timeout() {
     let (relay, server) = (SmtpPeer::start([]).await, TokenServer::start(HOUR).await);
     server.tokens.set_mode(TokenServerMode::Slow(HOUR));
     let mut request = message();
-    request.patience.before_content = Some(Duration::from_millis(100));
+    request.failover_timeouts.before_content = Some(Duration::from_millis(100));
     let outcome = provider(&Settings { command_timeout: None, ..with_tokens(&relay, &server) }).send(request).await;
     let expected = (OutcomeClass::Unavailable, ProviderSignal::Failing { retry_after: None }, "no token in time");
     assert_eq!((verdict(&outcome).0, outcome.signal, cause(&outcome)), expected);

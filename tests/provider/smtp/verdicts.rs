@@ -14,8 +14,9 @@ use postrider_provider::Provider;
 use postrider_test_support::clock::TestClock;
 
 use super::{
-    impatient, message, message_to, provider, settings,
+    message, message_to, provider, settings,
     smtp_peer::{Action, Script, SmtpPeer, say},
+    with_short_timeouts,
 };
 
 const HEALTHY: ProviderSignal = ProviderSignal::Healthy;
@@ -263,11 +264,11 @@ async fn a_disconnect_is_definite_before_the_final_dot_and_unknown_after_it() {
     let _clock = TestClock::without_stalls();
     for moment in ["banner", "EHLO", "AUTH", "MAIL", "RCPT", "DATA", "."] {
         for (act, code) in [(Action::Close, "eof"), (Action::Silence, "timeout"), (say("nonsense"), "garbled")] {
-            let patience = |address| Settings {
+            let relay_settings = |address| Settings {
                 username: (moment == "AUTH").then(|| "user".to_owned()),
-                ..if code == "timeout" { impatient(address) } else { settings(address) }
+                ..if code == "timeout" { with_short_timeouts(address) } else { settings(address) }
             };
-            let outcome = outcome(Script::default().on(moment, act), patience, &["one", "two"]).await;
+            let outcome = outcome(Script::default().on(moment, act), relay_settings, &["one", "two"]).await;
             let expected =
                 if moment == "." { (OutcomeUnknown, Connection) } else { (Unavailable, OutcomeScope::Provider) };
             assert_eq!(meanings(&outcome), [expected; 2], "{moment}: {code}");

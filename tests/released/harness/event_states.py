@@ -27,10 +27,10 @@ class EventStates:
             )
             if code:
                 raise RuntimeError(errors)
-        impatient = {f"{WEBHOOK}PAUSE": "1s", f"{WEBHOOK}CEILING": "1s", f"{WEBHOOK}RETRY_FOR": "2s"}
+        short_retries = {f"{WEBHOOK}PAUSE": "1s", f"{WEBHOOK}CEILING": "1s", f"{WEBHOOK}RETRY_FOR": "2s"}
         folder = self.program.folder
         for step, arguments, environment in (
-            (self.finish, [], impatient),
+            (self.finish, [], short_retries),
             (self.leave, [], {}),
             (self.accept, ["--roles", "api"], {}),
         ):

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider_proto::v1::{WatchStatusRequest, email_service_client::EmailServiceClient};
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     clock::skip_time,
     service::service_with,
 };
@@ -30,7 +30,7 @@ async fn connections_beyond_the_limit_are_closed_and_an_ended_one_frees_its_slot
         assert_authenticated(EmailServiceClient::new(channel.clone()).get_status(unknown_message()).await);
     }
     let mut third = TcpStream::connect(service.address).await.unwrap();
-    let read = timeout(PATIENCE, third.read_to_end(&mut Vec::new())).await.expect("it is closed");
+    let read = timeout(WAIT_TIMEOUT, third.read_to_end(&mut Vec::new())).await.expect("it is closed");
     assert!(matches!(read, Ok(0) | Err(_)), "{read:?}");
     assert_authenticated(EmailServiceClient::new(first).get_status(unknown_message()).await);
     drop(second);
@@ -77,7 +77,7 @@ async fn an_old_connection_finishes_its_calls_and_takes_no_others() {
     until("it takes no more calls", async || client.clone().ready().await.is_err()).await;
     assert_authenticated(EmailServiceClient::new(lazy(&service)).get_status(unknown_message()).await);
     drop(held);
-    let answer = timeout(PATIENCE, answer).await.expect("in time").expect("answered");
+    let answer = timeout(WAIT_TIMEOUT, answer).await.expect("in time").expect("answered");
     assert!(!answer.headers().contains_key("grpc-status"), "no error: {answer:?}");
     let accepted: i64 = service.database.scalar("select count(*) from message").await;
     assert_eq!(accepted, 1);
@@ -103,7 +103,7 @@ async fn a_watch_outlives_the_age_limit_of_its_connection_and_is_then_told_to_re
     // During this call, the server retires the old connection and its client learns of that.
     HealthClient::new(lazy(&service)).check(HealthCheckRequest::default()).await.expect("answered");
     skip_time(call_timeout).await;
-    let end = timeout(PATIENCE, changes.message()).await.expect("it ends").expect_err("with a reason");
+    let end = timeout(WAIT_TIMEOUT, changes.message()).await.expect("it ends").expect_err("with a reason");
     assert_eq!(reason(&end), (Code::Unavailable, "STOPPING".into()));
     let mut changes = client.watch_status(request).await.expect("it may be watched again").into_inner();
     changes.message().await.expect("no error").expect("the present state");

@@ -9,7 +9,7 @@ use h2::{
 };
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     clock::TestClock,
     program::{NOBODY, Program},
     service::{Service, service_with},
@@ -87,7 +87,7 @@ async fn first_frame_of(stream: &mut TcpStream, call: u32) -> u8 {
             }
         }
     };
-    timeout(PATIENCE, first).await.expect("in time")
+    timeout(WAIT_TIMEOUT, first).await.expect("in time")
 }
 
 /// The HEADERS frame that begins a health check.
@@ -105,7 +105,7 @@ fn health_check(call: u32, authority: &str) -> Vec<u8> {
 
 /// The gRPC code of a response that comes before the request ends.
 async fn code(answer: ResponseFuture) -> Code {
-    let answer = timeout(PATIENCE, answer).await.expect("in time").expect("answered");
+    let answer = timeout(WAIT_TIMEOUT, answer).await.expect("in time").expect("answered");
     Code::from_bytes(answer.headers().get("grpc-status").expect("a status").as_bytes())
 }
 
@@ -127,7 +127,7 @@ async fn the_trailers_of_a_request_cannot_name_another_client() {
     let length = u32::try_from(message.len()).unwrap().to_be_bytes();
     body.send_data([&[0], &length[..], &message].concat().into(), false).unwrap();
     body.send_trailers([("x-client-id".parse().unwrap(), "orders".parse().unwrap())].into_iter().collect()).unwrap();
-    timeout(PATIENCE, answer).await.expect("in time").expect("answered");
+    timeout(WAIT_TIMEOUT, answer).await.expect("in time").expect("answered");
     assert_eq!(service.database.scalar::<String>("select client from message").await, "billing");
 }
 
@@ -143,7 +143,7 @@ async fn ten_thousand_calls_on_one_connection_do_not_delay_others() {
     }
     let mut other = EmailServiceClient::new(lazy(&service));
     assert_authenticated(
-        timeout(PATIENCE, other.get_status(with_key(unknown_message(), "billing-key"))).await.expect("in time"),
+        timeout(WAIT_TIMEOUT, other.get_status(with_key(unknown_message(), "billing-key"))).await.expect("in time"),
     );
     for (answer, _body) in open.into_iter().skip(1).step_by(2) {
         assert_eq!(code(answer).await, Code::Unauthenticated);
@@ -169,7 +169,7 @@ async fn too_much_metadata_is_refused_and_the_connection_stays_open() {
     for bytes in [20_000, 70_000, 90_000] {
         let much = "x".repeat(bytes);
         let (answer, _body) = begin(&client, &[KEY, ("x-much", &much)]).await;
-        let answer = timeout(PATIENCE, answer).await.expect("in time").expect("answered");
+        let answer = timeout(WAIT_TIMEOUT, answer).await.expect("in time").expect("answered");
         let status = Status::from_header_map(answer.headers()).expect("a refusal");
         assert_eq!(reason(&status), (Code::OutOfRange, "REQUEST_TOO_LARGE".into()), "{bytes}");
         assert_eq!(status.get_error_details().error_info().unwrap().metadata["limit_bytes"], "16384");
@@ -188,7 +188,7 @@ async fn connections_that_never_finish_their_headers_are_limited() {
         stranger.write_all(&frame(HEADERS, 0, 1, &[0x83])).await.expect("it reads");
         strangers.push(stranger);
     }
-    drop(timeout(PATIENCE, strangers[0].read_to_end(&mut Vec::new())).await.expect("it is closed"));
+    drop(timeout(WAIT_TIMEOUT, strangers[0].read_to_end(&mut Vec::new())).await.expect("it is closed"));
     let mut known = EmailServiceClient::new(lazy(&service));
     assert_authenticated(known.get_status(with_key(unknown_message(), "billing-key")).await);
 }
@@ -234,7 +234,7 @@ async fn a_flood_of_resets_ends_its_connection() {
     let mut received = Vec::new();
     // Either half may fail, since the server closes the connection with unread data.
     let exchange = async { tokio::join!(writer.write_all(&flood), reader.read_to_end(&mut received)) };
-    drop(timeout(PATIENCE, exchange).await.expect("it is closed"));
+    drop(timeout(WAIT_TIMEOUT, exchange).await.expect("it is closed"));
     assert!(received.ends_with(b"too_many_resets"), "GOAWAY names the cause");
     program.stop().await;
 }
@@ -276,7 +276,7 @@ async fn silent_connections_are_closed_and_do_not_delay_others() {
     drop(clock);
     for mut stream in silent {
         // The server may send its own preface before it closes.
-        drop(timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
+        drop(timeout(WAIT_TIMEOUT, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
     }
     assert!(started.elapsed() >= Duration::from_millis(500));
 }

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use postrider_config::{Client, KeyHash, Settings};
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     certificates::{Pair, TestCa},
     clock::skip_time,
     json_caller::{client_builder, email},
@@ -200,7 +200,7 @@ async fn plain_text_on_a_tls_port_is_refused() {
     plain.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
     let mut answer = Vec::new();
     // Closed or reset: which of them depends on what was still under way.
-    drop(timeout(PATIENCE, plain.read_to_end(&mut answer)).await.expect("it is closed"));
+    drop(timeout(WAIT_TIMEOUT, plain.read_to_end(&mut answer)).await.expect("it is closed"));
     assert!(answer.len() < 20, "an alert at most: {answer:?}");
     call_with(&service, &files, Some(files.clients.issue("billing.internal"))).await.expect("others are served");
 }
@@ -208,15 +208,15 @@ async fn plain_text_on_a_tls_port_is_refused() {
 #[tokio::test]
 async fn connections_without_a_handshake_do_not_delay_others() {
     let files = Files::new();
-    let service = files.service(|settings| settings.server.handshake_timeout = 2 * PATIENCE).await;
+    let service = files.service(|settings| settings.server.handshake_timeout = 2 * WAIT_TIMEOUT).await;
     let mut silent = Vec::new();
     for _ in 0..100 {
         silent.push(TcpStream::connect(service.address).await.unwrap());
     }
     let served = Box::pin(call_with(&service, &files, Some(files.clients.issue("billing.internal"))));
-    timeout(PATIENCE, served).await.expect("it waits for no other handshake").expect("others are served");
-    skip_time(2 * PATIENCE).await;
+    timeout(WAIT_TIMEOUT, served).await.expect("it waits for no other handshake").expect("others are served");
+    skip_time(2 * WAIT_TIMEOUT).await;
     for mut stream in silent {
-        drop(timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
+        drop(timeout(WAIT_TIMEOUT, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
     }
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use http_body::Frame;
 use postrider_proto::v1::{Attachment, BatchGetStatusRequest, SendEmailRequest};
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     clock::TestClock,
     json_caller::{JsonAnswer, JsonCaller},
     service::{Service, service_with},
@@ -76,7 +76,7 @@ impl Upload {
     async fn finish(mut self) -> Code {
         self.send(usize::MAX).await;
         drop(self.pieces);
-        let answer = timeout(PATIENCE, self.answer).await.expect("in time").expect("no panic");
+        let answer = timeout(WAIT_TIMEOUT, self.answer).await.expect("in time").expect("no panic");
         // A successful response has its code in the trailers.
         let code = answer.headers().get("grpc-status").map_or(0, |code| code.to_str().unwrap().parse().unwrap());
         Code::from_i32(code)
@@ -125,7 +125,7 @@ async fn an_upload_that_never_ends_releases_its_memory() {
     let mut first = Upload::begin(&service, &large(6 * MEGABYTE));
     first.send(6 * MEGABYTE).await;
     client(&service).await.send_email(large(4 * MEGABYTE)).await.expect_err("the memory is in use");
-    let answer = timeout(PATIENCE, first.answer).await.expect("in time").expect("no panic");
+    let answer = timeout(WAIT_TIMEOUT, first.answer).await.expect("in time").expect("no panic");
     assert_eq!(answer.headers()["grpc-status"], (Code::DeadlineExceeded as i32).to_string().as_str());
     client(&service).await.send_email(large(4 * MEGABYTE)).await.expect("the memory is free again");
 }
@@ -160,7 +160,7 @@ async fn content_counts_until_its_answer_is_read_and_further_reads_wait() {
         let head = head.header("content-type", content_type).body(()).unwrap();
         let (answer, mut upload) = h2.ready().await.unwrap().send_request(head, false).unwrap();
         upload.send_data(body.into(), true).unwrap();
-        let mut unread = timeout(PATIENCE, answer).await.expect("in time").unwrap().into_body();
+        let mut unread = timeout(WAIT_TIMEOUT, answer).await.expect("in time").unwrap().into_body();
 
         for call in ["OperatorService/GetMessage", "OperatorService/ResendMessage"] {
             let waiting = caller.post(call).header("connect-timeout-ms", 200).json(&which);
@@ -171,7 +171,7 @@ async fn content_counts_until_its_answer_is_read_and_further_reads_wait() {
         client(&service).await.send_email(large(MEGABYTE)).await.expect("the other half is free");
 
         let mut received = 0;
-        while let Some(piece) = timeout(PATIENCE, unread.data()).await.expect("in time") {
+        while let Some(piece) = timeout(WAIT_TIMEOUT, unread.data()).await.expect("in time") {
             let bytes = piece.expect("the answer is whole").len();
             unread.flow_control().release_capacity(bytes).unwrap();
             received += bytes;

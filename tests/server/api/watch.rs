@@ -12,7 +12,7 @@ use postrider_proto::v1::{
 };
 use postrider_store::{Outbox, SettleResult};
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     outbox::{Draft, attempt, claim, settlement},
     service::{Service, service, service_with, service_without_database},
     statements::StatementCounter,
@@ -33,12 +33,12 @@ async fn watch(client: &mut EmailServiceClient<Channel>, id: impl ToString) -> C
 }
 
 async fn next(changes: &mut Changes) -> GetStatusResponse {
-    let change = timeout(PATIENCE, changes.message()).await.expect("in time").expect("no error").expect("a change");
+    let change = timeout(WAIT_TIMEOUT, changes.message()).await.expect("in time").expect("no error").expect("a change");
     change.message.expect("a message")
 }
 
 async fn ended(changes: &mut Changes) {
-    let end = timeout(PATIENCE, changes.message()).await.expect("in time").expect("no error");
+    let end = timeout(WAIT_TIMEOUT, changes.message()).await.expect("in time").expect("no error");
     assert!(end.is_none(), "{end:?}");
 }
 
@@ -229,7 +229,7 @@ async fn shutdown_ends_watches_and_does_not_wait_for_them() {
     let mut changes = watch(&mut client, send(&service).await).await;
     next(&mut changes).await;
     let stopped = service.stop();
-    let status = timeout(PATIENCE, changes.message()).await.expect("in time").expect_err("it stops");
+    let status = timeout(WAIT_TIMEOUT, changes.message()).await.expect("in time").expect_err("it stops");
     let details = refused(&status, Code::Unavailable, "STOPPING");
     assert!(details.retry_info().is_some());
     drop(client);
@@ -249,7 +249,7 @@ async fn a_watch_ends_when_its_message_is_removed() {
     // A later watch reads the message again.
     let status = client.watch_status(watched(&id)).await.expect_err("gone");
     refused(&status, Code::NotFound, "MESSAGE_NOT_FOUND");
-    let status = timeout(PATIENCE, changes.message()).await.expect("in time").expect_err("gone");
+    let status = timeout(WAIT_TIMEOUT, changes.message()).await.expect("in time").expect_err("gone");
     refused(&status, Code::NotFound, "MESSAGE_NOT_FOUND");
 }
 
@@ -262,7 +262,7 @@ async fn an_unreadable_message_ends_only_its_own_watch() {
     next(&mut bad_changes).await;
     next(&mut good_changes).await;
     make_unreadable(&service, &bad).await;
-    let status = timeout(PATIENCE, bad_changes.message()).await.expect("in time").expect_err("it cannot be read");
+    let status = timeout(WAIT_TIMEOUT, bad_changes.message()).await.expect("in time").expect_err("it cannot be read");
     refused(&status, Code::Internal, "INTERNAL_ERROR");
     let status = client.watch_status(watched(&bad)).await.expect_err("it cannot be read");
     refused(&status, Code::Internal, "INTERNAL_ERROR");

@@ -7,7 +7,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider_primitives::rfc3339;
 use postrider_test_base::generated;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     events::signing::{SECRET, TOPIC},
     port::ReservedPort,
     postgres::Database,
@@ -138,7 +138,7 @@ async fn exchange(address: SocketAddr, request: &str) -> String {
     let (mut reader, mut writer) = socket.split();
     let mut answer = Vec::new();
     let both = async { tokio::join!(writer.write_all(request.as_bytes()), reader.read_to_end(&mut answer)) };
-    drop(timeout(PATIENCE, both).await.expect("the server ends the connection"));
+    drop(timeout(WAIT_TIMEOUT, both).await.expect("the server ends the connection"));
     String::from_utf8_lossy(&answer).into_owned()
 }
 

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD_NO_PAD};
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{service, service_with, service_without_database},
 };
@@ -81,7 +81,7 @@ async fn errors_of_the_services_have_their_statuses() {
 
 #[tokio::test]
 async fn the_deadline_of_the_caller_ends_a_call() {
-    let service = service_with(|settings| settings.server.call_timeout = 2 * PATIENCE).await;
+    let service = service_with(|settings| settings.server.call_timeout = 2 * WAIT_TIMEOUT).await;
     let callers = JsonCaller::of_both_versions(service.address);
     let send = |caller: &JsonCaller, timeout: &str| {
         JsonAnswer::to(caller.post(SEND).header("connect-timeout-ms", timeout).json(&email()))

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::select_all;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     clock::skip_time,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{Service, service, service_with},
@@ -17,10 +17,10 @@ const AUTHORIZATION: &str = "Authorization: Bearer billing-key";
 const EXPECT: &str = "Expect: 100-continue";
 
 /// A service with a client, in which no time limit ends what a test waits for.
-async fn patient_service() -> Service {
+async fn service_with_long_timeouts() -> Service {
     service_with(|settings| {
         admit(settings);
-        (settings.server.handshake_timeout, settings.server.call_timeout) = (2 * PATIENCE, 2 * PATIENCE);
+        (settings.server.handshake_timeout, settings.server.call_timeout) = (2 * WAIT_TIMEOUT, 2 * WAIT_TIMEOUT);
     })
     .await
 }
@@ -41,7 +41,7 @@ async fn waiting_for_body(service: &Service) -> Socket {
 
 #[tokio::test]
 async fn one_connection_takes_pipelined_chunked_and_invalid_requests() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let json = email().to_string();
     let (first, second) = json.split_at(10);
     let chunks = format!("a\r\n{first}\r\n{:x};a=b\r\n{second}\r\n0\r\nX-Client-Id: other\r\n\r\n", second.len());
@@ -66,7 +66,7 @@ async fn one_connection_takes_pipelined_chunked_and_invalid_requests() {
 
 #[tokio::test]
 async fn a_client_is_told_to_continue_only_if_its_key_and_size_are_accepted() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let json = email().to_string();
     let length = format!("Content-Length: {}", json.len());
     let mut socket = Socket::with(service.address, &head(&[AUTHORIZATION, EXPECT, &length])).await;
@@ -87,14 +87,14 @@ async fn a_client_is_told_to_continue_only_if_its_key_and_size_are_accepted() {
 /// Python's clients work so. The body is larger than the buffers of the sockets.
 #[tokio::test]
 async fn a_client_that_reads_only_after_it_has_sent_everything_gets_its_refusal() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let mut socket = Socket::with(service.address, &request(&[], &" ".repeat(20_000_000))).await;
     assert_eq!(socket.answer().await.error(), (401, "unauthenticated", "CREDENTIALS_MISSING"));
 }
 
 #[tokio::test]
 async fn a_connection_without_an_authenticated_call_gets_one_request() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let check = request(&[], "{}").replace("postrider.v1.EmailService/SendEmail", "grpc.health.v1.Health/Check");
     let mut socket = Socket::with(service.address, &check.repeat(2)).await;
     socket.answer().await.ok();
@@ -129,7 +129,7 @@ async fn slow_headers_end_with_the_handshake_and_a_slow_body_with_the_call() {
 
 #[tokio::test]
 async fn connections_that_never_finish_their_headers_are_limited() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let mut strangers = Vec::new();
     for _ in 0..=100 {
         strangers.push(Socket::with(service.address, head(&[]).trim_end()).await);
@@ -142,7 +142,7 @@ async fn connections_that_never_finish_their_headers_are_limited() {
 async fn a_stranger_gives_way_to_a_client_and_a_client_keeps_its_connection() {
     let service = service_with(|settings| {
         admit(settings);
-        (settings.server.max_connections, settings.server.handshake_timeout) = (2, 2 * PATIENCE);
+        (settings.server.max_connections, settings.server.handshake_timeout) = (2, 2 * WAIT_TIMEOUT);
     })
     .await;
     let mut first = used(&service).await;
@@ -156,16 +156,16 @@ async fn a_stranger_gives_way_to_a_client_and_a_client_keeps_its_connection() {
 
 #[tokio::test]
 async fn an_idle_connection_is_closed_at_its_maximum_age() {
-    let service = service_with(|settings| settings.server.max_connection_age = Some(PATIENCE)).await;
+    let service = service_with(|settings| settings.server.max_connection_age = Some(WAIT_TIMEOUT)).await;
     let mut idle = used(&service).await;
-    skip_time(PATIENCE).await;
+    skip_time(WAIT_TIMEOUT).await;
     idle.closed().await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_stop_finishes_calls_and_waits_for_no_idle_or_stalled_connection() {
-    let service = patient_service().await;
+    let service = service_with_long_timeouts().await;
     let mut idle = used(&service).await;
     let _slow_headers = Socket::with(service.address, "POST /").await;
     let mut refused = Socket::with(service.address, &head(&["Content-Length: 100"])).await;
@@ -181,6 +181,6 @@ async fn a_stop_finishes_calls_and_waits_for_no_idle_or_stalled_connection() {
     drop(held);
     let answer = busy.answer().await;
     assert_eq!((answer.status, answer.headers["connection"].to_str().unwrap()), (200, "close"));
-    timeout(PATIENCE, stopped).await.expect("the stop is not delayed").unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, stopped).await.expect("the stop is not delayed").unwrap().unwrap();
     assert_eq!(database.count("message").await, 2);
 }

@@ -6,7 +6,7 @@ use flate2::{Compression, write::GzEncoder};
 use futures_util::future::join_all;
 use postrider_proto::v1::email_service_client::EmailServiceClient;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     clock::TestClock,
     json_caller::{JsonAnswer, JsonCaller, email},
     service::{Service, service_with},
@@ -28,7 +28,7 @@ async fn small_service() -> Service {
     service_with(|settings| {
         settings.server.max_request_bytes = LIMIT;
         settings.server.max_inflight_bytes = Some(2 * LIMIT);
-        settings.server.call_timeout = PATIENCE;
+        settings.server.call_timeout = WAIT_TIMEOUT;
     })
     .await
 }
@@ -92,11 +92,11 @@ async fn a_refused_request_of_http2_can_be_sent_to_its_end() {
         let request = request.header("content-type", content_type).header("content-length", 3_000_000);
         let mut client = client.clone().ready().await.unwrap();
         let (answer, mut body) = client.send_request(request.body(()).unwrap(), false).unwrap();
-        assert_eq!(timeout(PATIENCE, answer).await.expect("in time").unwrap().status(), status);
+        assert_eq!(timeout(WAIT_TIMEOUT, answer).await.expect("in time").unwrap().status(), status);
         let mut left = 3_000_000;
         while left > 0 {
             body.reserve_capacity(left);
-            let room = timeout(PATIENCE, poll_fn(|context| body.poll_capacity(context))).await.expect("in time");
+            let room = timeout(WAIT_TIMEOUT, poll_fn(|context| body.poll_capacity(context))).await.expect("in time");
             let room = room.expect("the stream is open").expect("the stream is not reset").min(left);
             left -= room;
             body.send_data(vec![b' '; room].into(), left == 0).expect("the stream is not reset");
@@ -159,7 +159,7 @@ async fn the_limit_of_metadata_applies_to_headers() {
 async fn a_burst_of_unknown_sizes_waits_for_memory() {
     let service = service_with(|settings| {
         settings.process.memory_bytes = Some(64 << 20);
-        settings.server.call_timeout = PATIENCE;
+        settings.server.call_timeout = WAIT_TIMEOUT;
     })
     .await;
     // A request waits for memory for 10 seconds at most, and a busy machine can need longer for those before it.

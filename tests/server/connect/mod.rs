@@ -9,7 +9,7 @@ mod resend_api;
 use std::net::SocketAddr;
 
 use postrider_config::{Client, KeyHash, Settings};
-use postrider_test_support::{caller::PATIENCE, json_caller::JsonAnswer};
+use postrider_test_support::{caller::WAIT_TIMEOUT, json_caller::JsonAnswer};
 use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader},
@@ -49,7 +49,7 @@ impl Socket {
     }
 
     async fn write(&mut self, text: &str) {
-        timeout(PATIENCE, self.0.write_all(text.as_bytes())).await.expect("in time").expect("it reads");
+        timeout(WAIT_TIMEOUT, self.0.write_all(text.as_bytes())).await.expect("in time").expect("it reads");
     }
 
     /// The next response. Without a body, its JSON is null.
@@ -60,14 +60,14 @@ impl Socket {
             headers.append(name.parse::<http::HeaderName>().unwrap(), value.trim().parse().unwrap());
         }
         let mut body = vec![0; headers.get("content-length").map_or(0, |n| n.to_str().unwrap().parse().unwrap())];
-        timeout(PATIENCE, self.0.read_exact(&mut body)).await.expect("in time").expect("the whole body");
+        timeout(WAIT_TIMEOUT, self.0.read_exact(&mut body)).await.expect("in time").expect("the whole body");
         let body = if body.is_empty() { Value::Null } else { serde_json::from_slice(&body).expect("JSON") };
         JsonAnswer { status, headers, body }
     }
 
     async fn line(&mut self) -> String {
         let mut line = String::new();
-        timeout(PATIENCE, self.0.read_line(&mut line)).await.expect("in time").expect("the connection lives");
+        timeout(WAIT_TIMEOUT, self.0.read_line(&mut line)).await.expect("in time").expect("the connection lives");
         line
     }
 
@@ -75,7 +75,7 @@ impl Socket {
     async fn closed(&mut self) {
         let mut rest = Vec::new();
         // Closed or reset: which of them depends on what was still under way.
-        drop(timeout(PATIENCE, self.0.read_to_end(&mut rest)).await.expect("it is closed"));
+        drop(timeout(WAIT_TIMEOUT, self.0.read_to_end(&mut rest)).await.expect("it is closed"));
         assert_eq!(String::from_utf8_lossy(&rest), "");
     }
 }

@@ -264,8 +264,8 @@ async fn emails_that_bounce_at_one_domain_go_from_the_overview_to_delivered_in_t
 #[tokio::test]
 #[ignore = "needs chromium"]
 async fn a_long_resend_shows_its_progress_can_be_stopped_and_continues_by_itself_with_scripts() {
-    let patient = |setup: Setup| setup.set("database.statement_timeout", "1m");
-    let system = System::start_on(Database::new().await, patient).await;
+    let with_long_timeout = |setup: Setup| setup.set("database.statement_timeout", "1m");
+    let system = System::start_on(Database::new().await, with_long_timeout).await;
     let ids = system.app.send_all(emails("ada", 201)).await;
     system.reach(&ids, Status::SuccessSent).await;
     // A full group of copies outlasts a step.

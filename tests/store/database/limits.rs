@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use postrider_devtools::sandbox::postgres::Mode;
 use postrider_store::{FaultKind, Store};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, emails, until},
+    caller::{WAIT_TIMEOUT, email_to, emails, until},
     outbox::Draft,
     own_server::own_server,
     postgres::Database,
@@ -58,7 +58,7 @@ async fn a_call_succeeds_if_the_server_ends_a_connection_that_is_being_opened() 
         lock.rollback().await.unwrap();
     };
     let draft = Draft::default();
-    let (_, ended) = tokio::join!(draft.accept(&store.outbox, 1), timeout(PATIENCE, end_the_login));
+    let (_, ended) = tokio::join!(draft.accept(&store.outbox, 1), timeout(WAIT_TIMEOUT, end_the_login));
 
     ended.expect("a login waits for the lock");
     assert_eq!(database.count("message").await, 1);

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use postrider_config as config;
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     intake_source::{ORDER, ORDERS, reading_by},
     process::Process,
     program::{postrider, run},
@@ -112,7 +112,7 @@ async fn only_the_login_is_taken_from_a_changed_file() {
     server.restart(None, BY_PASSWORD, "").await;
     let url = server.url("password=a+b");
     let url_file = Some(server.file("url", &url).into());
-    let settings = config::Database { url_file, acquire_timeout: PATIENCE, ..Default::default() };
+    let settings = config::Database { url_file, acquire_timeout: WAIT_TIMEOUT, ..Default::default() };
     let cluster = postrider_store::Store::connect(&settings, &url.into()).await.unwrap().cluster;
     server.rows("alter role shop password 'Hemlig'").await;
     for (changed, words) in [

@@ -95,7 +95,8 @@ fn write_private(file: &Path, text: &str) {
 
 /// Connects as the service does; the error is its message.
 pub async fn connect(url: &str) -> Result<Store, String> {
-    let patience = Duration::from_secs(90);
-    let settings = config::Database { acquire_timeout: patience, statement_timeout: patience, ..Default::default() };
+    let long_timeout = Duration::from_secs(90);
+    let settings =
+        config::Database { acquire_timeout: long_timeout, statement_timeout: long_timeout, ..Default::default() };
     Store::connect(&settings, &url.into()).await.map_err(|error| error.to_string())
 }

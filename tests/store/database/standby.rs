@@ -4,7 +4,7 @@ use std::{pin::pin, time::Duration};
 
 use postrider_devtools::sandbox::postgres::{Mode, Postgres};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     intake_source::{ORDER, Shop},
     outbox::{Draft, insert},
     own_server::own_server,
@@ -25,7 +25,7 @@ async fn waits_for<T>(standby: &Postgres, retry: impl Future<Output = T>) -> T {
     let mut retry = pin!(retry);
     assert!(timeout(Duration::from_secs(2), &mut retry).await.is_err(), "it was confirmed without the standby");
     standby.restart(Mode::Fast).await.unwrap();
-    timeout(PATIENCE, retry).await.expect("it is confirmed")
+    timeout(WAIT_TIMEOUT, retry).await.expect("it is confirmed")
 }
 
 fn accepting() -> Setup {

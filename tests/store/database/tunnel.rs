@@ -5,7 +5,7 @@ use std::fs;
 use postrider_config as config;
 use postrider_store::Store;
 use postrider_test_support::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     program::{NOBODY, postrider},
 };
 use tokio::{
@@ -22,19 +22,19 @@ async fn silent_server() -> (TcpListener, String) {
 }
 
 async fn accept(listener: &TcpListener) -> TcpStream {
-    timeout(PATIENCE, listener.accept()).await.unwrap().unwrap().0
+    timeout(WAIT_TIMEOUT, listener.accept()).await.unwrap().unwrap().0
 }
 
 #[tokio::test]
 async fn a_connection_that_was_given_up_is_closed() {
     let (listener, url) = silent_server().await;
-    let settings = config::Database { acquire_timeout: 2 * PATIENCE, ..Default::default() };
+    let settings = config::Database { acquire_timeout: 2 * WAIT_TIMEOUT, ..Default::default() };
     let url = url.into();
     let mut connection = tokio::select! {
         connection = accept(&listener) => connection,
         connected = Store::connect(&settings, &url) => panic!("{:?}", connected.err()),
     };
-    timeout(PATIENCE, connection.read_to_end(&mut Vec::new())).await.expect("it is closed").unwrap();
+    timeout(WAIT_TIMEOUT, connection.read_to_end(&mut Vec::new())).await.expect("it is closed").unwrap();
 }
 
 #[tokio::test]
@@ -55,5 +55,5 @@ async fn another_process_cannot_use_the_socket() {
         socket.write_all(b"startup").await?;
         socket.read_u8().await
     };
-    timeout(PATIENCE, used).await.expect("it is closed").unwrap_err();
+    timeout(WAIT_TIMEOUT, used).await.expect("it is closed").unwrap_err();
 }

@@ -15,7 +15,7 @@ use postrider_email::{
 };
 use postrider_store::{AcceptResult, Outbox, RetentionJob, RetentionResult, Settlement, Store};
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     outbox::{DAY, Draft, attempt, claim, insert, settlement},
     postgres::Database,
 };
@@ -154,7 +154,7 @@ async fn nothing_is_lost_when_partitions_are_cleaned_up_during_accept_claim_and_
             db.tally_is_exact().await;
         }
     };
-    timeout(PATIENCE, going).await.expect("each is sent in the end");
+    timeout(WAIT_TIMEOUT, going).await.expect("each is sent in the end");
     traffic.stop.store(true, Ordering::SeqCst);
     while let Some(ended) = tasks.join_next().await {
         ended.unwrap();

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::{
-    caller::PATIENCE,
+    caller::WAIT_TIMEOUT,
     installed::{installed, repository},
     port::ReservedPort,
     postfix::Postfix,
@@ -51,7 +51,7 @@ impl MailServer {
             Software::Sendmail => script("sendmail.sh", "target/peers/debian-sendmail"),
             Software::Postfix => Self::Postfix(Postfix::start_at(port, &(postfix_as_relay(sink) + settings))),
         };
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while !greets(port.address).await {
             assert!(Instant::now() < deadline, "the mail server does not start: {}", server.log());
             sleep(Duration::from_millis(50)).await;
@@ -79,7 +79,7 @@ impl Script {
     #[boxed]
     pub async fn dovecot(folder: &str, port: &ReservedPort) -> Self {
         let script = Self::start("dovecot.sh", "target/peers/debian-mailbox", folder, port, port.address);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + WAIT_TIMEOUT;
         while TcpStream::connect(port.address).await.is_err() {
             assert!(Instant::now() < deadline, "Dovecot does not start: {:?}", fs::read_to_string(&script.log));
             sleep(Duration::from_millis(50)).await;

@@ -33,8 +33,8 @@ pub struct Way {
 
 impl Way {
     pub fn to(url: &str) -> Self {
-        let patience = Duration::from_secs(20);
-        Self { url: url.to_owned(), timeout: patience, connect_timeout: patience, ca_file: None }
+        let long_timeout = Duration::from_secs(20);
+        Self { url: url.to_owned(), timeout: long_timeout, connect_timeout: long_timeout, ca_file: None }
     }
 }
 

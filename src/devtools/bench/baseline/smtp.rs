@@ -46,7 +46,7 @@ async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchEr
         mime: Default::default(),
         recipients: vec![RecipientIndex(0)],
         deadline: Instant::now() + Duration::from_secs(60),
-        patience: Default::default(),
+        failover_timeouts: Default::default(),
         progress: Default::default(),
         traceparent: String::new(),
     };

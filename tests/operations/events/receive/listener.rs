@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use postrider_app::App;
 use postrider_test_support::{
-    caller::{PATIENCE, until},
+    caller::{WAIT_TIMEOUT, until},
     events::{
         bodies::{Fact, merge},
         now,
@@ -23,7 +23,7 @@ use super::{Account, Kind, UNKNOWN_USER};
 /// The first line of the response; empty if the connection is closed without one.
 async fn status_line(stream: TcpStream) -> String {
     let mut line = String::new();
-    drop(timeout(PATIENCE, BufReader::new(stream).read_line(&mut line)).await.expect("an answer or the end"));
+    drop(timeout(WAIT_TIMEOUT, BufReader::new(stream).read_line(&mut line)).await.expect("an answer or the end"));
     line
 }
 

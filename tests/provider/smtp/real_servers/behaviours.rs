@@ -4,7 +4,7 @@ use std::{fs, time::Duration};
 
 use postrider_proto::v1::{BounceReason, ProblemSeverity, RecipientState, Status};
 use postrider_test_support::{
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     events::signing::SECRET,
     problems::{not_listed, problems},
     program::{postrider, run_with_input},
@@ -178,7 +178,7 @@ pub async fn its_bounce_email_is_read_as_a_bounce(relay: Relay) {
     let email = site.send(&["ada@example.net", GONE]).await;
     site.service.wait_for(&email.id, Status::SuccessSent).await;
     let inbox = site.sink.inbox();
-    inbox.wait_until(|inbox| inbox.count() == 2, PATIENCE).await.expect("the email and its bounce arrive");
+    inbox.wait_until(|inbox| inbox.count() == 2, WAIT_TIMEOUT).await.expect("the email and its bounce arrive");
 
     let bounce = inbox.by_recipient("billing@shop.example").remove(0);
     let bounce = String::from_utf8_lossy(bounce.content.bytes().unwrap());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use postrider_test_support::{
     app::TestApp,
-    caller::{PATIENCE, email_to, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     clock::TestClock,
     process::Process,
     smtp_client::SmtpClient,
@@ -177,7 +177,8 @@ async fn a_client_cannot_extend_its_time_by_dripping_or_by_not_reading() {
     };
     let data = format!("{MAIL}\r\nRCPT TO:<ada@example.org>\r\nDATA\r\n{EMAIL}");
     let cases = [drip("EHLO a\r\n".into(), ""), drip("NOOP ".into(), "x"), drip(data.clone(), ""), drip(data, "x\r\n")];
-    let (said, ()) = timeout(PATIENCE, async { tokio::join!(join_all(cases), deaf) }).await.expect("all are closed");
+    let (said, ()) =
+        timeout(WAIT_TIMEOUT, async { tokio::join!(join_all(cases), deaf) }).await.expect("all are closed");
     for said in said {
         assert!(said.lines().last().unwrap().starts_with(TIME_IS_OVER), "{said}");
     }
@@ -192,7 +193,7 @@ async fn a_burst_of_connections_waits_for_a_busy_process() {
     let service = Process::start(&database, &accepting()).await;
     let address = service.submission_address().await;
     service.freeze();
-    let opened = timeout(PATIENCE, join_all((0..200).map(|_| SmtpClient::open(address)))).await;
+    let opened = timeout(WAIT_TIMEOUT, join_all((0..200).map(|_| SmtpClient::open(address)))).await;
     service.thaw();
     for client in opened.expect("the port's backlog takes them all") {
         client.unwrap().expect("220 ").await;

@@ -145,8 +145,9 @@ async fn a_database_that_is_away_gives_451_and_the_session_goes_on() {
             }
         }
     };
-    let reply =
-        tokio::time::timeout(postrider_test_support::caller::PATIENCE, retries).await.expect("the database is back");
+    let reply = tokio::time::timeout(postrider_test_support::caller::WAIT_TIMEOUT, retries)
+        .await
+        .expect("the database is back");
     assert!(reply.starts_with(QUEUED), "{reply}");
     service.kill().await;
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use postrider_config::SmtpProvider as Settings;
 use postrider_email::delivery::{Outcome, OutcomeClass, ProviderSignal};
-use postrider_provider::{Patience, Provider, SendRequest, smtp::SmtpProvider};
+use postrider_provider::{FailoverTimeouts, Provider, SendRequest, smtp::SmtpProvider};
 use postrider_test_support::clock::skip_time;
 use tokio::time::{Instant, timeout};
 
@@ -25,15 +25,17 @@ fn adapter(relay: &SmtpPeer) -> SmtpProvider {
     provider(&Settings { command_timeout: None, data_timeout: None, username, ..settings(relay.address) })
 }
 
-/// A relay that greets only its first connection. Otherwise a second one could send the email before the patience ends.
+/// A relay that greets only its first connection. Otherwise a second one could send the email before the failover
+/// timeout ends.
 async fn silent_after(first: Script) -> SmtpPeer {
     let silent = Script::default().on("banner", Action::Silence);
     SmtpPeer::start([first].into_iter().chain(vec![silent; 10])).await
 }
 
-fn with_patience(request: SendRequest) -> SendRequest {
-    let patience = Patience { before_content: Some(BEFORE_CONTENT), after_content: Some(AFTER_CONTENT) };
-    SendRequest { patience, deadline: Instant::now() + Duration::from_hours(1), ..request }
+fn with_failover_timeouts(request: SendRequest) -> SendRequest {
+    let failover_timeouts =
+        FailoverTimeouts { before_content: Some(BEFORE_CONTENT), after_content: Some(AFTER_CONTENT) };
+    SendRequest { failover_timeouts, deadline: Instant::now() + Duration::from_hours(1), ..request }
 }
 
 fn count(seen: &ServerLog, command: &str) -> usize {
@@ -51,8 +53,8 @@ async fn send_and_skip(
         relay.wait(has_seen).await;
         skip_time(time).await;
     };
-    let (outcome, ()) = tokio::join!(timeout(GIVES_UP_WITHIN, adapter.send(with_patience(message()))), skip);
-    outcome.expect("the patience ends the attempt")
+    let (outcome, ()) = tokio::join!(timeout(GIVES_UP_WITHIN, adapter.send(with_failover_timeouts(message()))), skip);
+    outcome.expect("the failover timeout ends the attempt")
 }
 
 fn assert_not_sent(outcome: &Outcome, moment: &str) {
@@ -82,8 +84,8 @@ async fn silence_on_a_pooled_connection_means_not_sent() {
 #[tokio::test]
 async fn a_server_that_stops_reading_the_content_has_not_sent_it() {
     let relay = SmtpPeer::start([Script::default().on("body", Action::Stall)]).await;
-    let mut request = with_patience(message_to(&["one"], &"A line of the text.\r\n".repeat(600_000)));
-    request.patience.before_content = Some(Duration::from_millis(500));
+    let mut request = with_failover_timeouts(message_to(&["one"], &"A line of the text.\r\n".repeat(600_000)));
+    request.failover_timeouts.before_content = Some(Duration::from_millis(500));
     assert_not_sent(&timeout(GIVES_UP_WITHIN, adapter(&relay).send(request)).await.unwrap(), "the content");
 }
 
@@ -95,16 +97,16 @@ async fn silence_after_the_final_dot_leaves_the_outcome_unknown() {
 }
 
 #[tokio::test]
-async fn broken_pipelining_is_detected_when_the_patience_ends() {
+async fn broken_pipelining_is_detected_when_the_failover_timeout_ends() {
     let relay = SmtpPeer::start([(); 2].map(|()| Script::default().dropping_groups())).await;
     let adapter = adapter(&relay);
     // The reply to MAIL may be read only after the skip, and RCPT then gets a short wait of its own.
     assert_not_sent(&send_and_skip(&adapter, &relay, |seen| seen.groups, BEFORE_CONTENT).await, "RCPT");
-    assert_eq!(classes(&adapter.send(with_patience(message())).await), [OutcomeClass::Accepted]);
+    assert_eq!(classes(&adapter.send(with_failover_timeouts(message())).await), [OutcomeClass::Accepted]);
 }
 
 #[tokio::test]
 async fn a_process_that_was_frozen_reads_the_reply_to_the_final_dot() {
     let relay = SmtpPeer::start([Script::default().taking(|_| skip_time(2 * AFTER_CONTENT))]).await;
-    assert_eq!(classes(&adapter(&relay).send(with_patience(message())).await), [OutcomeClass::Accepted]);
+    assert_eq!(classes(&adapter(&relay).send(with_failover_timeouts(message())).await), [OutcomeClass::Accepted]);
 }
