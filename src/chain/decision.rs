@@ -383,14 +383,14 @@ fn has_demotions(candidates: &[Candidate]) -> bool {
 
 /// How long the email waits for a silent provider: briefly if another could take it, and otherwise as long as the
 /// provider's timeouts allow (but see [`is_worth_another_try`]). Beside a provider that is known to be failing, even
-/// one that has failed in this round counts as able to take the email, if that failure may have been a stray one.
+/// one that has failed in this round counts as able to take the email, if that failure may have been transient.
 fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> FailoverTimeouts {
     let is_failing = candidates[index].availability.rank == Rank::Failing;
     let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
         let may_be_asked = match other.turn {
             Turn::Open | Turn::Busy => true,
             Turn::Over => {
-                is_failing && !other.is_down && !situation.was_refused_by(other) && situation.may_be_stray(other)
+                is_failing && !other.is_down && !situation.was_refused_by(other) && situation.may_be_transient(other)
             }
             Turn::Withheld => false,
         };
@@ -425,7 +425,7 @@ pub(crate) fn is_worth_another_try(
     answer(candidates, index, situation) == Answer::Yes
         && other.has_slots
         && !is_email_at_fault
-        && (has_recovered || situation.may_be_stray(other))
+        && (has_recovered || situation.may_be_transient(other))
 }
 
 /// A provider that the round has gone past, and that would take the email by this time. The email leaves the queue of
@@ -489,7 +489,7 @@ impl Situation<'_> {
     }
 
     /// Whether the provider has only just begun to fail, and has cost the email little time.
-    fn may_be_stray(&self, candidate: &Candidate) -> bool {
+    fn may_be_transient(&self, candidate: &Candidate) -> bool {
         candidate.failing_for < TIMEOUT_AT_LAST_PROVIDER && !self.has_waited_for(candidate)
     }
 

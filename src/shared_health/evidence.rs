@@ -30,8 +30,8 @@ const RECENT_SUCCESS_WINDOW: Duration = Duration::seconds(10);
 /// the problem that a few failed emails cause ends before a notice is sent.
 const MIN_OUTAGE: Duration = Duration::minutes(3);
 
-/// Replaces [`MIN_OUTAGE`] after a stray failure: no email has failed for longer than [`RECENT_SUCCESS_WINDOW`].
-const MIN_STRAY_OUTAGE: Duration = Duration::seconds(30);
+/// Replaces [`MIN_OUTAGE`] after a transient failure: no email has failed for longer than [`RECENT_SUCCESS_WINDOW`].
+const MIN_TRANSIENT_OUTAGE: Duration = Duration::seconds(30);
 
 /// A check that failed at most this long before an email is assumed to have failed for the same cause.
 const SAME_CAUSE_WINDOW: Duration = Duration::MINUTE;
@@ -224,8 +224,8 @@ impl Evidence {
     }
 
     pub(super) fn min_outage(&self, failure: &Failure) -> Duration {
-        let is_stray = self.failing_since.is_some_and(|since| failure.at - since <= RECENT_SUCCESS_WINDOW);
-        if is_stray { MIN_STRAY_OUTAGE } else { MIN_OUTAGE }
+        let is_transient = self.failing_since.is_some_and(|since| failure.at - since <= RECENT_SUCCESS_WINDOW);
+        if is_transient { MIN_TRANSIENT_OUTAGE } else { MIN_OUTAGE }
     }
 
     pub(super) fn current_check_failure(&self) -> Option<&Failure> {

@@ -52,7 +52,7 @@ class Scenario:
     # So many emails are sent together, in place of one at each interval.
     burst: int | None = None
     # The sender of one more email, which precedes the others and is not measured.
-    stray_sender: str | None = None
+    extra_sender: str | None = None
     background: Background | None = None
     uplink_bits_per_second: int | None = None
     router_bits_per_second: int | None = None
@@ -110,7 +110,7 @@ ONE_PROVIDER = [
     Scenario("only-421", "relay answers 421", Relay, Fault.UNAVAILABLE),
     Scenario("quota", "a quota's 429 for 30 s", Resend, Fault.QUOTA_REPLY, duration=30),
     Scenario("quota-event", "Resend drops one email for a quota", Resend, Fault.QUOTA_EVENT_ONCE),
-    Scenario("sender", "one email from an unverified sender", Postmark, None, stray_sender="cron@example.com"),
+    Scenario("sender", "one email from an unverified sender", Postmark, None, extra_sender="cron@example.com"),
     Scenario("burst", f"{BURST} emails, {SES_RATE_PER_SECOND} a second allowed", Ses, Fault.THROTTLES, burst=BURST),
     slow_uplink("uplink", "40 invoices to Postmark", Postmark, 40, INVOICE, megabits=5),
     slow_uplink("uplink-large", "one email of 7 MB to Postmark", Postmark, 1, Kind(7_000_000), megabits=2),
@@ -231,8 +231,8 @@ class Trial:
         if not all(email.delivered_at for email in self.healthy):
             raise RuntimeError("an email has not arrived, although the provider was healthy")
         self.providers[0].set_fault(self.scenario.fault)
-        if self.scenario.stray_sender:
-            sender.send(Email("stray", "stray@example.org", self.scenario.stray_sender))
+        if self.scenario.extra_sender:
+            sender.send(Email("extra", "extra@example.org", self.scenario.extra_sender))
 
     def send_background(self, sender: Sender, background: Background) -> None:
         first = self.providers[0]

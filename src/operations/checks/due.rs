@@ -1,7 +1,7 @@
 //! Decides when the next check and the next regular test email of a provider are due.
 //!
-//! By default, a provider is checked every minute after a failure, and 30 seconds after a stray one. A busy provider
-//! is checked only if that uses up no quota. One that allows few requests is checked less often.
+//! By default, a provider is checked every minute after a failure, and 30 seconds after a transient one. A busy
+//! provider is checked only if that uses up no quota. One that allows few requests is checked less often.
 
 use std::time::Duration;
 

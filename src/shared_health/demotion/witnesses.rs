@@ -18,7 +18,7 @@ const MAX_KEPT: usize = 16;
 const MAX_KEPT_PER_RECEIVER: usize = 2;
 
 /// Failures at this many receivers are no coincidence. They are not yet credible: a stranger with three domains and one
-/// stray failure could cause them.
+/// unrelated failure could cause them.
 pub(super) const SEVERAL_RECEIVERS: usize = 4;
 
 /// Failures are credible at this many receivers that are known to take emails in time.

@@ -161,7 +161,7 @@ fn outages(history: &History) -> impl Iterator<Item = Range<Duration>> {
 
 /// The search for a provider's rate takes another course in each run, and can lag by a few seconds.
 fn wait_for_search(history: &History) -> Duration {
-    let searches = faults(history).any(|fault| matches!(fault, Fault::Throttles { .. } | Fault::StrayThrottle));
+    let searches = faults(history).any(|fault| matches!(fault, Fault::Throttles { .. } | Fault::TransientThrottle));
     if searches { 3 * SECOND } else { Duration::ZERO }
 }
 

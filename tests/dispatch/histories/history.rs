@@ -45,7 +45,7 @@ pub enum Fault {
         fails_checks: bool,
     },
     /// It answers one call with 503.
-    StrayError,
+    TransientError,
     /// A relay never greets. A connection to an API times out.
     Silent,
     /// It reads the email, and then hangs or answers 504.
@@ -68,7 +68,7 @@ pub enum Fault {
     /// A relay defers each recipient outside its own domain for five minutes.
     Greylists,
     /// A relay throttles one call, after the data.
-    StrayThrottle,
+    TransientThrottle,
     QuotaUsedUp,
     /// It answers 429 with a Retry-After of a minute.
     AsksToWait,
@@ -146,8 +146,8 @@ pub const FEATURES: [Feature; 4] = [Feature::Large, Feature::OtherSender, Featur
 impl Fault {
     /// Whether it concerns all emails, and not single recipients or the rate.
     pub fn is_outage(self) -> bool {
-        use Fault::{DefersOtherDomains, Greylists, RefusesOtherDomains, StrayThrottle, Throttles};
-        !matches!(self, DefersOtherDomains | RefusesOtherDomains | Greylists | StrayThrottle | Throttles { .. })
+        use Fault::{DefersOtherDomains, Greylists, RefusesOtherDomains, Throttles, TransientThrottle};
+        !matches!(self, DefersOtherDomains | RefusesOtherDomains | Greylists | TransientThrottle | Throttles { .. })
     }
 }
 
@@ -341,7 +341,7 @@ impl Generator {
         self.pick(&[
             Fault::Down { fails_checks: first },
             Fault::Down { fails_checks: second },
-            Fault::StrayError,
+            Fault::TransientError,
             Fault::Silent,
             Fault::LosesReplies { hangs: first, sends: second },
             Fault::LosesReplies { hangs: second, sends: first },
@@ -392,8 +392,12 @@ impl Generator {
         for email in &mut emails {
             email.domain = self.pick(domains);
         }
-        let fault =
-            self.pick(&[Fault::DefersOtherDomains, Fault::RefusesOtherDomains, Fault::Greylists, Fault::StrayThrottle]);
+        let fault = self.pick(&[
+            Fault::DefersOtherDomains,
+            Fault::RefusesOtherDomains,
+            Fault::Greylists,
+            Fault::TransientThrottle,
+        ]);
         let start = emails[0].at - MINUTE + self.time(Duration::ZERO..3 * MINUTE);
         let length = self.pick(&[90 * SECOND, 6 * MINUTE, 18 * MINUTE, 3 * DAY]);
         let mut providers = vec![Account::healthy(Kind::Relay).with(fault, start..start + length)];

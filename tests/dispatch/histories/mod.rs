@@ -149,8 +149,8 @@ fn one_event_about_the_account_does_not_stop_sign_in_codes_for_good() {
 
 #[test]
 fn an_email_from_an_unverified_address_holds_up_no_other() {
-    let stray = Email { flaw: Some(Flaw::UnverifiedSender), valid_for: Some(HOUR), ..Email::ordinary(MINUTE) };
-    let emails = [stray].into_iter().chain((1..=70).map(|n| Email::ordinary(MINUTE + 18 * SECOND * n))).collect();
+    let unverified = Email { flaw: Some(Flaw::UnverifiedSender), valid_for: Some(HOUR), ..Email::ordinary(MINUTE) };
+    let emails = [unverified].into_iter().chain((1..=70).map(|n| Email::ordinary(MINUTE + 18 * SECOND * n))).collect();
     let run = assert_promises(&History { providers: vec![Account::healthy(Kind::Api)], emails });
     assert_eq!(run.calls.iter().filter(|call| call.delivers).count(), 70);
 }

@@ -297,10 +297,11 @@ impl Case<'_> {
     /// How long it may take once a provider works.
     fn allowed_delay(&self) -> Duration {
         let flaws: Vec<Flaw> = self.history.emails.iter().filter_map(|email| email.flaw).collect();
-        let only_strays = |account: &Account| account.incidents.iter().all(|(fault, _)| *fault == Fault::StrayError);
+        let only_transient_errors =
+            |account: &Account| account.incidents.iter().all(|(fault, _)| *fault == Fault::TransientError);
         match (flaws.first(), &self.history.providers[..]) {
             (Some(Flaw::UnverifiedSender), _) => 2 * SECOND,
-            (None, [only]) if only_strays(only) && only.incidents.len() == 1 => 10 * SECOND,
+            (None, [only]) if only_transient_errors(only) && only.incidents.len() == 1 => 10 * SECOND,
             // Each of these emails looks like a fault of the provider until another one is accepted.
             (Some(_), _) => RECOVERY * flaws.len() as u32,
             (None, [_]) => RECOVERY,
@@ -321,7 +322,7 @@ impl Case<'_> {
             let starts = recoveries.chain([free_from]).filter(|start| works(account, *start..*start + allowed));
             deadlines.extend(starts.map(|start| start + allowed));
         }
-        // One stray error is no reason to wait for the end of its incident.
+        // One transient error is no reason to wait for the end of its incident.
         if allowed == 10 * SECOND {
             deadlines.push(self.email.at + allowed);
         }
@@ -397,18 +398,18 @@ impl Case<'_> {
         require(next.provider == lost.provider, || format!("{next:?}"))
     }
 
-    /// The first provider gets its traffic back within 5 minutes, and within one after a stray failure.
+    /// The first provider gets its traffic back within 5 minutes, and within one after a transient failure.
     fn returns_to_first_provider(&self) -> Finding {
         let [first, _, ..] = &self.history.providers[..] else { return None };
         if !first.takes(self.email) {
             return None;
         }
-        let is_stray = matches!(first.incidents[..], [(Fault::StrayError, _)]);
+        let is_transient = matches!(first.incidents[..], [(Fault::TransientError, _)]);
         // Beside a working backup, only emails that could be lost would show the recovery of these.
         let is_demoted = matches!(first.incidents[..], [(Fault::Suspended | Fault::DropsForQuota, _)]);
         let at = self.email.at;
-        let is_due = if is_stray {
-            self.run.calls.iter().all(|call| call.fault != Some(Fault::StrayError) || call.end + MINUTE < at)
+        let is_due = if is_transient {
+            self.run.calls.iter().all(|call| call.fault != Some(Fault::TransientError) || call.end + MINUTE < at)
         } else {
             // A call that still hangs shows its failure only when it ends.
             let is_settled = |call: &Call| {

@@ -47,8 +47,8 @@ pub struct Adapter {
 pub struct State {
     pub calls: Vec<Call>,
     delivered: BTreeSet<usize>,
-    /// The incidents whose stray error is used up, by their start.
-    strays: BTreeSet<Duration>,
+    /// The incidents whose transient error is used up, by their start.
+    used_transient_errors: BTreeSet<Duration>,
     /// When each email was first greylisted.
     greylisted_at: BTreeMap<usize, Duration>,
     /// How much of its rate is used, and when that was calculated.
@@ -112,7 +112,9 @@ impl Adapter {
         };
         let lost = (Class::OutcomeUnknown, Scope::Connection, FAILING, LATENCY);
         let answer = match fault {
-            Fault::StrayError | Fault::StrayThrottle if !state.strays.insert(during.start) => return (ACCEPTED, None),
+            Fault::TransientError | Fault::TransientThrottle if !state.used_transient_errors.insert(during.start) => {
+                return (ACCEPTED, None);
+            }
             Fault::DefersOtherDomains | Fault::RefusesOtherDomains | Fault::Greylists
                 if self.emails[email].domain == Domain::Own =>
             {
@@ -123,8 +125,8 @@ impl Adapter {
             }
             Fault::DefersOtherDomains | Fault::Greylists => DEFERRED,
             Fault::RefusesOtherDomains => (Class::Declined, Scope::RecipientAtProvider, Signal::Healthy, LATENCY),
-            Fault::StrayThrottle => THROTTLED,
-            Fault::Down { .. } | Fault::StrayError => UNAVAILABLE,
+            Fault::TransientThrottle => THROTTLED,
+            Fault::Down { .. } | Fault::TransientError => UNAVAILABLE,
             Fault::Silent if is_relay => {
                 after(UNAVAILABLE, request.failover_timeouts.before_content.unwrap_or(5 * MINUTE))
             }

@@ -36,7 +36,7 @@ const COMPANIES: f64 = 2_000.0;
 const HARMLESS_BOUNCES: f64 = 5.0 * 0.02;
 
 /// A shared pool always has an IP address that some server blocks.
-const STRAY_BLOCKS: f64 = 0.002;
+const SPORADIC_BLOCKS: f64 = 0.002;
 
 const GREYLISTED: f64 = 0.03;
 
@@ -166,7 +166,7 @@ pub fn ordinary_events(email: &Email, random: &mut Random) -> Vec<Event> {
         vec![greylisted, Event::about(later(5, 30, random), Delivered, None, random)]
     } else if draw < GREYLISTED + HARMLESS_BOUNCES {
         vec![Event::about(email.at, Bounced, None, random)]
-    } else if draw < GREYLISTED + HARMLESS_BOUNCES + STRAY_BLOCKS {
+    } else if draw < GREYLISTED + HARMLESS_BOUNCES + SPORADIC_BLOCKS {
         vec![Event::about(email.at, Bounced, Some(EventCause::Ip), random)]
     } else {
         vec![Event::about(email.at, Delivered, None, random)]
