@@ -1,6 +1,6 @@
 //! Checks a property on generated input.
 //!
-//! A normal run uses one fixed seed. `make fuzz` runs each test with `by_machine` in its name, and sets
+//! A normal run uses one fixed seed. `make fuzz` runs each test with `fuzz` in its name, and sets
 //! `POSTRIDER_TEST_FUZZ` to the minutes for which it goes on with further seeds.
 
 use std::{

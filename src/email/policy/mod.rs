@@ -4,10 +4,10 @@
 //! returns the parsed [`Email`] or every violation found. [`Policy::check_mime`] checks an email submitted by SMTP.
 
 mod attachments;
-#[cfg(test)]
-mod by_machine;
 mod content;
 mod encoded_file;
+#[cfg(test)]
+mod fuzz;
 mod headers;
 mod mailboxes;
 mod media_type;

@@ -64,7 +64,7 @@ fn body() -> impl Strategy<Value = String> {
 
 #[test]
 #[ignore = "slow"]
-fn texts_and_files_made_by_machine_arrive_unchanged() {
+fn fuzzed_texts_and_files_arrive_unchanged() {
     // Where a request has the subject, the text, the HTML, two names, and the name and content of a file.
     let table = [
         (

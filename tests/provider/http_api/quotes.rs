@@ -155,7 +155,7 @@ const ANY_TEXT: &str = "[ -~¡-ÿ]{0,40}";
 
 #[test]
 #[ignore = "slow"]
-fn no_stranger_made_by_machine_changes_what_a_relay_says_about_itself() {
+fn no_fuzzed_text_of_a_stranger_changes_what_a_relay_says_about_itself() {
     let runtime = Runtime::new().unwrap();
     let _entered = runtime.enter();
     let reply = Arc::new(Mutex::new(String::new()));
@@ -190,7 +190,7 @@ fn error_body(text: &str) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn no_stranger_made_by_machine_changes_what_an_api_says_about_itself() {
+fn no_fuzzed_text_of_a_stranger_changes_what_an_api_says_about_itself() {
     let runtime = Runtime::new().unwrap();
     let _entered = runtime.enter();
     let answer = Arc::new(Mutex::new((StatusCode::OK, String::new())));

@@ -169,7 +169,7 @@ async fn start(database: &Database, nobody: SocketAddr) -> (Process, [SocketAddr
 
 #[test]
 #[ignore = "slow"]
-fn no_repetition_made_by_machine_ends_the_process_or_causes_an_error() {
+fn no_fuzzed_repetition_ends_the_process_or_causes_an_error() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let database = runtime.block_on(Database::new());
     let nobody = ReservedPort::any();

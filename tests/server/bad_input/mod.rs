@@ -5,8 +5,8 @@
 
 pub(super) mod attachments;
 mod before_login;
-mod by_machine;
 mod compressed;
+mod fuzz;
 mod many_parts;
 mod wire;
 

@@ -1,9 +1,9 @@
 //! Providers post events to the listener of a running service.
 
 mod bounce_emails;
-mod by_machine;
 mod conformance;
 mod disagreeing;
+mod fuzz;
 mod listener;
 mod mailbox;
 mod mapped;
