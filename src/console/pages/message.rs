@@ -303,16 +303,16 @@ fn recipients(context: &PageContext, message: &MessageStatus, result: &MessageRe
         table.rows {
             thead { tr { th { "Address" } th { "Result" } th { "Provider" } th { "Reason" } } }
             tbody {
-                @for ((recipient, person), own) in rows {
+                @for ((recipient, overall), own) in rows {
                     tr {
                         td data-label="Address" { (address(context, recipient)) }
-                        td data-label="Result" { (format::result_badge(person.result)) }
-                        td data-label="Provider" { @if let (Some(provider), None) = (&own.provider, &person.copy) { (provider) } }
+                        td data-label="Result" { (format::result_badge(overall.result)) }
+                        td data-label="Provider" { @if let (Some(provider), None) = (&own.provider, &overall.copy) { (provider) } }
                         td data-label="Reason" {
-                            (format::capitalized(person.reason)) " "
-                            @if let Some(copy) = &person.copy {
+                            (format::capitalized(overall.reason)) " "
+                            @if let Some(copy) = &overall.copy {
                                 small { (deciding_copy(context, copy)) }
-                            } @else if !person.reason.is_empty() {
+                            } @else if !overall.reason.is_empty() {
                                 small { (answer(context, &own.code, &own.detail)) }
                             }
                         }

@@ -66,9 +66,9 @@ impl Operator {
 impl ListRow {
     fn new(summary: Summary, status: MessageStatus, query: &ListQuery, copies: &Copies) -> Self {
         let result = copies.result(&status);
-        let persons = recipient_fates(&status).into_iter().zip(&result.recipients).zip(0..);
-        let recipients = Vec::from_iter(persons.map(|((own, person), index)| ListedRecipient {
-            result: person.result,
+        let results = recipient_fates(&status).into_iter().zip(&result.recipients).zip(0..);
+        let recipients = Vec::from_iter(results.map(|((own, overall), index)| ListedRecipient {
+            result: overall.result,
             own,
             role: summary.request.roles.get(usize::from(index)).copied().unwrap_or_default(),
             is_sent_again: copies.links().is_sent_again(status.id, RecipientIndex(index)),
@@ -117,9 +117,9 @@ impl ListRow {
     /// only if a copy went to another one.
     pub fn headline(&self) -> Option<Headline<'_>> {
         let (status, result) = self.status.as_ref().zip(self.result.as_ref())?;
-        let Some(person) = result.recipients.get(self.deciding) else { return Some(Headline::of(status, result)) };
-        let address = person.copy_address().filter(|address| address.key() != status.recipients[self.deciding].key());
-        Some(Headline { result: person.result, reason: person.reason, address: address.map(EmailAddress::as_str) })
+        let Some(overall) = result.recipients.get(self.deciding) else { return Some(Headline::of(status, result)) };
+        let address = overall.copy_address().filter(|address| address.key() != status.recipients[self.deciding].key());
+        Some(Headline { result: overall.result, reason: overall.reason, address: address.map(EmailAddress::as_str) })
     }
 
     /// If it is a copy, the message that it is a copy of.

@@ -8,14 +8,14 @@ use postrider_email::{
 };
 use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
 
-use super::result::{DecidingCopy, EmailResult, LaterCopy, MessageResult, PersonResult, decide, own_results};
+use super::result::{DecidingCopy, EmailResult, LaterCopy, MessageResult, RecipientEmailResult, decide, own_results};
 
 /// The copies of some messages.
 #[derive(Default)]
 pub struct Copies {
     links: CopyLinks,
     /// For each relative that is kept and readable, what it says about each of its recipients.
-    results: HashMap<MessageId, Vec<PersonResult>>,
+    results: HashMap<MessageId, Vec<RecipientEmailResult>>,
     /// The recipients to whom `policy.resend_blocked` may still send a copy.
     awaiting: HashSet<(MessageId, RecipientIndex)>,
 }
@@ -66,7 +66,7 @@ impl Copies {
                 copies.push(LaterCopy::without_address(EmailResult::Unknown, "its copy is no longer kept"));
                 continue;
             };
-            let first_address = self.result_at(link.first).and_then(PersonResult::copy_address);
+            let first_address = self.result_at(link.first).and_then(RecipientEmailResult::copy_address);
             let first_address = first_address.or(message.recipients.get(usize::from(recipient.0)));
             let corrects_address =
                 result.copy_address().zip(first_address).is_some_and(|(to, first)| is_other_address(to, first));
@@ -78,7 +78,7 @@ impl Copies {
         copies
     }
 
-    fn result_at(&self, recipient: Option<(MessageId, RecipientIndex)>) -> Option<&PersonResult> {
+    fn result_at(&self, recipient: Option<(MessageId, RecipientIndex)>) -> Option<&RecipientEmailResult> {
         let (id, index) = recipient?;
         self.results.get(&id)?.get(usize::from(index.0))
     }
@@ -113,10 +113,9 @@ fn is_other_address(address: &EmailAddress, other: &EmailAddress) -> bool {
     address.key() != other.key() && address.as_str() != ERASED_ADDRESS && other.as_str() != ERASED_ADDRESS
 }
 
-fn results_of_copy(copy: &MessageStatus) -> Vec<PersonResult> {
-    let results = own_results(copy).into_iter().zip(&copy.recipients).map(|((fate, result), address)| PersonResult {
-        copy: Some(DecidingCopy { id: copy.id, address: address.clone(), fate }),
-        ..result
+fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
+    let results = own_results(copy).into_iter().zip(&copy.recipients).map(|((fate, result), address)| {
+        RecipientEmailResult { copy: Some(DecidingCopy { id: copy.id, address: address.clone(), fate }), ..result }
     });
     results.collect()
 }

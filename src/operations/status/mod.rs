@@ -34,7 +34,7 @@ pub use matching::matching_recipients;
 pub use pending_reason::is_scheduled;
 pub(crate) use provider_answers::ProviderAnswers;
 pub(crate) use result::deciding_recipient;
-pub use result::{DecidingCopy, EmailResult, MessageResult, PersonResult};
+pub use result::{DecidingCopy, EmailResult, MessageResult, RecipientEmailResult};
 pub use summary::{Disclosure, describe_copies};
 pub use unsent::{has_expired, is_unsent, unsent_recipients, was_canceled};
 pub(crate) use unsent::{is_partly_sent, retried_recipients, was_canceled_after_copy};

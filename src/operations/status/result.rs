@@ -34,12 +34,12 @@ pub struct MessageResult {
     pub reason: &'static str,
     /// The index of that recipient, who is the first one with this result; `None` without recipients.
     pub deciding: Option<usize>,
-    pub recipients: Vec<PersonResult>,
+    pub recipients: Vec<RecipientEmailResult>,
 }
 
 /// The result for one recipient, at whichever address.
 #[derive(Clone)]
-pub struct PersonResult {
+pub struct RecipientEmailResult {
     pub result: EmailResult,
     /// Why the email has not arrived, in a few words without personal data. Empty if nothing has gone wrong.
     pub reason: &'static str,
@@ -47,7 +47,7 @@ pub struct PersonResult {
     pub copy: Option<DecidingCopy>,
 }
 
-/// A copy, with its address and its fate for one person.
+/// A copy, with its address and its fate for one recipient.
 #[derive(Clone)]
 pub struct DecidingCopy {
     pub id: MessageId,
@@ -57,7 +57,7 @@ pub struct DecidingCopy {
 
 /// A copy that was sent for a recipient, or may yet be.
 pub(super) struct LaterCopy {
-    pub(super) result: PersonResult,
+    pub(super) result: RecipientEmailResult,
     /// Whether it goes to another address than the message that it is a copy of.
     pub(super) corrects_address: bool,
 }
@@ -80,11 +80,14 @@ impl EmailResult {
 impl MessageResult {
     /// The copies that decide for the recipients who have the email's result.
     pub fn deciding_copies(&self) -> impl Iterator<Item = &DecidingCopy> {
-        self.recipients.iter().filter(|person| person.result == self.result).filter_map(|person| person.copy.as_ref())
+        self.recipients
+            .iter()
+            .filter(|recipient| recipient.result == self.result)
+            .filter_map(|recipient| recipient.copy.as_ref())
     }
 }
 
-impl PersonResult {
+impl RecipientEmailResult {
     fn new(result: EmailResult, reason: &'static str) -> Self {
         Self { result, reason, copy: None }
     }
@@ -96,37 +99,37 @@ impl PersonResult {
 
 impl LaterCopy {
     pub(super) fn without_address(result: EmailResult, reason: &'static str) -> Self {
-        Self { result: PersonResult::new(result, reason), corrects_address: false }
+        Self { result: RecipientEmailResult::new(result, reason), corrects_address: false }
     }
 }
 
 /// `copies_for` returns the copies of a recipient, oldest first.
 pub(super) fn decide(message: &MessageStatus, copies_for: impl Fn(RecipientIndex) -> Vec<LaterCopy>) -> MessageResult {
     let own = own_results(message).into_iter().zip(&message.recipients).zip(indexes());
-    let persons = Vec::from_iter(own.map(|(((_, own), address), index)| best(own, address, copies_for(index))));
-    let deciding = deciding_recipient(message, &persons, |_| true);
-    let PersonResult { result, reason, .. } =
-        deciding.map_or_else(|| without_recipients(message), |index| persons[index].clone());
-    MessageResult { result, reason, deciding, recipients: persons }
+    let recipients = Vec::from_iter(own.map(|(((_, own), address), index)| best(own, address, copies_for(index))));
+    let deciding = deciding_recipient(message, &recipients, |_| true);
+    let RecipientEmailResult { result, reason, .. } =
+        deciding.map_or_else(|| without_recipients(message), |index| recipients[index].clone());
+    MessageResult { result, reason, deciding, recipients }
 }
 
 /// The index of the one who decides for the selected recipients: the first who is pending, or else the first with the
 /// worst result. A Cc or Bcc decides only if nobody in To is selected.
 pub(crate) fn deciding_recipient(
     message: &MessageStatus,
-    persons: &[PersonResult],
+    recipients: &[RecipientEmailResult],
     is_selected: impl Fn(usize) -> bool,
 ) -> Option<usize> {
-    let selected = indexes().zip(persons).filter(|(index, _)| is_selected(index.0.into()));
+    let selected = indexes().zip(recipients).filter(|(index, _)| is_selected(index.0.into()));
     let (main, further): (Vec<_>, Vec<_>) = selected.partition(|(index, _)| index.is_main(message.to_count));
     let counting = if main.is_empty() { further } else { main };
-    let pending = counting.iter().find(|(_, person)| person.result == EmailResult::Pending);
-    let deciding = pending.or_else(|| counting.iter().min_by_key(|(_, person)| person.result));
+    let pending = counting.iter().find(|(_, recipient)| recipient.result == EmailResult::Pending);
+    let deciding = pending.or_else(|| counting.iter().min_by_key(|(_, recipient)| recipient.result));
     deciding.map(|(index, _)| index.0.into())
 }
 
 /// The fate of each recipient, and the result that it would have without copies.
-pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, PersonResult)> {
+pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailResult)> {
     let is_key_reused = is_key_reused(message);
     let has_unnamed_bounce = has_unnamed_bounce(message);
     let mut results = Vec::new();
@@ -134,21 +137,22 @@ pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, PersonResult)> 
         let arrival = arrival(&message.delivery_events, index);
         let result = match EmailResult::of_fate(fate.fate) {
             _ if is_key_reused => key_reused(),
-            _ if arrival == Some(Arrival::Delivered) => PersonResult::new(EmailResult::Delivered, ""),
+            _ if arrival == Some(Arrival::Delivered) => RecipientEmailResult::new(EmailResult::Delivered, ""),
             // A bounce can precede the end of its attempt, and another attempt may follow.
             EmailResult::NotArrived if recipient.state == RecipientState::Open && message.status.is_queued() => {
-                PersonResult::new(EmailResult::Pending, fate.reason)
+                RecipientEmailResult::new(EmailResult::Pending, fate.reason)
             }
             _ if arrival == Some(Arrival::Disputed) => {
-                PersonResult::new(EmailResult::Unknown, "it was reported both as delivered and as bounced")
+                RecipientEmailResult::new(EmailResult::Unknown, "it was reported both as delivered and as bounced")
             }
             EmailResult::NotArrived if has_unresolved_lost_reply(message, index) => {
-                PersonResult::new(EmailResult::Unknown, outcome_reason(OutcomeClass::OutcomeUnknown))
+                RecipientEmailResult::new(EmailResult::Unknown, outcome_reason(OutcomeClass::OutcomeUnknown))
             }
-            EmailResult::Sent if has_unnamed_bounce => {
-                PersonResult::new(EmailResult::Unknown, "it bounced for a recipient whom the provider did not name")
-            }
-            result => PersonResult::new(result, fate.reason),
+            EmailResult::Sent if has_unnamed_bounce => RecipientEmailResult::new(
+                EmailResult::Unknown,
+                "it bounced for a recipient whom the provider did not name",
+            ),
+            result => RecipientEmailResult::new(result, fate.reason),
         };
         results.push((fate.fate, result));
     }
@@ -156,22 +160,22 @@ pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, PersonResult)> 
 }
 
 /// The best result; of equal ones, the latest. What happened at other addresses before a correction does not count.
-fn best(own: PersonResult, own_address: &EmailAddress, mut copies: Vec<LaterCopy>) -> PersonResult {
+fn best(own: RecipientEmailResult, own_address: &EmailAddress, mut copies: Vec<LaterCopy>) -> RecipientEmailResult {
     copies.insert(0, LaterCopy { result: own.clone(), corrects_address: false });
     let correction = copies.iter().rposition(|copy| copy.corrects_address).unwrap_or(0);
     let right_address = copies[correction].result.copy_address().unwrap_or(own_address).key();
     let counting = copies.into_iter().map(|copy| copy.result).enumerate().filter(|(position, result)| {
         *position >= correction || result.copy_address().unwrap_or(own_address).key() == right_address
     });
-    counting.map(|(_, result)| result).max_by_key(|person| person.result).unwrap_or(own)
+    counting.map(|(_, result)| result).max_by_key(|recipient| recipient.result).unwrap_or(own)
 }
 
 /// The result of a request by SQL that could not be read.
-fn without_recipients(message: &MessageStatus) -> PersonResult {
+fn without_recipients(message: &MessageStatus) -> RecipientEmailResult {
     if is_key_reused(message) {
         return key_reused();
     }
-    PersonResult::new(EmailResult::of_fate(Fate::of_message(message)), "")
+    RecipientEmailResult::new(EmailResult::of_fate(Fate::of_message(message)), "")
 }
 
 /// Whether it is a request by SQL whose key belongs to another email, which may have arrived.
@@ -180,8 +184,8 @@ fn is_key_reused(message: &MessageStatus) -> bool {
     code == Some(RefusalCode::KEY_REUSED.as_str())
 }
 
-fn key_reused() -> PersonResult {
-    PersonResult::new(EmailResult::Unknown, "its idempotency key belongs to another email")
+fn key_reused() -> RecipientEmailResult {
+    RecipientEmailResult::new(EmailResult::Unknown, "its idempotency key belongs to another email")
 }
 
 fn has_unnamed_bounce(message: &MessageStatus) -> bool {

@@ -11,7 +11,7 @@ use postrider_email::{
 };
 use postrider_intake::IntakeResult;
 use postrider_operations::status::{
-    DecidingCopy, EmailResult, Fate, HistoryItem, MessageResult, PersonResult, Recipient, history, recipients,
+    DecidingCopy, EmailResult, Fate, HistoryItem, MessageResult, Recipient, RecipientEmailResult, history, recipients,
     unsent_recipients,
 };
 use postrider_proto::v1 as pb;
@@ -48,7 +48,7 @@ pub(crate) fn message_status(
         recipients: recipients(&message)
             .into_iter()
             .zip(result.recipients)
-            .map(|(own, person)| recipient(own, person))
+            .map(|(own, overall)| recipient(own, overall))
             .collect(),
         message_id: message.id.to_string(),
         status: status(message.status).into(),
@@ -222,7 +222,7 @@ fn skipped(skip: Skip) -> pb::SkippedProvider {
     }
 }
 
-fn recipient(recipient: Recipient<'_>, person: PersonResult) -> pb::RecipientStatus {
+fn recipient(recipient: Recipient<'_>, overall: RecipientEmailResult) -> pb::RecipientStatus {
     let Recipient { address, state, verdict, provider, delivery } = recipient;
     let result = recipient_result(RecipientResult {
         address: address.as_str().to_owned(),
@@ -232,9 +232,9 @@ fn recipient(recipient: Recipient<'_>, person: PersonResult) -> pb::RecipientSta
     });
     pb::RecipientStatus {
         delivery: delivery.cloned().map(delivery_event),
-        result: email_result(person.result).into(),
-        deciding_copy: person.copy.map(deciding_copy),
-        reason: person.reason.to_owned(),
+        result: email_result(overall.result).into(),
+        deciding_copy: overall.copy.map(deciding_copy),
+        reason: overall.reason.to_owned(),
         ..result
     }
 }

@@ -46,7 +46,7 @@ fn copies(words: &str) -> Vec<LaterCopy> {
         let address = EmailAddress::parse(&format!("{}@example.org", name.trim_end_matches('!'))).expect("an address");
         let copy =
             Some(DecidingCopy { id: MessageId::new_at(time::OffsetDateTime::now_utc()), address, fate: Fate::Sent });
-        let result = PersonResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
+        let result = RecipientEmailResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
         LaterCopy { result, corrects_address: name.ends_with('!') }
     });
     copies.collect()
@@ -132,7 +132,8 @@ fn a_bounce_resolves_the_only_attempt_unless_another_is_to_come() {
 fn a_bounce_that_names_nobody_makes_only_sent_unknown() {
     let mut message = message(SuccessSent, "BOUNCED sent DELIVERED");
     message.delivery_events[0].recipient_index = None;
-    let results: Vec<_> = decide(&message, |_| Vec::new()).recipients.iter().map(|person| person.result).collect();
+    let results: Vec<_> =
+        decide(&message, |_| Vec::new()).recipients.iter().map(|recipient| recipient.result).collect();
     assert_eq!(results, [Unknown, Unknown, Delivered]);
 }
 
