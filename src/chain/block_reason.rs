@@ -106,7 +106,9 @@ impl Chain {
         for (index, candidate) in candidates.iter().enumerate() {
             let Some(provider) = self.provider(&candidate.name) else { continue };
             let room = match reason.demotion_wait {
-                Some(_) if provider.calls_left().is_none() => provider.free_places(&demoted, call.priority, policy),
+                Some(_) if provider.calls_left().is_none() => {
+                    provider.free_diversion_slots(&demoted, call.priority, policy)
+                }
                 _ => provider.free_capacity(),
             };
             match decision::answer(&candidates, index, &situation) {

@@ -62,7 +62,7 @@ impl Chain {
             overflows: self.overflows(provider),
             rate_wait_end: None,
             has_slots: provider.admission.has_slots(),
-            has_place: true,
+            has_diversion_slot: true,
             down_for: health.down_for,
             failing_for: if is_excluded { Duration::MAX } else { health.failing_for },
             is_down: health.is_down,

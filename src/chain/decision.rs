@@ -52,7 +52,7 @@ pub(crate) struct Candidate {
     /// Whether this process has any of its slots.
     pub(crate) has_slots: bool,
     /// Whether it has room for one more email that a demotion diverts to it (see `demotions.rs`).
-    pub(crate) has_place: bool,
+    pub(crate) has_diversion_slot: bool,
     /// For how long its circuit has not been closed.
     pub(crate) down_for: Duration,
     /// For how long its emails have failed in a row, for whatever reason.
@@ -144,8 +144,8 @@ pub(crate) struct Queue {
     pub(crate) providers: Vec<(usize, FailoverTimeouts)>,
     /// How long to wait for our own limits.
     pub(crate) until: Instant,
-    /// Whether the email takes one of a provider's places for diverted emails.
-    pub(crate) needs_place: bool,
+    /// Whether the email takes one of a provider's slots for diverted emails.
+    pub(crate) needs_diversion_slot: bool,
     /// Whether the email leaves the queue if the provider turns out to be failing.
     pub(crate) has_alternative: bool,
 }
@@ -187,7 +187,7 @@ impl Candidate {
         self.turn == Turn::Withheld && self.wait_end.is_some()
     }
 
-    /// Whether a demotion keeps the email from it, directly or for lack of a place.
+    /// Whether a demotion keeps the email from it, directly or for lack of a diversion slot.
     pub(crate) fn is_kept_from_email(&self, candidates: &[Self]) -> bool {
         self.turn == Turn::Withheld || (self.turn == Turn::Busy && has_demotions(candidates))
     }
@@ -314,7 +314,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
     let diverted_from = displaced.filter(|other| candidate.is_less_demoted_than(other) && !candidate.is_preferred());
     let diverted_from = diverted_from.min_by_key(|other| other.position);
     let overflows = candidate.overflows && !candidate.is_preferred();
-    if (overflows && !candidate.has_slots) || (diverted_from.is_some() && !candidate.has_place) {
+    if (overflows && !candidate.has_slots) || (diverted_from.is_some() && !candidate.has_diversion_slot) {
         return Step::Skip(index, Answer::Full);
     }
 
@@ -337,7 +337,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
     Step::Try(Queue {
         providers,
         until,
-        needs_place: diverted_from.is_some(),
+        needs_diversion_slot: diverted_from.is_some(),
         has_alternative: failover_timeouts.before_content.is_some()
             && candidate.availability.rank == Rank::Working
             && !candidate.is_preferred(),
@@ -363,16 +363,16 @@ fn queue_for_busy(
     until: Instant,
     situation: &Situation<'_>,
 ) -> Option<Queue> {
-    let needs_place = has_demotions(candidates);
+    let needs_diversion_slot = has_demotions(candidates);
     let has_room = |candidate: &Candidate| {
-        candidate.has_slots && (candidate.has_place || !needs_place || candidate.is_preferred())
+        candidate.has_slots && (candidate.has_diversion_slot || !needs_diversion_slot || candidate.is_preferred())
     };
     let with_room = busy.iter().copied().filter(|&index| has_room(&candidates[index]));
     let providers: Vec<_> = with_room.map(|index| (index, failover_timeouts(candidates, index, situation))).collect();
     (situation.now < until && !providers.is_empty()).then_some(Queue {
         providers,
         until,
-        needs_place,
+        needs_diversion_slot,
         has_alternative: false,
     })
 }

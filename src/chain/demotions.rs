@@ -1,7 +1,8 @@
 //! The demotions that apply to one message, and when a message may be the trial of a demoted provider.
 //!
 //! A message is *diverted* if a demotion sends it to a provider that it was not claimed for. Nothing else limits the
-//! number of such messages, so each needs one of a few *places* at that provider, and is blocked if it gets none.
+//! number of such messages, so each needs one of a few *diversion slots* at that provider, and is blocked if it
+//! gets none.
 
 use std::time::Duration;
 
@@ -107,21 +108,26 @@ impl DemotedProviders {
 
 impl ManagedProvider {
     /// How many more diverted messages of this priority may be sent here, or queue for it.
-    pub(crate) fn free_places(&self, demoted: &DemotedProviders, priority: Priority, policy: DemotionPolicy) -> usize {
+    pub(crate) fn free_diversion_slots(
+        &self,
+        demoted: &DemotedProviders,
+        priority: Priority,
+        policy: DemotionPolicy,
+    ) -> usize {
         let capacity = self.admission.capacity();
         if capacity == 0 {
             return 0;
         }
         // If only some emails are diverted, half of the send slots stay free for the others.
         let diverts_all = demoted.0.iter().any(|(_, demotion)| demotion.covers_all());
-        let places = if diverts_all { capacity } else { capacity.min(policy.send_slots.div_ceil(2)) };
-        // A mailing cannot take the last places from more urgent messages.
-        let extra_places = match priority {
+        let slots = if diverts_all { capacity } else { capacity.min(policy.send_slots.div_ceil(2)) };
+        // A mailing cannot take the last slots from more urgent messages.
+        let extra_slots = match priority {
             Priority::High => 2,
             Priority::Normal => 1,
             Priority::Bulk => 0,
         };
-        (places + extra_places).saturating_sub(self.admission.diverted.get())
+        (slots + extra_slots).saturating_sub(self.admission.diverted.get())
     }
 }
 

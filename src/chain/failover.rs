@@ -168,8 +168,9 @@ impl FailoverRound {
         let mut candidates = Vec::with_capacity(self.providers.len());
         for (position, Progress { provider, turn, trial, wait_end, .. }) in self.providers.iter().enumerate() {
             let candidate = self.chain.candidate(provider, position, self.call_context(provider), &self.demoted);
-            let places =
-                || provider.free_places(&self.demoted, self.offer.message.priority, self.offer.demotion_policy);
+            let free_slots = || {
+                provider.free_diversion_slots(&self.demoted, self.offer.message.priority, self.offer.demotion_policy)
+            };
             let fit = self.conversion.fit(&self.offer.message, provider.capabilities(), recipients);
             candidates.push(Candidate {
                 incapable: self.incapable_reason(provider, fit, recipients),
@@ -181,7 +182,7 @@ impl FailoverRound {
                 preference: self.offer.preference(provider.name()),
                 turn: *turn,
                 trial: trial.unwrap_or_else(|| self.due_trial(provider)),
-                has_place: self.demoted.is_empty() || places() > 0,
+                has_diversion_slot: self.demoted.is_empty() || free_slots() > 0,
                 wait_end: *wait_end,
                 rate_wait_end: self.rate_wait_end(provider),
                 ..candidate
@@ -302,12 +303,12 @@ impl FailoverRound {
             if !self.prepare(provider).await {
                 return;
             }
-            let place = queue.needs_place.then(|| provider.admission.diverted.add_one());
+            let slot = queue.needs_diversion_slot.then(|| provider.admission.diverted.add_one());
             let has_backup = self.has_backup(provider, candidates);
             let call =
                 CallContext { has_alternative: queue.has_alternative, has_backup, ..self.call_context(provider) };
             admissions.push(async move {
-                (provider.admission.admit(call, queue.until).await, index, failover_timeouts, place)
+                (provider.admission.admit(call, queue.until).await, index, failover_timeouts, slot)
             });
         }
         let first = tokio::select! {
@@ -322,7 +323,7 @@ impl FailoverRound {
         drop(admissions);
 
         match first {
-            Some((Ok(permits), index, failover_timeouts, _place)) => {
+            Some((Ok(permits), index, failover_timeouts, _slot)) => {
                 self.record_providers_before(candidates, index);
                 self.attempt(candidates[index].position, permits, failover_timeouts).await;
             }

@@ -5,7 +5,7 @@
 //! only the provider's events are lost, such emails go to the backup needlessly, until the provider is demoted.
 //!
 //! An email holds a send slot while it queues for the backup. So only a limited number are moved at a time (see
-//! `ManagedProvider::free_places`), and the others keep the usual order.
+//! `ManagedProvider::free_diversion_slots`), and the others keep the usual order.
 
 use std::sync::Arc;
 
@@ -26,15 +26,15 @@ use super::{
 pub(crate) struct PassedOver {
     /// Each with the reason for the history.
     pub(crate) providers: Vec<(ProviderName, String)>,
-    /// The email's place at the provider that it asks first. With a limited number of places, emails to dead addresses
-    /// cannot fill the send slots while they queue for a small backup.
-    place: Option<CapacityReservation>,
+    /// The email's diversion slot at the provider that it asks first. With a limited number of these, emails to dead
+    /// addresses cannot fill the send slots while they queue for a small backup.
+    diversion_slot: Option<CapacityReservation>,
 }
 
 impl PassedOver {
     /// Whether the address has changed the order of the providers.
     pub(crate) fn has_changed_order(&self) -> bool {
-        self.place.is_some()
+        self.diversion_slot.is_some()
     }
 }
 
@@ -95,12 +95,12 @@ impl Chain {
         if providers.is_empty() {
             return PassedOver::default();
         }
-        let place = backup.admission.diverted.add_one();
+        let diversion_slot = backup.admission.diverted.add_one();
         order.clone_from_slice(&sorted);
-        PassedOver { providers, place: Some(place) }
+        PassedOver { providers, diversion_slot: Some(diversion_slot) }
     }
 
-    /// Whether a provider is known to work, takes the email, and has a place for it.
+    /// Whether a provider is known to work, takes the email, and has a diversion slot for it.
     fn can_take_over(&self, provider: &ManagedProvider, offer: &Offer, demoted: &DemotedProviders) -> bool {
         let call = CallContext { is_urgent: true, ..CallContext::for_message(&offer.message) };
         let availability = self.candidate(provider, 0, call, demoted).availability;
@@ -109,7 +109,7 @@ impl Chain {
             && provider.health.view(call).is_proven_backup
             && offer.preference(provider.name()) != Preference::Last
             && !offer.avoids(provider.name())
-            && provider.free_places(demoted, offer.message.priority, offer.demotion_policy) > 0
+            && provider.free_diversion_slots(demoted, offer.message.priority, offer.demotion_policy) > 0
     }
 }
 

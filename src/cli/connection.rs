@@ -201,8 +201,8 @@ impl ConnectionOptions {
 
     /// The error message for an invalid address.
     fn invalid_address_text(&self, address: &str) -> String {
-        let place = self.address_source();
-        format!("{place}: {address:?} is not a URL such as {DEFAULT_ADDRESS} or https://mail.example.com")
+        let source = self.address_source();
+        format!("{source}: {address:?} is not a URL such as {DEFAULT_ADDRESS} or https://mail.example.com")
     }
 
     fn address_source(&self) -> &'static str {

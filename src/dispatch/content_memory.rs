@@ -28,7 +28,7 @@ const MAX_STANDSTILL: Duration = Duration::from_secs(5);
 /// How long memory is kept for a message that has stopped waiting, until it is claimed again.
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
-/// How long a place in line is kept. Its message may have gone, and it holds up those behind it.
+/// How long a position in line is kept. Its message may have gone, and it holds up those behind it.
 const MAX_KEPT_WAIT: Duration = Duration::from_secs(60);
 
 /// How often a waiting message looks at the reserve.
@@ -44,7 +44,7 @@ pub(crate) struct ContentMemory {
     pool_units: u32,
     reserve: Arc<Semaphore>,
     chains: Reloadable<BTreeMap<String, Arc<ChainLine>>>,
-    /// For each priority, the one message whose place in line is kept. `None` until its turn has come.
+    /// For each priority, the one message whose position in line is kept. `None` until its turn has come.
     kept: Arc<Mutex<BTreeMap<Priority, Option<KeptMemory>>>>,
 }
 
@@ -136,7 +136,7 @@ impl ContentMemory {
                 return Some(permit);
             }
             if demand.line.moved_at.lock().elapsed() >= MAX_STANDSTILL {
-                self.keep_place(demand.clone());
+                self.keep_position(demand.clone());
                 return None;
             }
         }
@@ -149,7 +149,7 @@ impl ContentMemory {
 
     /// Waits in line for a message that goes back to the outbox, unless that is done for another of its priority.
     /// Otherwise a large message would never get its turn during a mailing to a slow provider.
-    fn keep_place(&self, demand: Demand) {
+    fn keep_position(&self, demand: Demand) {
         let mut kept = self.kept.lock();
         if kept.contains_key(&demand.priority) {
             return;
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_large_message_keeps_its_place_when_it_stops_waiting() {
+    async fn a_large_message_keeps_its_position_when_it_stops_waiting() {
         let memory = ContentMemory::new(10 * MB, vec!["a".into()]);
         let (invoice, large) = (demand(&memory, Priority::Bulk, MB), demand(&memory, Priority::Normal, 100 * MB));
         let slow = memory.try_take(&invoice).unwrap();

@@ -164,7 +164,7 @@ impl ReservedMemory {
         }
         let Limits { total, waiting, .. } = &*self.budget.0;
         let buffered = bytes.min(stream_window_bytes(total.limit()));
-        let _place = waiting.try_reserve_allowing_oversized(buffered).ok_or(MemoryFull)?;
+        let _slot = waiting.try_reserve_allowing_oversized(buffered).ok_or(MemoryFull)?;
         total.wait_for(max_wait, || self.admit_if_free(bytes).then_some(())).await.ok_or(MemoryFull)
     }
 

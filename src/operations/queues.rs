@@ -63,9 +63,9 @@ impl Queue {
 
 impl fmt::Display for Queue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let place = if self.is_only_chain { String::new() } else { format!(" of chain {}", self.chain) };
+        let of_chain = if self.is_only_chain { String::new() } else { format!(" of chain {}", self.chain) };
         let (emails, remaining) = (wording::count(self.waiting, "email"), wording::duration(self.remaining()));
-        write!(f, "{emails}{place} wait for {}. That takes about {remaining}.", self.cause())
+        write!(f, "{emails}{of_chain} wait for {}. That takes about {remaining}.", self.cause())
     }
 }
 

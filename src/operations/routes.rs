@@ -28,15 +28,15 @@ pub struct ChainRoute<'a> {
 pub struct Member<'a> {
     pub view: &'a ProviderView,
     /// `None` in a process that lacks the chain's settings. All providers then share one position.
-    pub place: Option<Place>,
+    pub position: Option<WeightedPosition>,
     assumption: Option<Assumption>,
 }
 
 /// Where the settings put a provider in a chain.
 #[derive(Clone, Copy)]
-pub struct Place {
+pub struct WeightedPosition {
     /// Counted from 1.
-    pub position: usize,
+    pub number: usize,
     /// Set if several providers share the position.
     pub weight: Option<u32>,
     is_outweighed: bool,
@@ -81,11 +81,11 @@ impl<'a> ChainRoute<'a> {
         for (chain, names) in chain_members(settings, views.iter().map(|view| &view.provider)) {
             let member = |name: &str| {
                 let view = views.iter().find(|view| view.provider.name == name)?;
-                let place = settings.chains.get(chain).and_then(|order| Place::of(name, order));
-                Some(Member { view, place, assumption: None })
+                let position = settings.chains.get(chain).and_then(|order| WeightedPosition::of(name, order));
+                Some(Member { view, position, assumption: None })
             };
             let mut members = Vec::from_iter(names.into_iter().filter_map(member));
-            members.sort_by_key(|member| member.place.map(|place| (place.position, Reverse(place.weight))));
+            members.sort_by_key(|member| member.position.map(|position| (position.number, Reverse(position.weight))));
             routes.push(Self { chain, members, priorities: priorities_of(chain, settings) });
         }
         routes
@@ -106,7 +106,8 @@ impl<'a> ChainRoute<'a> {
 
     /// Whether the provider has the first position, or may have it.
     pub(crate) fn begins_with(&self, provider: &str) -> bool {
-        let mut first = self.members.iter().filter(|member| member.place.is_none_or(|place| place.position == 1));
+        let mut first =
+            self.members.iter().filter(|member| member.position.is_none_or(|position| position.number == 1));
         first.any(|member| member.view.provider.name == provider)
     }
 
@@ -234,7 +235,7 @@ impl<'a> ChainRoute<'a> {
         };
         match priority {
             Priority::High => false,
-            Priority::Normal => member.place.is_some() && self.members.iter().find(is_on).is_some_and(only_puts_off),
+            Priority::Normal => member.position.is_some() && self.members.iter().find(is_on).is_some_and(only_puts_off),
             Priority::Bulk => true,
         }
     }
@@ -245,16 +246,16 @@ impl Member<'_> {
     /// it has used its share of a plan limit.
     fn turn(&self) -> Option<(usize, bool)> {
         let has_used_share = self.view.provider.limits.iter().any(LimitUsage::stops_lesser_weight);
-        self.place.map(|place| (place.position, place.is_outweighed && has_used_share))
+        self.position.map(|position| (position.number, position.is_outweighed && has_used_share))
     }
 }
 
-impl Place {
+impl WeightedPosition {
     fn of(provider: &str, chain: &config::Chain) -> Option<Self> {
-        chain.positions().iter().map(config::Position::weighted).zip(1..).find_map(|(members, position)| {
+        chain.positions().iter().map(config::Position::weighted).zip(1..).find_map(|(members, number)| {
             let &(_, weight) = members.iter().find(|(name, _)| name == provider)?;
             let is_outweighed = members.iter().any(|(_, other)| *other > weight);
-            Some(Self { position, weight: (members.len() > 1).then_some(weight), is_outweighed })
+            Some(Self { number, weight: (members.len() > 1).then_some(weight), is_outweighed })
         })
     }
 }

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn an_occurrence_has_its_place_and_its_optional_word() {
+    fn an_occurrence_has_its_offset_and_its_optional_word() {
         let found: Vec<_> = Fit::Words.occurrences("no user anna unknown here", "user _ unknown").collect();
 
         assert_eq!(found, [Occurrence { start: 3, optional_word: Some("anna"), rest: " here" }]);

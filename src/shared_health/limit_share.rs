@@ -42,7 +42,7 @@ impl LimitShare {
         total / self.senders(slots) as f64
     }
 
-    /// This process's place among those that divide the rate, from 0 to 1; `None` if one process has all of it.
+    /// This process's position among those that divide the rate, from 0 to 1; `None` if one process has all of it.
     pub fn phase(self, slots: usize) -> Option<f64> {
         let senders = self.senders(slots);
         (senders > 1).then(|| (self.rank % senders) as f64 / senders as f64)

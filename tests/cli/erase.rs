@@ -46,9 +46,9 @@ async fn no_table_has_an_address_that_is_unsuppressed_and_then_erased() {
     program.run([&EMAIL[..], &["--wait"]].concat()).await.expect_success();
     program.run(["suppressions", "add", "anna@example.com"]).await.expect_success();
     program.run(["suppressions", "remove", "anna@example.com", "--local-only"]).await.expect_success();
-    assert!(!program.database().places_of("anna@example.com").await.is_empty());
+    assert!(!program.database().columns_containing("anna@example.com").await.is_empty());
     program.run(["erase", "anna@example.com"]).await.expect_success();
-    assert_eq!(program.database().places_of("anna@example.com").await, [""; 0]);
+    assert_eq!(program.database().columns_containing("anna@example.com").await, [""; 0]);
     program.stop().await;
 }
 

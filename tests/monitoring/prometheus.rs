@@ -128,8 +128,8 @@ fn queries() -> Vec<(String, String, Vec<String>)> {
             for target in panel["targets"].as_array().into_iter().flatten() {
                 let legend = target["legendFormat"].as_str().unwrap_or_default();
                 let shown = legend.split("{{").skip(1).filter_map(|rest| rest.split("}}").next()).map(str::to_owned);
-                let place = format!("{file}: {}", panel["title"].as_str().unwrap());
-                queries.push((place, filled_in(target["expr"].as_str().unwrap()), shown.collect()));
+                let location = format!("{file}: {}", panel["title"].as_str().unwrap());
+                queries.push((location, filled_in(target["expr"].as_str().unwrap()), shown.collect()));
             }
         }
         for variable in dashboard["templating"]["list"].as_array().unwrap() {
@@ -164,7 +164,7 @@ fn the_dashboards_show_problems_limits_backups_demotions_and_webhooks() {
 #[test]
 fn the_dashboards_show_how_long_mail_waits_and_which_provider_sends_it() {
     let queries = queries();
-    let query_of = |panel: &str| queries.iter().find(|(place, ..)| place == panel).expect(panel);
+    let query_of = |panel: &str| queries.iter().find(|(location, ..)| location == panel).expect(panel);
     for panel in ["service: Mail is late by", "outbox: Mail is late by"] {
         assert_eq!(
             query_of(panel).1,
@@ -190,12 +190,12 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
     for index in 0.. {
         traffic.happens(index).await;
         let mut left = Vec::new();
-        for (place, query, shown) in open {
+        for (location, query, shown) in open {
             let series = prometheus.query(&query).await;
             let is_labelled = |labels: &BTreeMap<String, String>| shown.iter().all(|label| labels.contains_key(label));
             if !series.iter().any(|(labels, value)| value.is_finite() && (is_labelled(labels) || is_of_alerts(&query)))
             {
-                left.push((place, query, shown));
+                left.push((location, query, shown));
             }
         }
         open = left;

@@ -157,7 +157,7 @@ async fn a_refusal_is_found_by_address_subject_and_id_on_every_way_in() {
     }
     assert_eq!(system.list(&["--recipient", "Eve@example.org"]).await.len(), 1);
     assert_eq!(system.list(&["--of-client", "default", "--since", "1h"]).await.len(), 6);
-    assert_eq!(system.database.places_of(BODY).await, Vec::<String>::new());
+    assert_eq!(system.database.columns_containing(BODY).await, Vec::<String>::new());
 
     // Without --refused, only a note mentions it.
     let output = system.run(&["list", "--json", "--search", "ada@example.org"]).await;

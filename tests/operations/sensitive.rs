@@ -95,7 +95,7 @@ async fn assert_hidden(app: &TestApp, visitor: &Visitor, id: &str) {
 
 async fn wait_until_removed(app: &TestApp) {
     until("the bodies are removed", || async { app.database.count("sensitive_message").await == 0 }).await;
-    assert_eq!(app.database.places_of(SECRET).await, [""; 0]);
+    assert_eq!(app.database.columns_containing(SECRET).await, [""; 0]);
 }
 
 #[tokio::test]

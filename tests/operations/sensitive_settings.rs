@@ -113,7 +113,7 @@ async fn a_setting_holds_on_every_way_in_and_the_summary_names_it() {
         submit(&app, "X-Postrider-Sensitive: false\r\nSubject: Passwort\r\n\t =?ISO-8859-1?Q?=C4ndern?=").await;
         submit(&app, "Subject: =?UTF-8?B?UGFzcw==?=\r\n =?UTF-8?Q?wort_=C3=A4ndern?=").await;
         wait_until_sent_and_removed(&app, 5).await;
-        until("no secret is left", || async { app.database.places_of(SECRET).await.is_empty() }).await;
+        until("no secret is left", || async { app.database.columns_containing(SECRET).await.is_empty() }).await;
         let sent = "select string_agg(message_id::text, ' ') from event where status = 'SUCCESS_SENT'";
         for id in app.database.scalar::<String>(sent).await.split(' ') {
             assert_names_setting(&app, &json!(id), &setting).await;

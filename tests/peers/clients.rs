@@ -30,8 +30,8 @@ async fn many_messages_arrive_once_and_complete() {
         let received = server.received().await;
         assert_eq!(received.to, RECIPIENTS);
         let content = String::from_utf8(received.content).expect("ASCII");
-        let place = ids.iter().position(|id| content.contains(&format!("<{id}@shop.example>")));
-        ids.swap_remove(place.expect("a message that has not arrived before"));
+        let index = ids.iter().position(|id| content.contains(&format!("<{id}@shop.example>")));
+        ids.swap_remove(index.expect("a message that has not arrived before"));
         assert_eq!(content.matches("Content-Disposition:").count(), 3);
         assert!(content.ends_with("_mixed--\r\n"), "its end is missing");
     }

@@ -22,7 +22,7 @@ pub struct ContentRow {
     pub part: Option<Part>,
 }
 
-/// A place in the content store.
+/// A location in the content store.
 #[derive(Debug)]
 pub struct Part {
     /// The name of the object, without the prefix.

@@ -172,7 +172,7 @@ impl Database {
 
     /// Every column of every table that contains a word, in upper or lower case.
     #[boxed]
-    pub async fn places_of(&self, word: &str) -> Vec<String> {
+    pub async fn columns_containing(&self, word: &str) -> Vec<String> {
         let columns: Vec<(String, String, bool)> = sqlx::query_as(
             "select relname::text, attname::text, atttypid = 'bytea'::regtype
             from pg_class
@@ -183,16 +183,16 @@ impl Database {
         .fetch_all(&self.sql)
         .await
         .expect("the tables");
-        let mut places = Vec::new();
+        let mut matching = Vec::new();
         for (table, column, is_bytes) in columns {
             let text = if is_bytes { format!("encode({column}, 'escape')") } else { format!("{column}::text") };
             let sql = format!("select exists (select from {table} where position(lower($1) in lower({text})) > 0)");
             let found = sqlx::query_scalar(AssertSqlSafe(sql)).bind(word).fetch_one(&self.sql).await;
             if found.expect("the statement is right") {
-                places.push(format!("{table}.{column}"));
+                matching.push(format!("{table}.{column}"));
             }
         }
-        places
+        matching
     }
 
     /// How many rows there are.

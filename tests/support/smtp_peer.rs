@@ -133,7 +133,7 @@ impl Script {
 
     fn act(&mut self, moment: &str) -> Action {
         match self.rules.iter().position(|(at, _)| moment.to_ascii_lowercase().starts_with(&at.to_ascii_lowercase())) {
-            Some(place) => self.rules.remove(place).1,
+            Some(index) => self.rules.remove(index).1,
             None => Action::Usual,
         }
     }

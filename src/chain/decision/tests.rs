@@ -45,18 +45,18 @@ const EXAMPLES: &[(&[&str], &str, &str)] = &[
     (&["limited first", "works"],           "",          "try a"),
     (&["limited busy", "limited busy"],     "",          "try a or b"),
     // A blocked provider gets the email only if no better one is worth waiting for.
-    (&["blocked", "works"],                 "",          "try b, queue 120 s, in a place"),
-    (&["blocked", "placeless"],             "",          "skip b: full"),
-    (&["blocked", "busy"],                  "",          "try b, queue 120 s, in a place"),
+    (&["blocked", "works"],                 "",          "try b, queue 120 s, in a diversion slot"),
+    (&["blocked", "no-diversion-slot"],     "",          "skip b: full"),
+    (&["blocked", "busy"],                  "",          "try b, queue 120 s, in a diversion slot"),
     (&["blocked", "open over"],             "",          "skip a: withheld"),
     (&["blocked withheld", "open over"],    "",          "blocked by b and a, look again in 10 s"),
     (&["blocked waited", "open over"],      "",          "try a"),
     (&["blocked", "off over"],              "",          "try a"),
     (&["blocked", "declined"],              "",          "try a"),
-    (&["blocked", "slow"],                  "",          "try b, queue 120 s, in a place"),
+    (&["blocked", "slow"],                  "",          "try b, queue 120 s, in a diversion slot"),
     // A suspended provider gets only trials. An email that reaches it becomes one only if it has no other way out.
     (&["suspended"],                        "",          "skip a: withheld"),
-    (&["suspended first", "works"],         "",          "try b, in a place"),
+    (&["suspended first", "works"],         "",          "try b, in a diversion slot"),
     (&["suspended due", "failed"],          "",          "skip a: withheld"),
     (&["suspended due", "off over"],        "",          "claim the trial of a"),
     (&["works", "suspended claimed"],       "",          "try b"),
@@ -121,7 +121,7 @@ fn provider(position: usize, words: &str, now: Instant, attempts: &mut Vec<Attem
         overflows: has("overflows"),
         rate_wait_end: has("limited").then_some(now + seconds(3)),
         has_slots: !has("slotless"),
-        has_place: !has("placeless"),
+        has_diversion_slot: !has("no-diversion-slot"),
         down_for: Duration::ZERO,
         failing_for: Duration::ZERO,
         is_down: has("open"),
@@ -153,10 +153,10 @@ fn step(chain: &[&str], email: &str) -> String {
     };
     let name = |index: usize| candidates[index].name.as_str();
     let parts = match next_step(&candidates, &situation) {
-        Step::Try(Queue { providers, until, needs_place, .. }) => vec![
+        Step::Try(Queue { providers, until, needs_diversion_slot, .. }) => vec![
             Some(format!("try {}", Vec::from_iter(providers.iter().map(|(index, _)| name(*index))).join(" or "))),
             (until < situation.deadline).then(|| format!("queue {} s", (until - now).as_secs())),
-            needs_place.then(|| "in a place".to_owned()),
+            needs_diversion_slot.then(|| "in a diversion slot".to_owned()),
         ],
         Step::Wait(Wait { ready_at, has_other_provider, blocked_by }) => {
             let names = Vec::from_iter(blocked_by.into_iter().map(name)).join(" and ");

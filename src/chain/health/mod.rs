@@ -267,7 +267,7 @@ impl ProviderHealth {
         attempt
     }
 
-    /// A call was canceled. That says nothing about the provider, but frees the place of a probe.
+    /// A call was canceled. That says nothing about the provider, but frees the slot of a probe.
     pub(crate) fn on_dropped_call(&mut self, call: StartedCall, now: Instant) {
         self.tell_breaker(call.breaker, CallResult::Neutral, &None, now);
         self.tell_cooldowns(call.cooldown, call.sender.as_sender(), CallReport::Nothing, None, now);

@@ -20,7 +20,7 @@ use chart::{Chart, Series};
 /// The CSS classes for providers and clients. Red and amber are left for what went wrong.
 const COLORS: [&str; 7] = ["color-0", "color-1", "color-2", "color-3", "color-4", "color-5", "color-6"];
 
-/// The providers in the order of their chains. It gives a provider the same color and place in every chart.
+/// The providers in the order of their chains. It gives a provider the same color and position in every chart.
 pub(super) fn provider_order(settings: &Settings) -> Vec<&str> {
     let mut order = Vec::new();
     for name in settings.chains.values().flat_map(|chain| chain.providers()) {

@@ -76,7 +76,7 @@ fn answer(route: &ChainRoute<'_>, flow: &Flow, coverage: Option<&BackupCoverage>
         return (Severity::Warning, "It has no backup.".to_owned());
     }
     let Some(sender) = flow.main().first() else { return (Severity::Bad, "No backup takes over.".to_owned()) };
-    let is_backup = |member: &Member<'_>| member.place.is_some_and(|place| place.position > 1);
+    let is_backup = |member: &Member<'_>| member.position.is_some_and(|position| position.number > 1);
     let condition = if route.members.iter().any(|member| member.view.provider.name == *sender && is_backup(member)) {
         format!("{sender} has taken over. If it fails")
     } else {
@@ -99,18 +99,18 @@ fn provider(member: &Member<'_>, flow: Option<&Flow>, detail: Detail) -> Markup 
     let provider = &member.view.provider;
     let is_full = detail == Detail::Full;
     let mut facts = Vec::new();
-    if let Some(flow) = flow.filter(|_| member.place.is_some()) {
+    if let Some(flow) = flow.filter(|_| member.position.is_some()) {
         let share = flow.share_of(&provider.name).unwrap_or_else(|| "the".to_owned());
         facts.push(html! { b { "Gets " (share) " emails" } });
     }
-    facts.extend(member.place.and_then(|place| place.weight).map(|weight| html! { "Weight " (weight) }));
+    facts.extend(member.position.and_then(|position| position.weight).map(|weight| html! { "Weight " (weight) }));
     if is_full || provider.circuit != CircuitState::Closed {
         facts.push(html! { "Circuit breaker " (provider.circuit.as_str()) });
     }
     html! {
         div {
             p.buttons {
-                strong { @if let Some(place) = member.place { (place.position) ". " } (provider.name) } " "
+                strong { @if let Some(position) = member.position { (position.number) ". " } (provider.name) } " "
                 (format::provider_badge(member.view))
             }
             small { @for (index, fact) in facts.iter().enumerate() { @if index > 0 { " · " } (fact) } }

@@ -18,7 +18,7 @@ use super::{
 pub(super) struct Entry<'a> {
     pub subject: &'a str,
     pub recipients: &'a [String],
-    /// When Postrider accepted it, so that it keeps its place in the list when it arrives.
+    /// When Postrider accepted it, so that it keeps its position in the list when it arrives.
     pub at: OffsetDateTime,
     /// `None` until it arrives in the inbox.
     pub mail: Option<&'a Mail>,

@@ -113,9 +113,9 @@ fn flow_headline(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, S
 /// Says when the first chain will have used up the plans of its providers, if that is near.
 fn forecast(routes: &[Route], flow: &Flow) -> Option<String> {
     let (remaining, chain) = routes.iter().filter_map(|route| Some((route.remaining?, &route.chain))).min()?;
-    let place = if routes.len() > 1 { format!("in chain {chain}, ") } else { String::new() };
+    let in_chain = if routes.len() > 1 { format!("in chain {chain}, ") } else { String::new() };
     let emails = if flow.waiting().next().is_some() { "the others wait too" } else { "emails wait" };
-    Some(format!("{place}after {} more, {emails}", wording::number(remaining)))
+    Some(format!("{in_chain}after {} more, {emails}", wording::number(remaining)))
 }
 
 impl Route {

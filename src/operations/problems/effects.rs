@@ -53,8 +53,8 @@ impl Judgment<'_> {
         let names_chains = self.facts.settings.chains.len() != 1;
         let mut sentences = Vec::new();
         for ChainEffect { route, fallback, fate, .. } in effects {
-            let place = if names_chains { format!("in chain {}, ", route.chain) } else { String::new() };
-            sentences.push(capitalized(&format!("{place}{emails} {}.", fate.as_ref().unwrap_or(&alone))));
+            let in_chain = if names_chains { format!("in chain {}, ", route.chain) } else { String::new() };
+            sentences.push(capitalized(&format!("{in_chain}{emails} {}.", fate.as_ref().unwrap_or(&alone))));
             let clients = self.facts.clients(route.chain);
             if names_chains && *fallback != Some(ProviderLabel::Available) && !clients.is_empty() {
                 sentences.push(format!("Affected clients: {}.", some_names(clients.into_iter())));

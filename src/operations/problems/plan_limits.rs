@@ -64,9 +64,10 @@ fn fate_of_further(judgment: &Judgment<'_>, view: &ProviderView, usage: &LimitUs
     let mut sentences = Vec::new();
     for chain in chains.iter().filter(|chain| chain.flow.main().contains(name)) {
         let Some(remaining) = chain.remaining else { continue };
-        let place = if judgment.chains.len() > 1 { format!("in chain {}, ", chain.route.chain) } else { String::new() };
+        let in_chain =
+            if judgment.chains.len() > 1 { format!("in chain {}, ", chain.route.chain) } else { String::new() };
         sentences
-            .push(wording::capitalized(&format!("{place}after {} more, emails wait.", wording::number(remaining))));
+            .push(wording::capitalized(&format!("{in_chain}after {} more, emails wait.", wording::number(remaining))));
     }
     sentences.push(if chains.iter().any(|chain| chain.flow.senders.contains_key(&Priority::Bulk)) {
         format!("It gets no BULK emails until {reset}. They wait unless another provider takes them.")

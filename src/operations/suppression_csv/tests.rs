@@ -292,8 +292,8 @@ fn any_generated_file_is_read_or_refused() {
         vec((any::<usize>(), 0..12_usize, prop_oneof![text(5).prop_map(Vec::from), vec(any::<u8>(), 0..3)]), 0..5);
     generated::check(1_000, (select(EXPORTS.to_vec()), edits), |((file, ..), edits)| {
         let mut file = file.as_bytes().to_vec();
-        for (place, removed, inserted) in edits {
-            let start = place % (file.len() + 1);
+        for (offset, removed, inserted) in edits {
+            let start = offset % (file.len() + 1);
             file.splice(start..(start + removed).min(file.len()), inserted);
         }
         let named = named_entries(&file);

@@ -40,9 +40,9 @@ pub struct SyntaxError {
 }
 
 impl SyntaxError {
-    /// `place` is a slice of `source`.
-    fn at(source: &str, place: &str, reason: String) -> Self {
-        Self { line: line_of(source, place), reason }
+    /// `span` is a slice of `source`.
+    fn at(source: &str, span: &str, reason: String) -> Self {
+        Self { line: line_of(source, span), reason }
     }
 
     fn expected(source: &str, expected: &str, found: &str) -> Self {
@@ -157,8 +157,8 @@ impl<'s> Program<'s> {
 }
 
 /// The line, from 1, in which a slice of `source` begins. The end of the text counts as its last line with words.
-fn line_of(source: &str, place: &str) -> usize {
-    let offset = place.as_ptr().addr().wrapping_sub(source.as_ptr().addr());
+fn line_of(source: &str, span: &str) -> usize {
+    let offset = span.as_ptr().addr().wrapping_sub(source.as_ptr().addr());
     source.trim_end().bytes().take(offset).filter(|&byte| byte == b'\n').count() + 1
 }
 

@@ -110,13 +110,13 @@ impl Mapping {
 
     /// Describes a mistake for the history of an email.
     pub(super) fn describe(&self, function: &Function, mistake: &Mistake, is_sensitive: bool) -> String {
-        let place = format!("the mapping's `{}` (line {})", function.name, function.line);
+        let location = format!("the mapping's `{}` (line {})", function.name, function.line);
         match mistake {
             Mistake::Call(CallError::Raised(_) | CallError::Failed(_)) if is_sensitive => {
-                format!("{place} failed; its error is not kept for a sensitive email")
+                format!("{location} failed; its error is not kept for a sensitive email")
             }
             // An error may quote a whole body, of which a history keeps only the start.
-            _ => self.without_token(&format!("{place} {:.1000}", mistake.to_string())),
+            _ => self.without_token(&format!("{location} {:.1000}", mistake.to_string())),
         }
     }
 

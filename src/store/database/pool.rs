@@ -360,7 +360,7 @@ async fn clean_up(mut open: Object<Connector>, servers: Arc<Servers>, limit: Dur
 
 /// Waits for a reply, at most for `limit`. A wait with `LONG_TIMEOUT`, which slow background statements use, ends early
 /// if another connection does not answer a ping. This connection is then probably dead too, and it would otherwise hold
-/// its place in the pool for minutes.
+/// its slot in the pool for minutes.
 async fn wait_for<T>(
     answer: impl Future<Output = sqlx::Result<T>>,
     limit: Duration,
@@ -378,7 +378,7 @@ async fn wait_for<T>(
     }
 }
 
-/// Drops a connection without telling the server, and frees its place in the pool.
+/// Drops a connection without telling the server, and frees its slot in the pool.
 fn discard(open: Object<Connector>) {
     Object::take(open).discard();
 }

@@ -84,9 +84,9 @@ async fn committed_data_survives_both_ways_to_stop_on_the_same_port() {
 #[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn a_given_folder_keeps_the_data_and_is_used_by_one_server_at_a_time() {
-    let place = tempfile::tempdir().expect("a folder");
-    set_mode(place.path(), 0o755);
-    let dir = place.path().join("cluster");
+    let parent = tempfile::tempdir().expect("a folder");
+    set_mode(parent.path(), 0o755);
+    let dir = parent.path().join("cluster");
     let postgres = Postgres::start(quick(Some(&dir))).await.expect("Postgres starts");
     postgres.create_database("kept").await.expect("created");
     let second = Postgres::start(quick(Some(&dir))).await.expect_err("the folder is taken");
@@ -131,9 +131,9 @@ async fn a_setting_that_postgres_refuses_is_reported_with_its_log() {
 #[ignore = "needs root"]
 async fn a_folder_that_the_account_cannot_enter_is_named() {
     assert!(is_root(), "only root runs Postgres as another account");
-    let place = tempfile::tempdir().expect("a folder");
-    set_mode(place.path(), 0o700);
-    let error = Postgres::start(quick(Some(&place.path().join("cluster")))).await.expect_err("out of reach");
+    let parent = tempfile::tempdir().expect("a folder");
+    set_mode(parent.path(), 0o700);
+    let error = Postgres::start(quick(Some(&parent.path().join("cluster")))).await.expect_err("out of reach");
     assert!(matches!(error, SandboxError::Unreachable(..)), "{error}");
     assert!(error.to_string().contains("postgres"), "{error}");
 }
@@ -142,9 +142,9 @@ async fn a_folder_that_the_account_cannot_enter_is_named() {
 #[ignore = "slow"]
 #[cfg(target_os = "linux")]
 async fn postgres_ends_with_a_killed_program_and_the_next_program_uses_its_data() {
-    let place = tempfile::tempdir().expect("a folder");
-    set_mode(place.path(), 0o755);
-    let dir = place.path().join("cluster");
+    let parent = tempfile::tempdir().expect("a folder");
+    set_mode(parent.path(), 0o755);
+    let dir = parent.path().join("cluster");
     let (mut program, pid) = start_to_be_killed(&dir);
     assert!(is_running(pid));
     // SIGKILL: the program cannot clean up.

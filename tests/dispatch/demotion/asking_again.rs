@@ -71,19 +71,19 @@ impl Site {
         let to = request.email.as_ref().unwrap().to[0].address.clone();
         let id = caller.send(request).await;
         let route = route_of(&caller.wait_for(&id, Status::SuccessSent).await);
-        let sent = self.providers[route.place].take_accepted(&id, &to).await;
+        let sent = self.providers[route.position].take_accepted(&id, &to).await;
         (route, sent)
     }
 
-    /// Sends a code, which the provider at this place must get.
-    async fn expect(&mut self, caller: &Caller, to: &str, place: usize) -> (Route, Sent) {
+    /// Sends a code, which the provider at this position must get.
+    async fn expect(&mut self, caller: &Caller, to: &str, position: usize) -> (Route, Sent) {
         let (route, sent) = self.send(caller, code_to(to)).await;
-        assert_eq!(route.place, place, "{to}: {route:?}");
+        assert_eq!(route.position, position, "{to}: {route:?}");
         (route, sent)
     }
 
-    async fn report(&self, listener: SocketAddr, place: usize, sent: &Sent, event: &Event) {
-        let provider = &self.providers[place];
+    async fn report(&self, listener: SocketAddr, position: usize, sent: &Sent, event: &Event) {
+        let provider = &self.providers[position];
         let (status, answer) = provider.report(sent, event).send(&self.client, listener, &provider.name).await;
         assert_eq!(status, 200, "{answer}");
     }
@@ -101,7 +101,7 @@ fn code_to(address: &str) -> SendEmailRequest {
 fn route_of(status: &GetStatusResponse) -> Route {
     let accepted = status.events.last().unwrap();
     let skipped = accepted.skipped.iter().map(|skip| format!("{} {}", skip.provider, skip.reason)).collect();
-    Route { place: if accepted.provider == "primary" { PRIMARY } else { BACKUP }, skipped }
+    Route { position: if accepted.provider == "primary" { PRIMARY } else { BACKUP }, skipped }
 }
 
 #[tokio::test]
@@ -122,18 +122,18 @@ async fn a_person_whose_code_was_blocked_gets_the_backup_in_every_process() {
     assert!(route.skipped.ends_with("because of its IP address"), "{route:?}");
     site.report(listener, BACKUP, &second, &Event::delivery()).await;
     let unmarked = SendEmailRequest { sensitive: false, ..code_to(ADA) };
-    assert_eq!(site.send(&express, unmarked).await.0.place, BACKUP);
+    assert_eq!(site.send(&express, unmarked).await.0.position, BACKUP);
 
     // Other people stay with the primary. A copy changes nothing.
     site.expect(&express, BOB, PRIMARY).await;
     let mut with_copy = code_to(BOB);
     with_copy.email.as_mut().unwrap().cc = email_to(ADA).email.unwrap().to;
     let (route, mut with_copy) = site.send(&express, with_copy).await;
-    assert_eq!(route.place, PRIMARY);
+    assert_eq!(route.position, PRIMARY);
     with_copy.to = vec![ADA.to_owned()];
     let mut to_both = code_to(ADA);
     to_both.email.as_mut().unwrap().cc = email_to(BOB).email.unwrap().to;
-    assert_eq!(site.send(&express, to_both).await.0.place, BACKUP);
+    assert_eq!(site.send(&express, to_both).await.0.position, BACKUP);
 
     express.finish().await;
     site.expect(&claiming, "Ada@Outlook.example", BACKUP).await;
@@ -167,7 +167,7 @@ async fn a_person_whose_code_is_held_gets_the_backup_after_a_minute() {
     let (route, _) = site.expect(&process, ADA, BACKUP).await;
     assert!(route.skipped.starts_with("primary asked last: it has reported no delivery"), "{route:?}");
     site.expect(&process, BOB, PRIMARY).await;
-    assert_eq!(site.send(&process, unwatched()).await.0.place, PRIMARY);
+    assert_eq!(site.send(&process, unwatched()).await.0.position, PRIMARY);
     process.finish().await;
     site.assert_no_copy();
 }
@@ -177,9 +177,9 @@ async fn a_person_whose_code_is_held_gets_the_backup_after_a_minute() {
 async fn providers_that_both_bounce_an_address_take_turns() {
     let (mut site, database) = (Site::new().await, Database::new().await);
     let process = Process::start(&database, &site.setup()).await;
-    for place in [PRIMARY, BACKUP, PRIMARY] {
-        let (_, sent) = site.expect(&process, ADA, place).await;
-        site.report(process.events_address().await, place, &sent, &Event::bounce(BANNED_IP)).await;
+    for position in [PRIMARY, BACKUP, PRIMARY] {
+        let (_, sent) = site.expect(&process, ADA, position).await;
+        site.report(process.events_address().await, position, &sent, &Event::bounce(BANNED_IP)).await;
         sleep(AFTER_A_BLOCK).await;
     }
     site.expect(&process, ADA, BACKUP).await;
@@ -200,10 +200,10 @@ async fn an_email_stays_with_a_provider_whose_backup_is_not_shown_as_working() {
     // Without checks, nothing has shown yet that the backup works.
     site.expect(&process, ADA, PRIMARY).await;
 
-    for (mode, place) in [(ProviderMode::Off, BACKUP), (ProviderMode::On, PRIMARY)] {
+    for (mode, position) in [(ProviderMode::Off, BACKUP), (ProviderMode::On, PRIMARY)] {
         process.set_provider_mode("primary", mode).await.unwrap();
         let deadline = Instant::now() + WAIT_TIMEOUT;
-        while site.send(&process, code_to(BOB)).await.0.place != place {
+        while site.send(&process, code_to(BOB)).await.0.position != position {
             assert!(Instant::now() < deadline, "the process has not learned of the mode");
         }
     }
@@ -237,11 +237,11 @@ async fn an_idle_process_reads_nothing_until_another_receives_a_bounce() {
 
 /// Sends emails one after another, so that they share no statement, and returns the number of statements for one. It is
 /// the lower quartile, since the periodic jobs add to some.
-async fn statements_per_email(site: &mut Site, app: &TestApp, to: &str, place: usize) -> usize {
+async fn statements_per_email(site: &mut Site, app: &TestApp, to: &str, position: usize) -> usize {
     let (statements, mut counts) = (StatementCounter::start(), Vec::new());
     for _ in 0..40 {
         let id = app.send(code_to(to)).await;
-        site.providers[place].take_accepted(&id, to).await;
+        site.providers[position].take_accepted(&id, to).await;
         let mut own_statements = 1;
         while app.database.count("pending").await > 0 {
             own_statements += 1;

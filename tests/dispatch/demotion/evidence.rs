@@ -22,10 +22,11 @@ async fn start_warm(kind: &'static str) -> (Service, Chain) {
     (service, chains.remove(0))
 }
 
-/// Sends an email from this subdomain of the chain's sender domain, and returns the place of the provider that got it.
+/// Sends an email from this subdomain of the chain's sender domain, and returns the position of the provider that
+/// got it.
 async fn send_from(chain: &mut Chain, service: &Service, subdomain: &str) -> usize {
     let request = with_sender(chain.email(None), &format!("{subdomain}.{}.example", chain.name));
-    chain.send(service, SendEmailRequest { priority: Priority::High.into(), ..request }).await.place
+    chain.send(service, SendEmailRequest { priority: Priority::High.into(), ..request }).await.position
 }
 
 /// Waits until the primary has exactly these demotions. Checks that no problem is critical, and that others stay.
@@ -222,11 +223,11 @@ async fn traffic_returns_to_the_primary_if_a_receiver_is_slow_for_the_backup_too
     let service = Service::start(std::slice::from_ref(&chain)).await;
     let moved = format!("emails to {OUTLOOK}");
     chain.expect(&service, PRIMARY, 3, Some(OUTLOOK)).await;
-    for place in [PRIMARY, BACKUP] {
+    for position in [PRIMARY, BACKUP] {
         // The backup has never delivered an email.
-        chain.set_fault(place, Fault::Reports(Event::delay(TRY_LATER)));
-        chain.expect(&service, place, HITS_FOR_SILENCE, Some(OUTLOOK)).await;
-        chain.wait_until_demoted_for(&service, place, &[&moved]).await;
+        chain.set_fault(position, Fault::Reports(Event::delay(TRY_LATER)));
+        chain.expect(&service, position, HITS_FOR_SILENCE, Some(OUTLOOK)).await;
+        chain.wait_until_demoted_for(&service, position, &[&moved]).await;
     }
     chain.expect(&service, PRIMARY, 2, Some(OUTLOOK)).await;
     let problem = listed(service.process(), "RECEIVER_SLOW", |problem| !is_critical(problem)).await;

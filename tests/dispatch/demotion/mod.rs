@@ -100,13 +100,13 @@ async fn the_backup_takes_over_while_a_provider_refuses() {
         // On a busy machine, a refusal can take a second. Then all emails rightly stay away.
         let slow_refusals = format!("event where provider = '{}' and duration_us >= 1000000", chain.name);
         // Urgent emails would stay away after the first refusal.
-        for place in [BACKUP, BACKUP, BACKUP, BACKUP, PRIMARY] {
-            if place == PRIMARY && service.database.count(&slow_refusals).await > 0 {
+        for position in [BACKUP, BACKUP, BACKUP, BACKUP, PRIMARY] {
+            if position == PRIMARY && service.database.count(&slow_refusals).await > 0 {
                 break;
             }
             let email = chain.email(None);
             let route = chain.send(&service, email).await;
-            assert_eq!(route.place, place, "{}: {route:?}", chain.name);
+            assert_eq!(route.position, position, "{}: {route:?}", chain.name);
         }
     });
     join_all(replays).await;
@@ -191,17 +191,17 @@ async fn the_backup_takes_over_while_the_signatures_of_a_provider_are_broken() {
 async fn broken_signatures_of_one_sender_domain_leave_the_other_where_it_is() {
     let (service, mut chains) = start(["http"], 0).await;
     let chain = &mut chains[0];
-    let place_of_other_sender = async |chain: &mut Chain| {
+    let position_of_other_sender = async |chain: &mut Chain| {
         let request = with_sender(chain.email(None), &format!("other.{}.example", chain.name));
-        chain.send(&service, request).await.place
+        chain.send(&service, request).await.position
     };
-    assert_eq!(place_of_other_sender(chain).await, PRIMARY);
+    assert_eq!(position_of_other_sender(chain).await, PRIMARY);
     chain.set_fault(PRIMARY, Fault::Reports(Event::bounce(FAILED_DMARC)));
     chain.expect(&service, PRIMARY, HITS_AT_MANY_DOMAINS, None).await;
     let demotion = chain.wait_until_demoted(&service, PRIMARY).await;
     assert_eq!(demotion.scope.to_string(), format!("emails from {}.example", chain.name));
     chain.expect(&service, BACKUP, 2, None).await;
-    assert_eq!(place_of_other_sender(chain).await, PRIMARY);
+    assert_eq!(position_of_other_sender(chain).await, PRIMARY);
     service.finish(chains).await;
 }
 
@@ -265,12 +265,12 @@ async fn traffic_moves_once_for_each_provider_whose_webhooks_are_down() {
             chain.expect(&service, other, 2, None).await;
         }
     }
-    for place in [BACKUP, PRIMARY] {
-        let demotions = chain.demotions(&service, place).await;
-        assert_eq!(demotions.iter().map(|demotion| demotion.demoted_at).collect::<Vec<_>>(), [demoted_at[place]]);
-        chain.end_fault(&service, place).await;
-        chain.bring_back(&service, place, None).await;
-        chain.expect(&service, place, 2, None).await;
+    for position in [BACKUP, PRIMARY] {
+        let demotions = chain.demotions(&service, position).await;
+        assert_eq!(demotions.iter().map(|demotion| demotion.demoted_at).collect::<Vec<_>>(), [demoted_at[position]]);
+        chain.end_fault(&service, position).await;
+        chain.bring_back(&service, position, None).await;
+        chain.expect(&service, position, 2, None).await;
     }
     service.finish(chains).await;
 }

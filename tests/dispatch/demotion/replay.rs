@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::provider::{Event, Provider, reports_deliveries};
 
-/// The places in a chain.
+/// The positions in a chain.
 pub const PRIMARY: usize = 0;
 pub const BACKUP: usize = 1;
 
@@ -66,8 +66,8 @@ pub enum Fault {
 /// How an email was sent.
 #[derive(Debug)]
 pub struct Route {
-    /// The place of the provider that has accepted it.
-    pub place: usize,
+    /// The position of the provider that has accepted it.
+    pub position: usize,
     /// Why providers were skipped, according to its history.
     pub skipped: String,
 }
@@ -211,53 +211,53 @@ impl Chain {
             assert_eq!((attempt.outcome(), &attempt.provider), (OutcomeClass::Unavailable, &self.name), "{attempt:?}");
             self.providers[PRIMARY].take_refused().await;
         }
-        let place = self.providers.iter().position(|provider| provider.name == accepted.provider).unwrap();
-        let sent = self.providers[place].take_accepted(&id, &to).await;
-        match &self.faults[place] {
-            Some(Fault::Silent) => self.unreported[place].push(sent),
-            Some(Fault::Reports(event)) => self.report(service, place, &sent, event).await,
-            None if self.providers[place].posts_events && reports_deliveries(self.providers[place].kind) => {
-                self.report(service, place, &sent, &Event::delivery()).await;
+        let position = self.providers.iter().position(|provider| provider.name == accepted.provider).unwrap();
+        let sent = self.providers[position].take_accepted(&id, &to).await;
+        match &self.faults[position] {
+            Some(Fault::Silent) => self.unreported[position].push(sent),
+            Some(Fault::Reports(event)) => self.report(service, position, &sent, event).await,
+            None if self.providers[position].posts_events && reports_deliveries(self.providers[position].kind) => {
+                self.report(service, position, &sent, &Event::delivery()).await;
             }
             None => {}
         }
-        Route { place, skipped: accepted.skipped.iter().map(|skipped| skipped.reason.as_str()).collect() }
+        Route { position, skipped: accepted.skipped.iter().map(|skipped| skipped.reason.as_str()).collect() }
     }
 
-    /// Sends emails through both processes in turn, all of which the provider at this place must get. They are `HIGH`,
-    /// so none is a trial.
-    pub async fn expect(&mut self, service: &Service, place: usize, count: usize, domain: Option<&str>) {
+    /// Sends emails through both processes in turn, all of which the provider at this position must get. They are
+    /// `HIGH`, so none is a trial.
+    pub async fn expect(&mut self, service: &Service, position: usize, count: usize, domain: Option<&str>) {
         for _ in 0..count {
             self.node = 1 - self.node;
             let request = SendEmailRequest { priority: Priority::High.into(), ..self.email(domain) };
             let route = self.send(service, request).await;
-            assert_eq!(route.place, place, "{}: email {}: {route:?}", self.name, self.emails);
+            assert_eq!(route.position, position, "{}: email {}: {route:?}", self.name, self.emails);
         }
     }
 
-    pub fn set_fault(&mut self, place: usize, fault: Fault) {
-        self.faults[place] = Some(fault);
+    pub fn set_fault(&mut self, position: usize, fault: Fault) {
+        self.faults[position] = Some(fault);
     }
 
     /// Ends the fault. The provider reports the emails about which it was silent as delivered.
-    pub async fn end_fault(&mut self, service: &Service, place: usize) {
-        self.end_fault_with(service, place, &Event::delivery()).await;
+    pub async fn end_fault(&mut self, service: &Service, position: usize) {
+        self.end_fault_with(service, position, &Event::delivery()).await;
     }
 
-    pub async fn end_fault_with(&mut self, service: &Service, place: usize, event: &Event) {
-        self.faults[place] = None;
-        for sent in mem::take(&mut self.unreported[place]) {
-            self.report(service, place, &sent, event).await;
+    pub async fn end_fault_with(&mut self, service: &Service, position: usize, event: &Event) {
+        self.faults[position] = None;
+        for sent in mem::take(&mut self.unreported[position]) {
+            self.report(service, position, &sent, event).await;
         }
     }
 
-    pub async fn demotions(&self, service: &Service, place: usize) -> Vec<Demotion> {
-        service.demotions(&self.providers[place]).await
+    pub async fn demotions(&self, service: &Service, position: usize) -> Vec<Demotion> {
+        service.demotions(&self.providers[position]).await
     }
 
     /// Waits until both processes know that the provider is demoted. It must have only one demotion.
-    pub async fn wait_until_demoted(&self, service: &Service, place: usize) -> Demotion {
-        let provider = &self.providers[place];
+    pub async fn wait_until_demoted(&self, service: &Service, position: usize) -> Demotion {
+        let provider = &self.providers[position];
         let mut demotions = service.wait_for(provider, "it is demoted", |all| !all.is_empty()).await;
         assert_eq!(demotions.len(), 1, "{}: {demotions:?}", provider.name);
         service.wait_until_known(provider, 1).await;
@@ -265,8 +265,8 @@ impl Chain {
     }
 
     /// Waits until both processes know that the provider is demoted for exactly these emails.
-    pub async fn wait_until_demoted_for(&self, service: &Service, place: usize, emails: &[&str]) {
-        let provider = &self.providers[place];
+    pub async fn wait_until_demoted_for(&self, service: &Service, position: usize, emails: &[&str]) {
+        let provider = &self.providers[position];
         let is_so = |all: &[Demotion]| {
             all.len() == emails.len() && all.iter().all(|demotion| emails.contains(&demotion.emails().as_str()))
         };
@@ -284,43 +284,43 @@ impl Chain {
 
     /// Sends emails until one is a trial of the provider; the others must avoid it. Returns its demotion once the trial
     /// is judged, or `None` if that has ended.
-    pub async fn run_trial(&mut self, service: &Service, place: usize, domain: Option<&str>) -> Option<Demotion> {
+    pub async fn run_trial(&mut self, service: &Service, position: usize, domain: Option<&str>) -> Option<Demotion> {
         let is_due = |all: &[Demotion]| all.iter().all(|demotion| demotion.is_trial_due(OffsetDateTime::now_utc()));
-        service.wait_for(&self.providers[place], "a trial is due", is_due).await;
+        service.wait_for(&self.providers[position], "a trial is due", is_due).await;
         self.node = 1 - self.node;
         let deadline = Instant::now() + WAIT_TIMEOUT;
         let route = loop {
             let request = self.email(domain);
             let route = self.send(service, request).await;
-            if route.place == place {
+            if route.position == position {
                 break route;
             }
-            assert!(place == BACKUP || route.skipped.starts_with("demoted for"), "{}: {route:?}", self.name);
+            assert!(position == BACKUP || route.skipped.starts_with("demoted for"), "{}: {route:?}", self.name);
             assert!(Instant::now() < deadline, "{}: no email was a trial", self.name);
         };
         // An earlier trial that was slow to be sent may have ended the demotion meanwhile.
         let is_trial = route.skipped.contains("is a trial of");
-        assert!(is_trial || self.demotions(service, place).await.is_empty(), "{}: {route:?}", self.name);
+        assert!(is_trial || self.demotions(service, position).await.is_empty(), "{}: {route:?}", self.name);
         let is_judged = |all: &[Demotion]| all.iter().all(|demotion| demotion.trial.is_none());
-        service.wait_for(&self.providers[place], "the trial is judged", is_judged).await.pop()
+        service.wait_for(&self.providers[position], "the trial is judged", is_judged).await.pop()
     }
 
     /// Runs trials until both processes know that the demotion has ended, and returns their number. On a busy
     /// machine some are reported too late.
-    pub async fn bring_back(&mut self, service: &Service, place: usize, domain: Option<&str>) -> usize {
+    pub async fn bring_back(&mut self, service: &Service, position: usize, domain: Option<&str>) -> usize {
         let deadline = Instant::now() + WAIT_TIMEOUT;
         let mut trials = 1;
-        while let Some(demotion) = self.run_trial(service, place, domain).await {
+        while let Some(demotion) = self.run_trial(service, position, domain).await {
             trials += 1;
             assert!(Instant::now() < deadline, "{}: it has not come back: {demotion:?}", self.name);
         }
-        service.wait_until_known(&self.providers[place], 0).await;
+        service.wait_until_known(&self.providers[position], 0).await;
         trials
     }
 
     /// Posts to the process that has not got the email.
-    async fn report(&self, service: &Service, place: usize, sent: &Sent, event: &Event) {
-        let (provider, listener) = (&self.providers[place], service.nodes[1 - self.node].events);
+    async fn report(&self, service: &Service, position: usize, sent: &Sent, event: &Event) {
+        let (provider, listener) = (&self.providers[position], service.nodes[1 - self.node].events);
         let (status, answer) = provider.report(sent, event).send(&service.client, listener, &provider.name).await;
         assert_eq!((status, &answer["unreadable"]), (200, &json!(0)), "{}: {answer}", provider.name);
     }

@@ -130,7 +130,7 @@ async fn a_message_expires_while_all_send_slots_are_in_use() {
     let setup = Setup::new().http("gateway", &gateway.url()).set("dispatch.concurrency", 1);
     let app = TestApp::start(&setup.set("dispatch.drain_limit", "0ms")).await;
     let stuck = app.send(email_to("stuck@example.net")).await;
-    until("the only place is taken", || async { gateway.connections() == 1 }).await;
+    until("the only send slot is taken", || async { gateway.connections() == 1 }).await;
     let waiting = app.send(expiring("waiting@example.net", FAR_MS)).await;
     skip_to_expiry(&app).await;
     app.wait_for(&waiting, Status::Expired).await;

@@ -121,7 +121,7 @@ async fn a_message_that_expired_while_it_waited_shows_the_skipped_providers() {
     second.set_fault(status(401)).unwrap();
     let id = app.send(email_to("before@example.net")).await;
     app.wait_for(&id, Status::RequiredResend).await;
-    // Lets the first provider be shown as working again, so that it keeps its place for an urgent email.
+    // Lets the first provider be shown as working again, so that it keeps its position for an urgent email.
     first.set_fault(Fault::None).unwrap();
     app.wait_for(&app.send(email_to("between@example.net")).await, Status::SuccessSent).await;
     first.set_fault(status(503)).unwrap();

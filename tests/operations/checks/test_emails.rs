@@ -49,7 +49,7 @@ async fn a_test_email_goes_through_one_provider_even_if_that_is_off_and_in_no_ch
 
     let erase = EraseMessagesRequest { address: TO.to_uppercase(), ..Default::default() };
     operator(&app).await.erase_messages(erase).await.unwrap();
-    assert_eq!(app.database.places_of(TO).await, Vec::<String>::new());
+    assert_eq!(app.database.columns_containing(TO).await, Vec::<String>::new());
     app.finish().await;
 }
 

@@ -191,7 +191,7 @@ async fn an_erased_address_is_in_no_earlier_or_later_event() {
     command(&app, &["erase", ADA]).await;
     record(&app.database, [event(&id, ADA, Complained, 1), event(&id, BOB, Bounced, 1)]).await;
 
-    assert_eq!(app.database.places_of(ADA).await, [""; 0]);
+    assert_eq!(app.database.columns_containing(ADA).await, [""; 0]);
     assert_eq!(latest(&app.status(&id).await), "DELIVERED BOUNCED");
     app.finish().await;
 }

@@ -214,7 +214,7 @@ async fn an_erasure_removes_them_from_a_waiting_webhook() {
     app.cancel(&id).await;
     let erasure = EraseMessagesRequest { address: ADA.into(), ..Default::default() };
     OperatorServiceClient::new(app.channel()).erase_messages(erasure).await.unwrap();
-    assert_eq!(app.database.places_of("Hemlig").await, [""; 0]);
+    assert_eq!(app.database.columns_containing("Hemlig").await, [""; 0]);
     run(command(app.url(), "webhooks retry default")).await.expect_success();
     let none = json!({ "tags": [], "metadata": {} });
     assert_eq!(labels_of(&endpoint.request().await.json()["data"]), none);

@@ -126,7 +126,7 @@ async fn a_copy_for_one_address_names_nobody_else_and_only_operate_may_choose_an
         .erase_messages(EraseMessagesRequest { address: OTHER.into(), ..Default::default() })
         .await
         .unwrap();
-    assert_eq!(system.app.database.places_of(OTHER).await, [""; 0]);
+    assert_eq!(system.app.database.columns_containing(OTHER).await, [""; 0]);
     assert_eq!(system.app.status(&first).await.copies.len(), 3);
     tokio::join!(system.app.finish(), app.finish());
 }

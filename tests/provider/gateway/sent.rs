@@ -48,13 +48,13 @@ async fn an_email_arrives_as_the_contract_describes_it() {
     );
     let expected =
         [("Счёт.pdf", "attachment", None), ("logo.png", "inline", Some("logo")), ("empty.txt", "attachment", None)];
-    for (place, (filename, disposition, content_id)) in expected.into_iter().enumerate() {
-        let sent = &attachments[place];
+    for (index, (filename, disposition, content_id)) in expected.into_iter().enumerate() {
+        let sent = &attachments[index];
         assert_eq!((sent["filename"].as_str(), sent["disposition"].as_str()), (Some(filename), Some(disposition)));
-        assert_eq!(sent["content_type"], message.email.attachments[place].content_type);
+        assert_eq!(sent["content_type"], message.email.attachments[index].content_type);
         assert_eq!(sent.get("content_id").and_then(|id| id.as_str()), content_id);
         let content = BASE64_STANDARD.decode(sent["content"].as_str().unwrap()).unwrap();
-        assert!(content == message.email.attachments[place].content, "{filename} arrived changed");
+        assert!(content == message.email.attachments[index].content, "{filename} arrived changed");
     }
     assert_eq!(attachments.as_array().unwrap().len(), 3);
 }

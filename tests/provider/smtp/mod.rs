@@ -123,10 +123,10 @@ fn message() -> SendRequest {
 fn classes(outcome: &Outcome) -> Vec<OutcomeClass> {
     let mut verdicts: Vec<_> = outcome.verdicts.iter().map(|(index, verdict)| (*index, verdict.class)).collect();
     verdicts.sort_by_key(|(index, _)| *index);
-    let places: Vec<_> = verdicts.iter().map(|(index, _)| index.0).collect();
-    let mut once = places.clone();
+    let indexes: Vec<_> = verdicts.iter().map(|(index, _)| index.0).collect();
+    let mut once = indexes.clone();
     once.dedup();
-    assert_eq!(places, once, "a recipient has more than one verdict");
+    assert_eq!(indexes, once, "a recipient has more than one verdict");
     verdicts.into_iter().map(|(_, class)| class).collect()
 }
 

@@ -33,10 +33,10 @@ async fn no_text_in_a_message_becomes_a_second_message() {
     let relay = provider(&Settings { tls: SmtpTls::None, ..settings(address) });
     let mut sent = 0;
     for end in ENDS {
-        for place in [in_text, in_html, in_attachment] {
+        for insert in [in_text, in_html, in_attachment] {
             let payload = format!("Hello{end}{SMUGGLED}Bye{end}");
             let mut request = message_from_to("from@sender.example", &["a@example.com"]);
-            place(&mut request, payload);
+            insert(&mut request, payload);
             let outcome = relay.send(request).await;
             assert_eq!(verdict(&outcome).0, OutcomeClass::Accepted, "{end:?}");
             sent += 1;

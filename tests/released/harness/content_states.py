@@ -15,7 +15,7 @@ from .support_states import RESEND, SupportStates
 from .ways_in import submit
 
 # Where a body is, and how many lines put it there with the `content_store.min_bytes` of settings.toml.
-PLACES = {"compressed": 36, "in the store": 64}
+PACKINGS = {"compressed": 36, "in the store": 64}
 RELAY, SENSITIVE = "X-Postrider-Tags: mail", "X-Postrider-Sensitive: true"
 FAILING = {"to": ["unknown-1@example.com"], "tags": ["mail"]}
 
@@ -25,12 +25,12 @@ ORPHAN = "20200501/0171d01b-3a00-7000-8000-000000000000"
 
 def body(what: str) -> str:
     """A text that no other message has, so that a body of the wrong message is noticed."""
-    lines = next(lines for place, lines in PLACES.items() if what.startswith(place))
+    lines = next(lines for packing, lines in PACKINGS.items() if what.startswith(packing))
     return "".join(f"Line {line}, from Köln: {what}".ljust(56, ".")[:56] + "\n" for line in range(lines))
 
 
 class ContentStates(SupportStates):
-    """It has none of the messages of `support`. Each state exists in both places."""
+    """It has none of the messages of `support`. Each state exists with both packings."""
 
     def __init__(self, *arguments: object) -> None:
         super().__init__(*arguments)
@@ -50,31 +50,31 @@ class ContentStates(SupportStates):
             "headers": [{"name": "X-Campaign", "value": "größer"}],
             "metadata": {"order": "4711"},
         }
-        return self.check_place(what, 3, self.send(what, body(what), more=more, **request))
+        return self.check_packing(what, 3, self.send(what, body(what), more=more, **request))
 
     def submitted(self, what: str, *headers: str) -> str:
-        return self.check_place(what, 4, self.send_mime(what, body(what), *headers))
+        return self.check_packing(what, 4, self.send_mime(what, body(what), *headers))
 
-    def check_place(self, what: str, version: int, id: str) -> str:
+    def check_packing(self, what: str, version: int, id: str) -> str:
         """Fails unless the content is stored as its name says. A location has less than 128 bytes."""
         if "sensitive and sent" not in what:
             head = "(get_byte(content, 4) * 256 + get_byte(content, 5))"
-            place = f"octet_length(content) - {head} {'>=' if what.startswith('compressed') else '<'} 128"
-            self.wait_for_row(f"message where id = '{id}' and content_version = {version} and {place}")
+            has_size = f"octet_length(content) - {head} {'>=' if what.startswith('compressed') else '<'} 128"
+            self.wait_for_row(f"message where id = '{id}' and content_version = {version} and {has_size}")
         return id
 
     def finish(self) -> None:
         """Sent and failed emails, and those whose content or body was removed."""
         wait = self.states.wait
-        for place in PLACES:
-            wait(self.fields(f"{place}, sent", idempotencyKey=place), SENT)
-            wait(self.submitted(f"{place}, submitted and sent", RELAY), SENT)
-            wait(self.fields(f"{place}, failed", **FAILING), REFUSED)
-            wait(self.fields(f"{place}, sensitive and sent", sensitive=True), SENT)
-            wait(self.submitted(f"{place}, submitted, sensitive and sent", SENSITIVE), SENT)
-            wait(self.fields(f"{place}, erased", to=["forgotten@example.com"]), SENT)
-            wait(self.submitted(f"{place}, submitted and erased", "Cc: forgotten@example.com"), SENT)
-            wait(self.submitted(f"{place}, to be erased", "Cc: leaving@example.com"), SENT)
+        for packing in PACKINGS:
+            wait(self.fields(f"{packing}, sent", idempotencyKey=packing), SENT)
+            wait(self.submitted(f"{packing}, submitted and sent", RELAY), SENT)
+            wait(self.fields(f"{packing}, failed", **FAILING), REFUSED)
+            wait(self.fields(f"{packing}, sensitive and sent", sensitive=True), SENT)
+            wait(self.submitted(f"{packing}, submitted, sensitive and sent", SENSITIVE), SENT)
+            wait(self.fields(f"{packing}, erased", to=["forgotten@example.com"]), SENT)
+            wait(self.submitted(f"{packing}, submitted and erased", "Cc: forgotten@example.com"), SENT)
+            wait(self.submitted(f"{packing}, to be erased", "Cc: leaving@example.com"), SENT)
         self.states.operate("EraseMessages", address="forgotten@example.com")
         self.wait_for_row("message where content = '' having count(*) = 4")
         self.wait_for_row("sensitive_message having count(*) = 0")
@@ -83,8 +83,8 @@ class ContentStates(SupportStates):
 
     def leave(self) -> None:
         """Sensitive emails that keep their body for a retry, and an email whose body could not be read."""
-        for place in PLACES:
-            self.states.wait(self.fields(f"{place}, sensitive and failed", sensitive=True, **FAILING), REFUSED)
+        for packing in PACKINGS:
+            self.states.wait(self.fields(f"{packing}, sensitive and failed", sensitive=True, **FAILING), REFUSED)
         self.states.operate("SetProviderMode", provider="halted", mode="PROVIDER_MODE_OFF")
         id = self.fields("in the store, postponed", tags=["halted"])
         self.store.is_down = True
@@ -94,12 +94,12 @@ class ContentStates(SupportStates):
 
     def accept(self) -> None:
         """Emails that no dispatcher has seen, and bodies that the next version has to remove."""
-        for place in PLACES:
-            self.fields(f"{place}, for the gateway")
-            self.fields(f"{place}, sensitive", sensitive=True, tags=["mail"])
-            self.submitted(f"{place}, submitted for the relay", RELAY)
-            self.submitted(f"{place}, submitted for the gateway")
-            canceled = self.fields(f"{place}, sensitive and canceled", sensitive=True)
+        for packing in PACKINGS:
+            self.fields(f"{packing}, for the gateway")
+            self.fields(f"{packing}, sensitive", sensitive=True, tags=["mail"])
+            self.submitted(f"{packing}, submitted for the relay", RELAY)
+            self.submitted(f"{packing}, submitted for the gateway")
+            canceled = self.fields(f"{packing}, sensitive and canceled", sensitive=True)
             self.states.caller.call("shop", "EmailService/CancelEmail", {"messageId": canceled})
         self.send_batch()
         # The end of a row's content is the end of its compressed body, or the key of its body in the store.
@@ -110,7 +110,7 @@ class ContentStates(SupportStates):
             for what, id in removable.items()
             if "and sent" not in what
         }
-        self.plan["resend"] = [self.ids[f"{place}, sent"] for place in PLACES]
+        self.plan["resend"] = [self.ids[f"{packing}, sent"] for packing in PACKINGS]
         self.plan["failed"] = [self.ids["in the store, failed"], self.ids["compressed, failed"]]
 
     def send_batch(self) -> None:
@@ -129,9 +129,9 @@ class ContentStates(SupportStates):
     def calls(self) -> Iterator[tuple[str, str, str, dict]]:
         for one in self.states.keyed:
             yield f"repeated under its key: {one['what']}", "shop", "EmailService/SendEmail", one["request"]
-        for place in PLACES:
-            yield f"repeated: {place}", "shop", "SMTP/Send", self.requests[f"{place}, submitted and sent"]
-            for what in (f"{place}, sensitive and sent", f"{place}, submitted and erased"):
+        for packing in PACKINGS:
+            yield f"repeated: {packing}", "shop", "SMTP/Send", self.requests[f"{packing}, submitted and sent"]
+            for what in (f"{packing}, sensitive and sent", f"{packing}, submitted and erased"):
                 yield what, "support", RESEND, {"messageId": self.ids[what]}
 
     def commands(self, _: dict) -> Iterator[tuple[str, list[str]]]:

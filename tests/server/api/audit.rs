@@ -263,7 +263,7 @@ async fn an_erasure_removes_the_address_from_earlier_entries() {
     }
     operator.add_suppression(suppress("ada+1@example.com")).await.unwrap();
     operator.erase_messages(erase("Ada+1@example.com")).await.unwrap();
-    assert_eq!(service.database.places_of("ada+1@").await, ["suppression.address"]);
+    assert_eq!(service.database.columns_containing("ada+1@").await, ["suppression.address"]);
 
     operator.add_suppression(suppress("nada+1@example.com")).await.unwrap();
     operator.erase_messages(erase("ada+1@example.com")).await.unwrap();

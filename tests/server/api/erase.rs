@@ -37,9 +37,9 @@ async fn erase(service: &Service, request: EraseMessagesRequest) -> EraseMessage
 /// are erased, and how many are still to be sent.
 async fn erase_all(service: &Service, address: &str) -> (u64, u64) {
     let request = EraseMessagesRequest { address: address.into(), dry_run: true, ..Default::default() };
-    let before = service.database.places_of(address).await;
+    let before = service.database.columns_containing(address).await;
     let would = erase(service, request.clone()).await;
-    assert_eq!(service.database.places_of(address).await, before, "the dry run changed something");
+    assert_eq!(service.database.columns_containing(address).await, before, "the dry run changed something");
     let did = erase(service, EraseMessagesRequest { dry_run: false, ..request }).await;
     assert_eq!((&did, did.next_page_token.as_str()), (&would, ""));
     (did.count, did.still_on_their_way)
@@ -102,7 +102,10 @@ async fn only_a_record_without_personal_data_is_left() {
     waits.email.as_mut().expect("an email").bcc = vec![mailbox(ANNA, "")];
     let waits = send(&service, waits).await;
     for marker in MARKERS {
-        assert!(!service.database.places_of(&format!("Marker-{marker}")).await.is_empty(), "{marker} is stored");
+        assert!(
+            !service.database.columns_containing(&format!("Marker-{marker}")).await.is_empty(),
+            "{marker} is stored"
+        );
     }
 
     assert_eq!(erase_all(&service, "anna@EXAMPLE.org").await, (2, 1));
@@ -111,7 +114,7 @@ async fn only_a_record_without_personal_data_is_left() {
     assert_eq!(erase_all(&service, ANNA).await, (1, 0));
     assert_eq!(erase_all(&service, ANNA).await, (0, 0));
     for word in MARKERS.map(|marker| format!("Marker-{marker}")).iter().map(String::as_str).chain([ANNA]) {
-        assert_eq!(service.database.places_of(word).await, Vec::<String>::new(), "{word} is still there");
+        assert_eq!(service.database.columns_containing(word).await, Vec::<String>::new(), "{word} is still there");
     }
 
     let told = client
@@ -261,7 +264,7 @@ async fn an_erased_message_is_shown_without_content_and_never_sent_again() {
         .await
         .expect("found");
     assert_eq!(told.into_inner().status(), Status::SuccessSent);
-    assert_eq!(service.database.places_of("Marker-").await, Vec::<String>::new());
+    assert_eq!(service.database.columns_containing("Marker-").await, Vec::<String>::new());
 }
 
 #[tokio::test]
@@ -300,7 +303,7 @@ async fn messages_can_be_erased_page_by_page() {
     }
     assert_eq!(counts.iter().sum::<u64>(), 2_500);
     assert!(counts.len() > 1 && counts.iter().all(|count| *count <= 2_000), "{counts:?}");
-    assert_eq!(service.database.places_of("secret-0").await, Vec::<String>::new());
+    assert_eq!(service.database.columns_containing("secret-0").await, Vec::<String>::new());
 }
 
 #[tokio::test]

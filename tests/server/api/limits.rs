@@ -166,7 +166,7 @@ async fn only_stored_emails_count_against_the_limit_for_one_address() {
         _ => String::new(),
     };
     let mut reasons: Vec<String> = batch.into_inner().results.into_iter().map(reason).collect();
-    // Either of the last two may get the place that the first two have not used.
+    // Either of the last two may get the slot that the first two have not used.
     reasons[3..].sort();
     assert_eq!(reasons, ["", "IDEMPOTENCY_KEY_REUSED", "", "", "RATE_LIMITED"]);
 

@@ -333,7 +333,7 @@ async fn erasure_and_the_removal_of_content_take_the_subject_from_lists_and_sear
     assert_finds(&service, &[("diagnosis", &[]), ("patient", &[]), ("bob@x.example", &[bob])]).await;
     let listed = page(&service, ListMessagesRequest::default()).await.messages;
     assert_eq!(listed.iter().map(|message| message.subject.as_str()).collect::<Vec<_>>(), ["", ""]);
-    assert!(service.database.places_of("diagnosis").await.is_empty());
+    assert!(service.database.columns_containing("diagnosis").await.is_empty());
 }
 
 #[tokio::test]

@@ -75,7 +75,7 @@ enum Port {
 
 /// Where the repetition is put.
 #[derive(Clone, Copy, Debug)]
-enum Place {
+enum Location {
     Path((Port, &'static str)),
     Query((Port, &'static str)),
     Header((Port, &'static str), &'static str),
@@ -85,16 +85,16 @@ enum Place {
     Command(&'static str),
 }
 
-fn places() -> impl Strategy<Value = Place> {
+fn locations() -> impl Strategy<Value = Location> {
     let path = || select(&PATHS[..]);
     prop_oneof![
-        1 => path().prop_map(Place::Path),
-        1 => path().prop_map(Place::Query),
-        4 => (path(), select(&HEADERS[..])).prop_map(|(path, header)| Place::Header(path, header)),
-        1 => path().prop_map(Place::Body),
-        2 => select(&SNS_FIELDS[..]).prop_map(Place::Sns),
-        1 => select(&MAILGUN_FIELDS[..]).prop_map(Place::Mailgun),
-        2 => select(&COMMANDS[..]).prop_map(Place::Command),
+        1 => path().prop_map(Location::Path),
+        1 => path().prop_map(Location::Query),
+        4 => (path(), select(&HEADERS[..])).prop_map(|(path, header)| Location::Header(path, header)),
+        1 => path().prop_map(Location::Body),
+        2 => select(&SNS_FIELDS[..]).prop_map(Location::Sns),
+        1 => select(&MAILGUN_FIELDS[..]).prop_map(Location::Mailgun),
+        2 => select(&COMMANDS[..]).prop_map(Location::Command),
     ]
 }
 
@@ -103,16 +103,16 @@ fn post(path: &str, header: &str, body: &str) -> String {
     format!("POST {path} HTTP/1.1\r\nHost: localhost\r\n{header}{usual}\r\n\r\n{body}")
 }
 
-fn request(place: Place, text: &str) -> (Port, String) {
+fn request(location: Location, text: &str) -> (Port, String) {
     let now = OffsetDateTime::now_utc();
-    match place {
-        Place::Path((port, path)) => (port, post(&format!("{path}/{text}"), "", "{}")),
-        Place::Query((port, path)) => {
+    match location {
+        Location::Path((port, path)) => (port, post(&format!("{path}/{text}"), "", "{}")),
+        Location::Query((port, path)) => {
             (port, format!("GET {path}?next={text} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"))
         }
-        Place::Header((port, path), header) => (port, post(path, &format!("{header}{text}\r\n"), "{}")),
-        Place::Body((port, path)) => (port, post(path, "", &format!("{{\"a\":{text}"))),
-        Place::Sns(field) => {
+        Location::Header((port, path), header) => (port, post(path, &format!("{header}{text}\r\n"), "{}")),
+        Location::Body((port, path)) => (port, post(path, "", &format!("{{\"a\":{text}"))),
+        Location::Sns(field) => {
             let mut message = json!({
                 "Type": "Notification", "MessageId": "1", "TopicArn": TOPIC, "Message": "", "Signature": "",
                 "Timestamp": rfc3339::seconds(now).unwrap(), "SignatureVersion": "2", "SigningCertURL": "",
@@ -120,12 +120,12 @@ fn request(place: Place, text: &str) -> (Port, String) {
             message[field] = text.into();
             (Port::Events, post("/events/ses", "", &message.to_string()))
         }
-        Place::Mailgun(field) => {
+        Location::Mailgun(field) => {
             let mut signature = json!({"timestamp": now.unix_timestamp(), "token": "", "signature": ""});
             signature[field] = text.into();
             (Port::Events, post("/events/mailgun", "", &json!({"signature": signature, "event-data": {}}).to_string()))
         }
-        Place::Command(command) => {
+        Location::Command(command) => {
             let text = if command.starts_with("AUTH") { &BASE64_STANDARD.encode(text) } else { text };
             (Port::Smtp, format!("EHLO client.example\r\n{command}{text}\r\n*\r\nQUIT\r\n"))
         }
@@ -174,16 +174,16 @@ fn no_fuzzed_repetition_ends_the_process_or_causes_an_error() {
     let database = runtime.block_on(Database::new());
     let nobody = ReservedPort::any();
     let (process, addresses) = runtime.block_on(start(&database, ([127, 0, 0, 1], nobody.number()).into()));
-    let send = |place, text: &str| {
-        let (port, request) = request(place, text);
+    let send = |location, text: &str| {
+        let (port, request) = request(location, text);
         runtime.block_on(exchange(addresses[port as usize], &request))
     };
 
-    assert!(send(Place::Sns("SigningCertURL"), &"blob:".repeat(12_000)).starts_with("HTTP/1.1 401"));
-    generated::check(600, (places(), select(&PIECES[..]), select(&LENGTHS[..])), |(place, piece, length)| {
-        let answer = send(place, &piece.repeat(length / piece.len()));
+    assert!(send(Location::Sns("SigningCertURL"), &"blob:".repeat(12_000)).starts_with("HTTP/1.1 401"));
+    generated::check(600, (locations(), select(&PIECES[..]), select(&LENGTHS[..])), |(location, piece, length)| {
+        let answer = send(location, &piece.repeat(length / piece.len()));
         prop_assert!(!answer.starts_with("HTTP/1.1 500") && !answer.contains("\r\n235 "), "{answer:.300}");
-        if matches!(place, Place::Sns(_) | Place::Mailgun(_)) {
+        if matches!(location, Location::Sns(_) | Location::Mailgun(_)) {
             prop_assert!(answer.starts_with("HTTP/1.1 401"), "{answer:.300}");
         }
         Ok(())

@@ -174,9 +174,9 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
     let spoilt = vec((any::<prop::sample::Index>(), any::<u8>()), 0..3);
     (request(), prop_oneof![9 => Just(Vec::new()), 1 => spoilt]).prop_map(|(request, spoilt)| {
         let mut bytes = request.encode_to_vec();
-        for (place, byte) in spoilt.into_iter().filter(|_| !bytes.is_empty()).collect::<Vec<_>>() {
-            let place = place.index(bytes.len());
-            bytes[place] = byte;
+        for (position, byte) in spoilt.into_iter().filter(|_| !bytes.is_empty()).collect::<Vec<_>>() {
+            let position = position.index(bytes.len());
+            bytes[position] = byte;
         }
         bytes
     })

@@ -28,9 +28,9 @@ async fn bytes_that_are_not_a_request_are_refused() {
     let program = Program::serve(NOBODY).await;
     let good = case("good", &[], |_, _| {}).request.encode_to_vec();
     // A subject that is not UTF-8: the third byte of "Invoice".
-    let place = good.windows(7).position(|window| window == b"Invoice").expect("the subject");
+    let offset = good.windows(7).position(|window| window == b"Invoice").expect("the subject");
     let mut not_utf8 = good.clone();
-    not_utf8[place + 2] = 0xff;
+    not_utf8[offset + 2] = 0xff;
     let bodies = [&b"\xff\xff\xff\xff"[..], &good[..good.len() - 1], &not_utf8, &[0x12; 4096]];
     for body in bodies {
         assert_eq!(post(&http, &program, body).await.code(), Code::InvalidArgument, "{:?}", &body[..4]);
@@ -55,9 +55,9 @@ async fn a_text_with_half_an_emoji_is_refused_with_its_field() {
     for (mark, field) in
         [(b"<1>", "correlation_id"), (b"<2>", "email.subject"), (b"<3>", "email.to.name"), (b"<4>", "email.metadata")]
     {
-        let place = good.windows(3).position(|window| window == mark).expect("the mark");
+        let offset = good.windows(3).position(|window| window == mark).expect("the mark");
         // This is how protobuf.js writes the lone surrogate U+D83D.
-        let body = [&good[..place], b"\xed\xa0\xbd", &good[place + 3..]].concat();
+        let body = [&good[..offset], b"\xed\xa0\xbd", &good[offset + 3..]].concat();
         let status = post(&http, &program, &body).await;
         assert_eq!(status.code(), Code::InvalidArgument);
         assert!(status.message().contains(&format!(" {field}: is not UTF-8")), "{status:?}");

@@ -52,9 +52,9 @@ fn document() -> Value {
         document["paths"][path]["post"] = operation(method, request, &answer);
     }
     for (name, schema) in schemas.finish() {
-        let place = &mut document["components"]["schemas"][&name];
-        assert!(place.is_null(), "base.json has a schema {name} too");
-        *place = schema;
+        let entry = &mut document["components"]["schemas"][&name];
+        assert!(entry.is_null(), "base.json has a schema {name} too");
+        *entry = schema;
     }
     let tags = document["tags"].as_array_mut().expect("base.json has tags");
     for (index, service) in services.iter().enumerate() {

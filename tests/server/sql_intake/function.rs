@@ -40,11 +40,11 @@ fn request_with(path: &str, value: Value) -> Value {
         "headers": [{"name": "References", "value": "<a@example.com>"}],
         "attachments": [{"filename": "a.pdf", "content": "JVBERi0xLjcK"}],
     }});
-    let place = path.split('.').fold(&mut request, |place, step| match step.parse::<usize>() {
-        Ok(index) => &mut place[index],
-        Err(_) => &mut place[step],
+    let node = path.split('.').fold(&mut request, |node, step| match step.parse::<usize>() {
+        Ok(index) => &mut node[index],
+        Err(_) => &mut node[step],
     });
-    *place = value;
+    *node = value;
     request
 }
 

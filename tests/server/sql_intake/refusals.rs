@@ -72,7 +72,7 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
         assert_eq!((status.status(), &*status.events[0].code), (Status::FailedNotRetryable, code), "{detail}");
         assert!(status.events[0].detail.starts_with(detail), "{status:?}");
     }
-    assert_eq!(database.places_of("Hemlig").await, [""; 0]);
+    assert_eq!(database.columns_containing("Hemlig").await, [""; 0]);
     database.tally_is_exact().await;
 }
 
@@ -91,7 +91,7 @@ async fn an_invalid_request_is_listed_shown_erased_and_canceled_but_not_retried(
         assert!(!shown.contains("RETRIED"), "{shown}");
     }
     program.run(["erase", "ada@example.org"]).await.expect_success();
-    assert_eq!(program.database().places_of("ada@example.org").await, [""; 0]);
+    assert_eq!(program.database().columns_containing("ada@example.org").await, [""; 0]);
     program.run(["cancel", id]).await;
     assert_eq!(program.database().count("outbox where status = 'CANCELED'").await, 1);
     program.stop().await;
@@ -142,7 +142,7 @@ async fn a_sensitive_request_over_the_quota_loses_its_body_when_it_is_canceled()
     assert_eq!(purge.remove_sensitive_bodies().await.unwrap(), 0);
     database.outbox.cancel(&[request.id], None).await.unwrap();
     assert_eq!(purge.remove_sensitive_bodies().await.unwrap(), 1);
-    assert_eq!(database.places_of("Enclosed.").await, [""; 0]);
+    assert_eq!(database.columns_containing("Enclosed.").await, [""; 0]);
 }
 
 #[tokio::test]

@@ -104,7 +104,7 @@ async fn sensitive_bodies_are_removed(bed: &TestBed, app: &TestApp) {
         assert_eq!(shown.submitted_by_smtp, *version == 4);
         assert_eq!(shown.request.unwrap().email.unwrap().subject, invoice.subject());
     }
-    assert_eq!(bed.database.places_of(BODY_WORD).await, [""; 0]);
+    assert_eq!(bed.database.columns_containing(BODY_WORD).await, [""; 0]);
     assert_eq!(erase(app, &fields.reply_to()).await + erase(app, &submitted.copied()).await, 2);
 }
 

@@ -50,7 +50,7 @@ async fn data_erased_while_its_partition_is_cleaned_up_does_not_come_back() {
         let erasing = tokio::spawn(async move { erase(&other, "secret-0@example.org").await });
         let (_, erased) = (emptying.await.unwrap(), erasing.await.unwrap());
         assert!(erased >= 20, "{erased} in round {round}");
-        assert_eq!(db.places_of("secret-0").await, Vec::<String>::new(), "round {round}");
+        assert_eq!(db.columns_containing("secret-0").await, Vec::<String>::new(), "round {round}");
 
         // Other messages for the next round: some that are finished, and some that stay.
         accept_old(&db.outbox, &format!("over-{round}"), 5).await;

@@ -160,7 +160,7 @@ async fn an_erasure_and_the_removal_of_a_message_clear_its_event_and_add_none() 
     assert_eq!(shown().await, "secret-0@example.org: so it said");
     assert_eq!(erase(&db.outbox, "secret-0@example.org").await, 1);
     assert_eq!(shown().await, "erased@erased.invalid: ");
-    assert_eq!(db.places_of("secret-0").await, Vec::<String>::new());
+    assert_eq!(db.columns_containing("secret-0").await, Vec::<String>::new());
 
     db.execute("update pending set failed_at = now() - interval '91 days'").await;
     let removed = RetentionJob::new(db.outbox.clone(), config::Retention::default()).run_once().await.unwrap();

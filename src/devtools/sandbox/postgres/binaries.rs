@@ -195,8 +195,8 @@ mod tests {
 
     #[test]
     fn path_comes_first_then_the_newest_and_nothing_too_old() {
-        let places = || vec![binaries(15, "/a"), binaries(17, "/b"), binaries(13, "/c")];
-        let chosen = |path: Vec<Binaries>, wanted| Binaries::choose(path, places(), wanted).map(|b| b.major);
+        let installed = || vec![binaries(15, "/a"), binaries(17, "/b"), binaries(13, "/c")];
+        let chosen = |path: Vec<Binaries>, wanted| Binaries::choose(path, installed(), wanted).map(|b| b.major);
         assert_eq!(chosen(vec![binaries(16, "/p")], None).expect("found"), 16);
         assert_eq!(chosen(vec![binaries(14, "/p")], None).expect("found"), 17);
         assert_eq!(chosen(vec![], Some(15)).expect("found"), 15);
@@ -204,12 +204,12 @@ mod tests {
     }
 
     #[test]
-    fn the_script_of_the_makefile_looks_in_the_same_places() {
+    fn the_script_of_the_makefile_looks_in_the_same_folders() {
         let script =
             fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/postgres")).expect("the script");
         let versioned = VERSIONED_FOLDERS.map(|(parent, prefix, rest)| format!("{parent}/{prefix}*/{rest}"));
-        let places: Vec<&str> = script.split_whitespace().filter(|word| word.starts_with('/')).collect();
-        assert_eq!(places, versioned.iter().map(String::as_str).chain(PLAIN_FOLDERS).collect::<Vec<_>>());
+        let folders: Vec<&str> = script.split_whitespace().filter(|word| word.starts_with('/')).collect();
+        assert_eq!(folders, versioned.iter().map(String::as_str).chain(PLAIN_FOLDERS).collect::<Vec<_>>());
         assert!(script.contains(&format!("\noldest={MIN_VERSION}\n")));
     }
 

@@ -341,8 +341,8 @@ fn a_randomly_damaged_email_names_only_its_own_addresses_and_never_one_of_the_re
         };
         let damaged = |text: &str| {
             let mut bytes = text.as_bytes().to_vec();
-            for (place, removed, piece) in &changes {
-                let start = place.index(bytes.len() + 1);
+            for (position, removed, piece) in &changes {
+                let start = position.index(bytes.len() + 1);
                 bytes.splice(start..bytes.len().min(start + removed), piece.iter().copied());
             }
             bytes

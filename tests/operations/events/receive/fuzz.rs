@@ -22,7 +22,7 @@ const KINDS: [Kind; 7] =
 const FACTS: [Fact; 5] =
     [Fact::Delivered, Fact::Delayed, UNKNOWN_USER, Fact::HardBounce("552 5.2.2 Mailbox full"), Fact::Complained];
 
-/// A place in an event, and its new value; `None` removes it.
+/// A location in an event, and its new value; `None` removes it.
 type Change = (Index, Option<Value>);
 
 fn values() -> impl Strategy<Value = Value> {
@@ -50,7 +50,7 @@ fn values() -> impl Strategy<Value = Value> {
 }
 
 /// The JSON pointers of everything within a value.
-fn places(value: &Value, path: &str) -> Vec<String> {
+fn pointers(value: &Value, path: &str) -> Vec<String> {
     let children: Vec<(String, &Value)> = match value {
         Value::Object(fields) => fields.iter().map(|(name, value)| (format!("{path}/{name}"), value)).collect(),
         Value::Array(items) => {
@@ -58,13 +58,13 @@ fn places(value: &Value, path: &str) -> Vec<String> {
         }
         _ => Vec::new(),
     };
-    children.into_iter().flat_map(|(path, child)| places(child, &path).into_iter().chain([path])).collect()
+    children.into_iter().flat_map(|(path, child)| pointers(child, &path).into_iter().chain([path])).collect()
 }
 
 fn changed(mut event: Value, changes: &[Change]) -> Value {
-    for (place, value) in changes {
-        let places = places(&event, "");
-        let Some(path) = places.get(place.index(places.len().max(1))) else { break };
+    for (position, value) in changes {
+        let pointers = pointers(&event, "");
+        let Some(path) = pointers.get(position.index(pointers.len().max(1))) else { break };
         let (parent, name) = path.rsplit_once('/').unwrap();
         match (value, event.pointer_mut(parent).unwrap()) {
             (None, Value::Object(fields)) => drop(fields.remove(name)),

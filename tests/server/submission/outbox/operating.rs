@@ -124,7 +124,7 @@ async fn erasure_finds_every_address_of_the_envelope_and_the_headers_and_removes
         assert!(message.mime.is_empty() && message.request.is_none());
     }
     for word in [MAIL_FROM, STRANGER, "boss@", "order-4711"] {
-        assert_eq!(system.app.database.places_of(word).await, [""; 0], "{word}");
+        assert_eq!(system.app.database.columns_containing(word).await, [""; 0], "{word}");
     }
     system.app.finish().await;
 }
