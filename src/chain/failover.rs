@@ -66,7 +66,7 @@ struct FailoverRound {
     chain: Chain,
     offer: Offer,
     /// In their usual order for this message, so that a candidate's `position` is an index here.
-    providers: Vec<Progress>,
+    providers: Vec<ProviderProgress>,
     /// The provider that the chain's order and weights choose, whatever has happened in earlier rounds.
     meant_for: Option<ProviderName>,
     demoted: DemotedProviders,
@@ -81,7 +81,7 @@ struct FailoverRound {
 }
 
 /// What a round has done about one provider.
-struct Progress {
+struct ProviderProgress {
     provider: Arc<ManagedProvider>,
     turn: Turn,
     /// `None` until the round has tried to claim the provider's trial.
@@ -105,7 +105,7 @@ impl FailoverRound {
             .cloned();
         let progress = |provider: Arc<ManagedProvider>| {
             let wait_end = chain.wait_end(&provider, &demoted, &offer);
-            Progress { provider, turn: Turn::Open, trial: None, wait_end, has_failed: false }
+            ProviderProgress { provider, turn: Turn::Open, trial: None, wait_end, has_failed: false }
         };
         Self {
             providers: order.into_iter().map(progress).collect(),
@@ -166,7 +166,7 @@ impl FailoverRound {
         let is_over = self.offered.is_empty();
         let recipients = if is_over { &self.round.still_open(&self.offer.open) } else { &self.offered };
         let mut candidates = Vec::with_capacity(self.providers.len());
-        for (position, Progress { provider, turn, trial, wait_end, .. }) in self.providers.iter().enumerate() {
+        for (position, ProviderProgress { provider, turn, trial, wait_end, .. }) in self.providers.iter().enumerate() {
             let candidate = self.chain.candidate(provider, position, self.call_context(provider), &self.demoted);
             let free_slots = || {
                 provider.free_diversion_slots(&self.demoted, self.offer.message.priority, self.offer.demotion_policy)
@@ -487,7 +487,7 @@ impl FailoverRound {
     }
 
     /// Whether this provider has got the message in place of another. A trial goes to its provider on purpose.
-    fn takes_over(&self, Progress { provider, trial, .. }: &Progress) -> bool {
+    fn takes_over(&self, ProviderProgress { provider, trial, .. }: &ProviderProgress) -> bool {
         self.meant_for.as_ref() != Some(provider.name()) && *trial != Some(Trial::Claimed)
     }
 
@@ -500,7 +500,9 @@ impl FailoverRound {
             provider.health.view(call).is_on && provider.admission.plan.fits(call).is_ok()
         };
         let mut earlier = self.providers.iter().take_while(|progress| progress.provider.name() != accepted_by);
-        let Some(Progress { provider, has_failed: true, .. }) = earlier.find(|first| is_in_use(&first.provider)) else {
+        let Some(ProviderProgress { provider, has_failed: true, .. }) =
+            earlier.find(|first| is_in_use(&first.provider))
+        else {
             return;
         };
         telemetry::count_failover(&self.chain.name, provider.name(), accepted_by);

@@ -30,7 +30,7 @@ pub(crate) struct LogLock {
     pid: Option<i32>,
     slot: String,
     pub is_held: bool,
-    progress: Progress,
+    progress: ReaderProgress,
     /// Whether no request can follow `progress.end_lsn`.
     is_final: bool,
 }
@@ -38,7 +38,8 @@ pub(crate) struct LogLock {
 impl LogLock {
     /// Creates the lock, not yet held, for a slot that this process is reading.
     pub(crate) fn new(slot: &Slot) -> Self {
-        let progress = Progress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, advanced_at: Instant::now() };
+        let progress =
+            ReaderProgress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, advanced_at: Instant::now() };
         Self { pid: slot.active_pid, slot: slot.name.clone(), is_held: false, progress, is_final: false }
     }
 
@@ -88,14 +89,14 @@ impl LogLock {
 }
 
 /// The end of the log and the reader's position at the last check.
-struct Progress {
+struct ReaderProgress {
     end_lsn: i64,
     read_lsn: i64,
     /// When the reader last advanced or was caught up.
     advanced_at: Instant,
 }
 
-impl Progress {
+impl ReaderProgress {
     /// Records the reader's position, and returns how long the reader has been behind the end of the log without
     /// advancing.
     fn stalled_for(&mut self, read_lsn: i64, now: Instant) -> Duration {
@@ -114,7 +115,7 @@ mod tests {
     #[test]
     fn only_a_reader_that_is_behind_and_does_not_move_has_stalled() {
         let start = Instant::now();
-        let mut progress = Progress { end_lsn: 0, read_lsn: 0, advanced_at: start };
+        let mut progress = ReaderProgress { end_lsn: 0, read_lsn: 0, advanced_at: start };
         let checks = [(10, 5, 5, 0), (20, 5, 5, 0), (30, 9, 5, 10), (40, 9, 5, 20), (50, 9, 6, 0), (60, 9, 6, 10)];
         for (second, end_lsn, read_lsn, stalled) in checks {
             progress.end_lsn = end_lsn;

@@ -2,7 +2,7 @@
 
 use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
 
-use super::{FailoverRound, Progress};
+use super::{FailoverRound, ProviderProgress};
 use crate::{call_context::CallContext, health::FirstAttempt};
 
 impl FailoverRound {
@@ -10,7 +10,7 @@ impl FailoverRound {
     /// This waits until the round ends: if several providers refuse the message, the message is at fault.
     pub(super) fn judge_refusals(&mut self) -> bool {
         let mut refusals = Vec::new();
-        for Progress { provider, .. } in &self.providers {
+        for ProviderProgress { provider, .. } in &self.providers {
             let is_refusal =
                 |attempt: &Attempt| attempt.used_provider(provider.name()) && attempt.outcome.is_unconfirmed_refusal();
             refusals.extend(self.round.attempts.iter().rposition(is_refusal).map(|index| (provider, index)));
@@ -42,7 +42,7 @@ impl FailoverRound {
     pub(super) fn confirm_throttles(&self) {
         let is_accepted = |recipient| self.round.last_class(recipient) == Some(OutcomeClass::Accepted);
         let is_throttle = |verdict: &Verdict| verdict.class == OutcomeClass::Throttled;
-        for Progress { provider, .. } in &self.providers {
+        for ProviderProgress { provider, .. } in &self.providers {
             if self.attempts_at(provider).any(|attempt| attempt.outcome.recipients_with(is_throttle).any(is_accepted)) {
                 provider.health.apply(|health, now| health.on_confirmed_throttle(now.instant));
             }
@@ -54,7 +54,7 @@ impl FailoverRound {
         if !self.offer.is_untried || self.providers.len() == 1 {
             return;
         }
-        for Progress { provider, .. } in &self.providers {
+        for ProviderProgress { provider, .. } in &self.providers {
             let Some(first) = self.attempts_at(provider).next() else { continue };
             // Throttling is routine at a provider that takes other emails.
             let is_busy =
@@ -93,7 +93,7 @@ impl FailoverRound {
             {
                 continue;
             }
-            if let Some(Progress { provider, .. }) =
+            if let Some(ProviderProgress { provider, .. }) =
                 self.providers.iter().find(|one| attempt.used_provider(one.provider.name()))
                 && let Some(judged) = provider.health.apply(|health, now| {
                     health.on_refusal_as_invalid(&self.offer.message, attempt, has_failed_over, now.instant)

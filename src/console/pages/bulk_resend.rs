@@ -54,7 +54,7 @@ struct ResendSelection {
 }
 
 /// What the steps have done so far.
-struct Progress {
+struct ResendProgress {
     /// The count that the operator has confirmed; `None` for all messages that match.
     confirmed: Option<u64>,
     sent: u64,
@@ -116,7 +116,7 @@ pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> 
     let counted_at = filter::time(form, "counted_at", context.now)?.unwrap_or(context.now);
     let selection =
         ResendSelection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
-    let mut progress = Progress::read(form)?;
+    let mut progress = ResendProgress::read(form)?;
     let request = BulkResendRequest {
         filter: selection.filter.clone(),
         not_through: resend::not_through(form),
@@ -157,7 +157,7 @@ async fn resend_pages(
     }
 }
 
-impl Progress {
+impl ResendProgress {
     fn read(form: &Parameters) -> Result<Self, PageError> {
         let confirmed = if form.get("count") == ALL_MATCHING { None } else { Some(parse_count(form, "count")?) };
         let sent = if form.has("sent") { parse_count(form, "sent")? } else { 0 };
@@ -243,7 +243,7 @@ impl ResendSelection {
     }
 
     /// The page between two steps. The console's JavaScript submits its form automatically.
-    fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
+    fn progress_page(&self, context: &PageContext, progress: &ResendProgress, next: PageCursor) -> Page {
         let unchanged = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
         let mut hidden = unchanged.with("page", &next.token()).with("sent", &progress.sent.to_string());
         for (field, count) in SKIP_FIELDS.into_iter().zip(progress.skipped) {
@@ -270,7 +270,7 @@ impl ResendSelection {
         Page::dialog("Sending emails again", body)
     }
 
-    fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
+    fn result_page(&self, progress: &ResendProgress, last_step: &BulkResendPage) -> Page {
         let is_below_confirmed = progress.remaining().is_some_and(|remaining| remaining > 0);
         let severity = if is_below_confirmed { Severity::Warning } else { Severity::Good };
         // Build a filter that finds the copies. Each copy was accepted after `counted_at`, and shares these fields with

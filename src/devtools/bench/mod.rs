@@ -42,7 +42,7 @@ use testbed::Testbed;
 const STATEMENT_TARGET: &str = "sqlx::query";
 
 /// A callback that receives each progress line.
-pub type Progress = dyn Fn(&str) + Send + Sync;
+pub type ProgressCallback = dyn Fn(&str) + Send + Sync;
 
 /// The scenarios to run, and the database and program that they use.
 pub struct Options {
@@ -160,7 +160,7 @@ impl Scale {
 ///
 /// When there is no database to run on.
 #[boxed(?Send)]
-pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, BenchError> {
+pub async fn run(options: &Options, progress: &ProgressCallback) -> Result<BenchReport, BenchError> {
     let testbed = Testbed::new(options, progress).await?;
     let mut report = BenchReport { conditions: conditions(options), rows: Vec::new() };
     let version = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?.server_version().await?;

@@ -9,8 +9,8 @@ use secrecy::SecretString;
 use tokio::time::{Instant, interval_at};
 
 use super::{
-    BenchError, Options, Progress, ReportRow, Scale, database::Schema, figures::percentiles, provider::Protocol,
-    service::TestService,
+    BenchError, Options, ProgressCallback, ReportRow, Scale, database::Schema, figures::percentiles,
+    provider::Protocol, service::TestService,
 };
 use crate::sandbox::{
     Inbox,
@@ -32,7 +32,7 @@ pub(super) struct Testbed<'a> {
     pub(super) scale: &'a Scale,
     /// The `postrider` program.
     pub(super) program: &'a Path,
-    progress: &'a Progress,
+    progress: &'a ProgressCallback,
     step: Mutex<Step>,
     database_url: SecretString,
     /// The schemas that exist, each with the inbox for its emails.
@@ -50,7 +50,7 @@ struct Step {
 
 impl<'a> Testbed<'a> {
     /// Uses the database of the options, or starts a private one.
-    pub(super) async fn new(options: &'a Options, progress: &'a Progress) -> Result<Self, BenchError> {
+    pub(super) async fn new(options: &'a Options, progress: &'a ProgressCallback) -> Result<Self, BenchError> {
         let (database_url, postgres) = match &options.database_url {
             Some(url) => (url.clone(), None),
             None => {

@@ -24,7 +24,7 @@ pub enum Disclosure {
 
 /// The result for one recipient. The sentence lists results in the order of these variants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Progress {
+enum RecipientProgress {
     Delivered,
     Unreported,
     Unsubscribed,
@@ -107,10 +107,16 @@ fn describe_not_sent(
     match all {
         [only] => match only.delivery {
             // A delivery event shows that an attempt with an unknown outcome did reach the provider.
-            Some(_) => format!("{text}; a provider has reported it as {}", Progress::from_recipient(only).as_text()),
+            Some(_) => {
+                format!("{text}; a provider has reported it as {}", RecipientProgress::from_recipient(only).as_text())
+            }
             None => text,
         },
-        [first, ..] if all.iter().any(|other| Progress::from_recipient(other) != Progress::from_recipient(first)) => {
+        [first, ..]
+            if all
+                .iter()
+                .any(|other| RecipientProgress::from_recipient(other) != RecipientProgress::from_recipient(first)) =>
+        {
             format!("{text}; results for {}", describe_results(all, disclosure))
         }
         _ => text,
@@ -143,16 +149,16 @@ fn first_verdict<'a>(recipients: &[Recipient<'a>], state: RecipientState) -> Opt
 /// Counts the recipients by their progress, as in "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient
 /// is named if it is the only one with a bad result of its kind.
 fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
-    let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
+    let mut groups: BTreeMap<RecipientProgress, Vec<&Recipient<'_>>> = BTreeMap::new();
     for recipient in all {
-        groups.entry(Progress::from_recipient(recipient)).or_default().push(recipient);
+        groups.entry(RecipientProgress::from_recipient(recipient)).or_default().push(recipient);
     }
 
     let mut parts = Vec::new();
     for (progress, members) in groups {
         let address = match members[..] {
             // `Delayed` and all later variants are bad results.
-            [only] if progress >= Progress::Delayed => disclosure.address(only),
+            [only] if progress >= RecipientProgress::Delayed => disclosure.address(only),
             _ => None,
         };
         let suffix = address.map(|address| format!(" ({address})")).unwrap_or_default();
@@ -161,7 +167,7 @@ fn describe_results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
     format!("{} recipients: {}", all.len(), parts.join(", "))
 }
 
-impl Progress {
+impl RecipientProgress {
     fn from_recipient(recipient: &Recipient<'_>) -> Self {
         match (recipient.delivery.map(|event| event.kind), recipient.state) {
             (Some(DeliveryEventKind::Delivered), _) => Self::Delivered,

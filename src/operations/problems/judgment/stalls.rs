@@ -32,7 +32,7 @@ pub(in crate::problems) struct Stall {
 }
 
 /// The waiting emails of a chain, and what its providers last did.
-struct Progress {
+struct ChainProgress {
     waiting: u64,
     waiting_since: OffsetDateTime,
     /// The message that has waited since then.
@@ -54,11 +54,11 @@ struct Progress {
 }
 
 pub(super) fn find(chain: &ChainRoute<'_>, facts: &Facts) -> Option<Stall> {
-    let progress = Progress::new(chain, facts).filter(|progress| progress.is_stalled(facts.now))?;
+    let progress = ChainProgress::new(chain, facts).filter(|progress| progress.is_stalled(facts.now))?;
     Some(Stall { since: progress.since(), oldest: progress.oldest })
 }
 
-impl Progress {
+impl ChainProgress {
     /// Returns `None` if no email waits, other than those that are paused or that a receiver has deferred.
     fn new(chain: &ChainRoute<'_>, facts: &Facts) -> Option<Self> {
         let last_hour = &facts.counts.as_ref()?.last_hour;
@@ -156,7 +156,7 @@ mod tests {
         ] {
             let (accepted_at, failures) = (Some(ago(accepted_ago)), failures.to_vec());
             let oldest = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
-            let progress = Progress {
+            let progress = ChainProgress {
                 waiting,
                 waiting_since: ago(60),
                 oldest,
@@ -168,7 +168,7 @@ mod tests {
                 growth: 0,
             };
             assert_eq!(progress.is_stalled(ago(0)), expected, "{name}");
-            assert!(!Progress { has_working_provider: true, ..progress }.is_stalled(ago(0)), "{name}");
+            assert!(!ChainProgress { has_working_provider: true, ..progress }.is_stalled(ago(0)), "{name}");
         }
     }
 
@@ -181,7 +181,7 @@ mod tests {
             ("another email was accepted", 9, 100, 4, false),
             ("every email since then", 9, 100, 5, true),
         ] {
-            let progress = Progress {
+            let progress = ChainProgress {
                 waiting,
                 waiting_since: ago(200),
                 oldest: MessageId::new_at(OffsetDateTime::UNIX_EPOCH),

@@ -44,7 +44,7 @@ const BUFFER_BYTES: usize = 128 * 1024;
 
 /// Tracks how much of a connection's requests has been read.
 #[derive(Default)]
-struct Progress {
+struct RequestProgress {
     /// Used as a one-time signal: cancelled when the headers of the first request are complete.
     has_started: CancellationToken,
     /// Whether the latest request was read to its end.
@@ -60,7 +60,7 @@ pub(super) async fn serve<S>(
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    let progress = Arc::new(Progress::default());
+    let progress = Arc::new(RequestProgress::default());
     let service = service_fn({
         let (connection, progress) = (connection.clone(), progress.clone());
         move |request: Request<Incoming>| answer(&connection, &progress, request)
@@ -98,7 +98,7 @@ fn protocol() -> http1::Builder {
 
 fn answer<S>(
     connection: &Connection<S>,
-    progress: &Arc<Progress>,
+    progress: &Arc<RequestProgress>,
     request: Request<Incoming>,
 ) -> BoxFuture<'static, Result<Response<Body>, Infallible>>
 where
@@ -121,7 +121,7 @@ where
 }
 
 /// Returns when the first headers are overdue, or when the connection has been idle for `IDLE_TIMEOUT`.
-async fn timed_out<S>(connection: &Connection<S>, progress: &Progress, handshake_deadline: Instant) {
+async fn timed_out<S>(connection: &Connection<S>, progress: &RequestProgress, handshake_deadline: Instant) {
     if !progress.has_started.is_cancelled() {
         let _unfinished = connection.peer.unauthenticated.begin_headers();
         if timeout_at(handshake_deadline, progress.has_started.cancelled()).await.is_err() {
@@ -134,7 +134,7 @@ async fn timed_out<S>(connection: &Connection<S>, progress: &Progress, handshake
 /// A request body that records when it has been read to its end.
 struct TrackedBody {
     body: Incoming,
-    progress: Arc<Progress>,
+    progress: Arc<RequestProgress>,
 }
 
 impl http_body::Body for TrackedBody {
