@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::{
     Chain, DemotionPolicy, Offer,
     call_context::{CallContext, Sender},
-    decision::{self, Answer, Candidate, Situation, Trial},
+    decision::{self, Answer, Candidate, RoundSituation, Trial},
     demotions::{DemotedProviders, tolerates_trial},
     managed_provider::ManagedProvider,
 };
@@ -92,7 +92,7 @@ impl Chain {
         let (now, call) = (Instant::now(), call_context_of(reason));
         let demoted = DemotedProviders::still_demoted(self, reason.demotion_wait.as_deref());
         let candidates = self.candidates_for_blocked(reason, &demoted, policy, now);
-        let situation = Situation {
+        let situation = RoundSituation {
             attempts: &[],
             may_continue: true,
             prefers_duplicate_to_delay: false,

@@ -111,7 +111,7 @@ pub(crate) enum Answer {
 }
 
 /// What an email needs, and what has happened to it in this round.
-pub(crate) struct Situation<'a> {
+pub(crate) struct RoundSituation<'a> {
     pub(crate) attempts: &'a [Attempt],
     /// Whether the round has recipients left to offer. After an unknown outcome, for example, it has none.
     pub(crate) may_continue: bool,
@@ -206,7 +206,7 @@ pub(crate) fn sort(candidates: &mut [Candidate]) {
 }
 
 /// Whether the provider at `index` takes the email. The candidates must be [sorted](sort).
-pub(crate) fn answer(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> Answer {
+pub(crate) fn answer(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> Answer {
     let candidate = &candidates[index];
     if let Some(reason) = &candidate.incapable {
         return Answer::Never(reason.clone());
@@ -223,7 +223,7 @@ pub(crate) fn answer(candidates: &[Candidate], index: usize, situation: &Situati
 
 /// A suspended provider gets only trials, and those only if there is no other way out. A blocked or slow one gets an
 /// email when no better provider is worth waiting for.
-fn is_withheld(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> bool {
+fn is_withheld(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> bool {
     let candidate = &candidates[index];
     if candidate.demotion().is_none() || candidate.trial == Trial::Claimed {
         return false;
@@ -242,7 +242,7 @@ fn is_withheld(candidates: &[Candidate], index: usize, situation: &Situation<'_>
 }
 
 /// Whether this provider may still send the email, so that waiting for it is better than a trial at a suspended one.
-fn is_way_out(candidate: &Candidate, situation: &Situation<'_>) -> bool {
+fn is_way_out(candidate: &Candidate, situation: &RoundSituation<'_>) -> bool {
     let is_out_for_long = candidate.availability.unavailable.as_ref().is_some_and(|unavailable| {
         matches!(unavailable.reason, UnavailableReason::TurnedOff | UnavailableReason::Draining)
             || unavailable.until >= situation.now + situation.slow_after
@@ -250,7 +250,7 @@ fn is_way_out(candidate: &Candidate, situation: &Situation<'_>) -> bool {
     candidate.incapable.is_none() && !is_out_for_long && candidate.failing_for < situation.slow_after
 }
 
-fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &Situation<'_>) -> bool {
+fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &RoundSituation<'_>) -> bool {
     let unavailable = candidate.availability.unavailable.as_ref();
     let end = unavailable.filter(|unavailable| unavailable.has_known_end).map(|known| known.until);
     let state = BetterProvider {
@@ -266,7 +266,7 @@ fn is_worth_waiting_for(candidate: &Candidate, time_left: Duration, situation: &
 }
 
 /// Decides the next step of a round. The candidates must be [sorted](sort).
-pub(crate) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> Step {
+pub(crate) fn next_step(candidates: &[Candidate], situation: &RoundSituation<'_>) -> Step {
     if !situation.may_continue {
         return Step::Wait(wait(candidates, situation));
     }
@@ -303,7 +303,7 @@ pub(crate) fn next_step(candidates: &[Candidate], situation: &Situation<'_>) -> 
 
 /// Decides how long the email queues for a provider that has answered `Yes`, or skips it if it has no room. `busy`
 /// are the providers before it that were only busy.
-fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situation<'_>) -> Step {
+fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &RoundSituation<'_>) -> Step {
     let candidate = &candidates[index];
     if let Some(until) = candidate.yields_until {
         let being_probed = Unavailable::recheck_at(until, UnavailableReason::BeingProbed);
@@ -345,7 +345,7 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Situa
 }
 
 /// Whether the email may leave the provider at `index`, and another one that works would take it.
-fn may_leave_for_working(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> bool {
+fn may_leave_for_working(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> bool {
     let mut others = candidates.iter().enumerate().filter(|(other_index, _)| *other_index != index);
     !candidates[index].is_preferred()
         && others.any(|(other_index, other)| {
@@ -361,7 +361,7 @@ fn queue_for_busy(
     candidates: &[Candidate],
     busy: &[usize],
     until: Instant,
-    situation: &Situation<'_>,
+    situation: &RoundSituation<'_>,
 ) -> Option<Queue> {
     let needs_diversion_slot = has_demotions(candidates);
     let has_room = |candidate: &Candidate| {
@@ -384,7 +384,7 @@ fn has_demotions(candidates: &[Candidate]) -> bool {
 /// How long the email waits for a silent provider: briefly if another could take it, and otherwise as long as the
 /// provider's timeouts allow (but see [`is_worth_another_try`]). Beside a provider that is known to be failing, even
 /// one that has failed in this round counts as able to take the email, if that failure may have been transient.
-fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &Situation<'_>) -> FailoverTimeouts {
+fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> FailoverTimeouts {
     let is_failing = candidates[index].availability.rank == Rank::Failing;
     let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
         let may_be_asked = match other.turn {
@@ -417,7 +417,7 @@ pub(crate) fn is_worth_another_try(
     candidates: &[Candidate],
     index: usize,
     has_recovered: bool,
-    situation: &Situation<'_>,
+    situation: &RoundSituation<'_>,
 ) -> bool {
     let other = &candidates[index];
     let is_email_at_fault = situation.was_refused_by(other)
@@ -434,7 +434,7 @@ pub(crate) fn is_worth_another_try(
 pub(crate) fn passed_and_working<'a>(
     candidates: &'a [Candidate],
     queued_for: &ProviderName,
-    situation: &Situation<'_>,
+    situation: &RoundSituation<'_>,
 ) -> Option<&'a Candidate> {
     let queue_index = candidates.iter().position(|candidate| candidate.name == *queued_for)?;
     let is_passed = |&(index, candidate): &(usize, &Candidate)| match candidate.turn {
@@ -453,7 +453,7 @@ pub(crate) fn passed_and_working<'a>(
 ///
 /// It is blocked if all providers that can send it are unavailable, or a demotion keeps it from them. That includes a
 /// provider that this round has found to be so.
-fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
+fn wait(candidates: &[Candidate], situation: &RoundSituation<'_>) -> Wait {
     let reachable = candidates.iter().filter(|one| one.incapable.is_none() && !one.is_kept_from_email(candidates));
     // Leave out an available provider that was already tried. Otherwise the email would be retried without delay.
     let ready_at = reachable.filter_map(|candidate| match &candidate.availability.unavailable {
@@ -474,7 +474,7 @@ fn wait(candidates: &[Candidate], situation: &Situation<'_>) -> Wait {
     Wait { ready_at, has_other_provider, blocked_by: if is_blocked { capable } else { Vec::new() } }
 }
 
-fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &Situation<'_>) -> bool {
+fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &RoundSituation<'_>) -> bool {
     // A provider that is down may already admit another probe, but this email has just failed there.
     let was_down = situation.attempts_at(candidate).any(|attempt| attempt.has_class(OutcomeClass::Unavailable));
     candidate.availability.unavailable.is_none()
@@ -483,7 +483,7 @@ fn is_available(candidate: &Candidate, candidates: &[Candidate], situation: &Sit
         && !candidate.is_kept_from_email(candidates)
 }
 
-impl Situation<'_> {
+impl RoundSituation<'_> {
     fn attempts_at<'a>(&'a self, candidate: &'a Candidate) -> impl DoubleEndedIterator<Item = &'a Attempt> {
         self.attempts.iter().filter(|attempt| attempt.used_provider(&candidate.name))
     }

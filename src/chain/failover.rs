@@ -28,7 +28,7 @@ use tower::Service;
 use super::{
     Chain, Offer, Proceed,
     call_context::CallContext,
-    decision::{self, Candidate, Preference, Queue, Situation, Step, Trial, Turn},
+    decision::{self, Candidate, Preference, Queue, RoundSituation, Step, Trial, Turn},
     demotions::DemotedProviders,
     managed_provider::{ManagedProvider, admission::Permits},
     undelivered::PassedOver,
@@ -208,10 +208,10 @@ impl FailoverRound {
         Some(Instant::now() + decision::TIMEOUT_AT_RATE_LIMIT.saturating_sub(waited))
     }
 
-    fn situation(&self) -> Situation<'_> {
+    fn situation(&self) -> RoundSituation<'_> {
         let may_resend = self.offer.message.unknown_outcome == UnknownOutcome::Resend;
         let now = self.chain.clock.now();
-        Situation {
+        RoundSituation {
             attempts: &self.round.attempts,
             may_continue: !self.offered.is_empty(),
             prefers_duplicate_to_delay: may_resend && self.offer.is_urgent(now) && !self.offer.unknown_before,

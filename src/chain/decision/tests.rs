@@ -142,7 +142,7 @@ fn step(chain: &[&str], email: &str) -> String {
     let described = chain.iter().enumerate();
     let mut candidates: Vec<_> = described.map(|(index, words)| provider(index, words, now, &mut attempts)).collect();
     sort(&mut candidates);
-    let situation = Situation {
+    let situation = RoundSituation {
         attempts: &attempts,
         may_continue: email != "held back",
         prefers_duplicate_to_delay: false,

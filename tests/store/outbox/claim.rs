@@ -206,7 +206,7 @@ async fn a_scan_reports_the_earliest_due_time_of_every_lane() {
 
 /// A state in which a claim may find a message.
 #[derive(Clone, Copy, Debug)]
-struct Situation {
+struct ClaimSituation {
     hold: bool,
     taken: bool,
     begun: bool,
@@ -219,7 +219,7 @@ struct Situation {
     rounds: u32,
 }
 
-impl Situation {
+impl ClaimSituation {
     /// All possible states.
     fn all() -> Vec<Self> {
         let mut all = Vec::new();
@@ -301,7 +301,7 @@ impl Situation {
 }
 
 /// Checks that the claim did what the transition function says.
-fn check_fate(situation: Situation, claimed: Option<&ClaimedMessage>, after: &MessageStatus) {
+fn check_fate(situation: ClaimSituation, claimed: Option<&ClaimedMessage>, after: &MessageStatus) {
     match situation.next() {
         Next::Retry { .. } => {
             let claimed = claimed.unwrap_or_else(|| panic!("{situation:?}: not claimed, {}", after.status));
@@ -326,9 +326,9 @@ fn check_fate(situation: Situation, claimed: Option<&ClaimedMessage>, after: &Me
     let kinds: Vec<HistoryKind> = after.events.iter().map(|event| event.kind).collect();
     let reclaimed = situation.taken.then_some(HistoryKind::Reclaim);
     let ended = match situation {
-        Situation { canceled: true, .. } => Some(HistoryKind::Canceled),
-        Situation { expired: true, .. } => Some(HistoryKind::Expired),
-        Situation { gave_up: true, .. } => Some(HistoryKind::GaveUp),
+        ClaimSituation { canceled: true, .. } => Some(HistoryKind::Canceled),
+        ClaimSituation { expired: true, .. } => Some(HistoryKind::Expired),
+        ClaimSituation { gave_up: true, .. } => Some(HistoryKind::GaveUp),
         _ => None,
     };
     assert_eq!(kinds, reclaimed.into_iter().chain(ended).collect::<Vec<_>>(), "{situation:?}");
@@ -343,7 +343,7 @@ fn check_fate(situation: Situation, claimed: Option<&ClaimedMessage>, after: &Me
 #[tokio::test]
 async fn a_claim_and_the_transition_function_agree_in_every_situation() {
     let db = Database::new().await;
-    let situations = Situation::all();
+    let situations = ClaimSituation::all();
     let ids = Draft::default().accept(&db.outbox, situations.len()).await;
     for (situation, id) in situations.iter().zip(&ids) {
         situation.arrange(&db, *id).await;
@@ -361,8 +361,8 @@ async fn a_claim_and_the_transition_function_agree_in_every_situation() {
 #[tokio::test]
 async fn a_sweep_ends_the_same_messages_as_a_claim_and_claims_nothing() {
     let db = Database::new().await;
-    let over: Vec<Situation> =
-        Situation::all().into_iter().filter(|s| s.canceled || s.expired || s.gave_up).step_by(7).collect();
+    let over: Vec<ClaimSituation> =
+        ClaimSituation::all().into_iter().filter(|s| s.canceled || s.expired || s.gave_up).step_by(7).collect();
     let ids = Draft::default().accept(&db.outbox, over.len() + 2).await;
     for (situation, id) in over.iter().zip(&ids) {
         situation.arrange(&db, *id).await;
