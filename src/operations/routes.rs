@@ -18,14 +18,14 @@ use crate::providers::{ProviderLabel, ProviderSummary, ProviderView, chain_membe
 pub struct ChainRoute<'a> {
     pub chain: &'a str,
     /// By position, and within one the heaviest first.
-    pub members: Vec<Member<'a>>,
+    pub members: Vec<ChainMember<'a>>,
     /// The priorities of the emails that take this chain.
     priorities: Vec<Priority>,
 }
 
 /// A provider in a chain.
 #[derive(Clone, Copy)]
-pub struct Member<'a> {
+pub struct ChainMember<'a> {
     pub view: &'a ProviderView,
     /// `None` in a process that lacks the chain's settings. All providers then share one position.
     pub position: Option<WeightedPosition>,
@@ -82,7 +82,7 @@ impl<'a> ChainRoute<'a> {
             let member = |name: &str| {
                 let view = views.iter().find(|view| view.provider.name == name)?;
                 let position = settings.chains.get(chain).and_then(|order| WeightedPosition::of(name, order));
-                Some(Member { view, position, assumption: None })
+                Some(ChainMember { view, position, assumption: None })
             };
             let mut members = Vec::from_iter(names.into_iter().filter_map(member));
             members.sort_by_key(|member| member.position.map(|position| (position.number, Reverse(position.weight))));
@@ -200,7 +200,7 @@ impl<'a> ChainRoute<'a> {
     }
 
     /// `None` if the provider gets none of these emails.
-    fn handling(&self, member: &Member<'_>, priority: Priority, scope: &DemotionScope) -> Option<Handling> {
+    fn handling(&self, member: &ChainMember<'_>, priority: Priority, scope: &DemotionScope) -> Option<Handling> {
         let view = member.view;
         let lacking_domains = &view.provider.evidence.lacking_domains;
         let lacks_sender = scope.sender_domain.as_ref().is_some_and(|domain| lacking_domains.contains(domain));
@@ -223,10 +223,11 @@ impl<'a> ChainRoute<'a> {
     }
 
     /// Whether these emails may not use the provider's reserve: see `chain/backup_plan.rs`.
-    fn keeps_reserve(&self, member: &Member<'_>, priority: Priority, scope: &DemotionScope) -> bool {
-        let is_on =
-            |one: &&Member<'_>| one.view.provider.mode == ProviderMode::On && one.assumption != Some(Assumption::IsOff);
-        let only_puts_off = |first: &Member<'_>| {
+    fn keeps_reserve(&self, member: &ChainMember<'_>, priority: Priority, scope: &DemotionScope) -> bool {
+        let is_on = |one: &&ChainMember<'_>| {
+            one.view.provider.mode == ProviderMode::On && one.assumption != Some(Assumption::IsOff)
+        };
+        let only_puts_off = |first: &ChainMember<'_>| {
             let reason = first.view.provider.availability.reason();
             matches!(reason, Some(UnavailableReason::Throttled | UnavailableReason::PlanLimit(_)))
                 && first.assumption != Some(Assumption::Fails)
@@ -241,7 +242,7 @@ impl<'a> ChainRoute<'a> {
     }
 }
 
-impl Member<'_> {
+impl ChainMember<'_> {
     /// Providers with the same turn share the emails. One with a lesser weight follows the others of its position once
     /// it has used its share of a plan limit.
     fn turn(&self) -> Option<(usize, bool)> {

@@ -8,7 +8,7 @@ use postrider_monitoring::problem::{Flow, Situation};
 use postrider_operations::{
     problems::ChainFacts,
     providers::BackupCoverage,
-    routes::{ChainRoute, Member},
+    routes::{ChainMember, ChainRoute},
 };
 use postrider_shared_health::{CircuitState, LimitUsage};
 
@@ -43,7 +43,7 @@ fn chain(facts: &ChainFacts, route: &ChainRoute<'_>, flow: &Flow, detail: Detail
     let waiting_link = super::lanes::waiting_link(lanes.clone(), &facts.backlog);
     let waiting: u64 = lanes.map(|lane| facts.backlog.lane(lane.id).waiting).sum();
     let senders = flow.all();
-    let sends = |member: &Member<'_>| senders.contains(&member.view.provider.name);
+    let sends = |member: &ChainMember<'_>| senders.contains(&member.view.provider.name);
     let end_of_flow = route.members.iter().rposition(sends);
     let (severity, answer) = answer(route, flow, coverage);
     // Without a backup, the share of earlier emails that had one would seem to contradict the answer.
@@ -76,7 +76,7 @@ fn answer(route: &ChainRoute<'_>, flow: &Flow, coverage: Option<&BackupCoverage>
         return (Severity::Warning, "It has no backup.".to_owned());
     }
     let Some(sender) = flow.main().first() else { return (Severity::Bad, "No backup takes over.".to_owned()) };
-    let is_backup = |member: &Member<'_>| member.position.is_some_and(|position| position.number > 1);
+    let is_backup = |member: &ChainMember<'_>| member.position.is_some_and(|position| position.number > 1);
     let condition = if route.members.iter().any(|member| member.view.provider.name == *sender && is_backup(member)) {
         format!("{sender} has taken over. If it fails")
     } else {
@@ -95,7 +95,7 @@ fn answer(route: &ChainRoute<'_>, flow: &Flow, coverage: Option<&BackupCoverage>
 }
 
 /// `flow` is set if the provider is part of it.
-fn provider(member: &Member<'_>, flow: Option<&Flow>, detail: Detail) -> Markup {
+fn provider(member: &ChainMember<'_>, flow: Option<&Flow>, detail: Detail) -> Markup {
     let provider = &member.view.provider;
     let is_full = detail == Detail::Full;
     let mut facts = Vec::new();

@@ -35,7 +35,7 @@ impl Access {
 
 pub struct Fleet {
     pub test_bed: Arc<TestBed>,
-    pub members: Vec<Member>,
+    pub members: Vec<FleetMember>,
 }
 
 /// What the processes share.
@@ -52,7 +52,7 @@ pub struct TestBed {
 }
 
 /// One of the four: a process, and after its end the next.
-pub struct Member {
+pub struct FleetMember {
     test_bed: Arc<TestBed>,
     index: usize,
     /// How many processes it has had before.
@@ -89,7 +89,7 @@ impl Fleet {
             callers: RwLock::default(),
             killed: Mutex::default(),
         });
-        let members = join_all((0..PROCESSES).map(|index| Member::start(test_bed.clone(), index))).await;
+        let members = join_all((0..PROCESSES).map(|index| FleetMember::start(test_bed.clone(), index))).await;
         let callers = members.iter().map(|member| Caller::clone(&member.process)).collect();
         *test_bed.callers.write().unwrap_or_else(PoisonError::into_inner) = callers;
         Self { test_bed, members }
@@ -97,7 +97,7 @@ impl Fleet {
 
     /// Stops all processes. None may have failed or panicked.
     pub async fn finish(self) {
-        join_all(self.members.into_iter().map(Member::finish)).await;
+        join_all(self.members.into_iter().map(FleetMember::finish)).await;
     }
 }
 
@@ -124,7 +124,7 @@ impl TestBed {
     }
 }
 
-impl Member {
+impl FleetMember {
     async fn start(test_bed: Arc<TestBed>, index: usize) -> Self {
         let process = start(&test_bed, index, 0).await;
         Self { test_bed, index, life: 0, process }
@@ -193,11 +193,11 @@ pub struct StoppedMember {
 
 impl StoppedMember {
     /// Starts the next process.
-    pub async fn restart(self) -> Member {
+    pub async fn restart(self) -> FleetMember {
         let Self { test_bed, index, life } = self;
         let process = start(&test_bed, index, life).await;
         test_bed.callers.write().unwrap_or_else(PoisonError::into_inner)[index] = Caller::clone(&process);
-        Member { test_bed, index, life, process }
+        FleetMember { test_bed, index, life, process }
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::{
     Form,
-    fleet::{Access, Fleet, Member},
+    fleet::{Access, Fleet, FleetMember},
     ledger::Ledger,
     load::Load,
 };
@@ -35,7 +35,7 @@ async fn kill_under_load(what: &str, protocol: Protocol) {
     let Fleet { test_bed, members } = Fleet::start(Access::by(database.url.expose_secret()), protocol).await;
     let load = Load::start(&test_bed).await;
     let killing = members.into_iter().map(|member| kill_again_and_again(member, form));
-    let (members, kills): (Vec<Member>, Vec<Vec<Caught>>) = join_all(killing).await.into_iter().unzip();
+    let (members, kills): (Vec<FleetMember>, Vec<Vec<Caught>>) = join_all(killing).await.into_iter().unzip();
     let kills = kills.concat();
     let ledger = Ledger::close(&test_bed, load.stop().await).await;
 
@@ -53,7 +53,7 @@ async fn kill_under_load(what: &str, protocol: Protocol) {
 }
 
 /// Kills and restarts the process many times: every other time while it waits for an answer, else at any moment.
-async fn kill_again_and_again(mut member: Member, form: Form) -> (Member, Vec<Caught>) {
+async fn kill_again_and_again(mut member: FleetMember, form: Form) -> (FleetMember, Vec<Caught>) {
     let (times, longest_life) = form.of((2, 800), (16, 3_000));
     let mut kills = Vec::new();
     for index in 0..times {

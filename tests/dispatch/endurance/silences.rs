@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::{
     Form,
-    fleet::{Access, Member, PROCESSES},
+    fleet::{Access, FleetMember, PROCESSES},
     under_load,
 };
 
@@ -41,7 +41,7 @@ async fn nothing_is_lost_when_database_connections_stop_responding() {
 /// Alternates two faults: all connections of the process are blocked for a while, and their data passes afterwards; or
 /// only the current ones are blocked, and others can be opened. Returns how many emails of the process were at the
 /// provider then.
-async fn fall_silent_again_and_again(member: &Member, relay: &DatabaseRelay, times: usize) -> usize {
+async fn fall_silent_again_and_again(member: &FleetMember, relay: &DatabaseRelay, times: usize) -> usize {
     let mut under_way = 0;
     for index in 0..times {
         sleep(Duration::from_millis(rand::random_range(WORKS))).await;

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::{
     Form,
-    fleet::{Access, Fleet, Member},
+    fleet::{Access, Fleet, FleetMember},
     ledger::Ledger,
     load::Load,
 };
@@ -36,7 +36,7 @@ async fn nothing_is_lost_when_processes_are_suspended_and_their_outcomes_come_la
     fleet.finish().await;
 }
 
-async fn freeze_again_and_again(member: &Member, times: usize) {
+async fn freeze_again_and_again(member: &FleetMember, times: usize) {
     for _ in 0..times {
         sleep(Duration::from_millis(rand::random_range(WORKS))).await;
         member.is_waiting_for_an_answer().await;
