@@ -18,13 +18,13 @@ use postrider_email::{
 /// data.
 #[derive(Clone)]
 pub(super) struct Routes {
-    routes: Arc<[Route]>,
+    routes: Arc<[ParsedRoute]>,
     chains: Arc<BTreeMap<String, Chain>>,
 }
 
 /// A route; a message must meet all its conditions.
 #[derive(Clone, Debug)]
-struct Route {
+struct ParsedRoute {
     clients: BTreeSet<String>,
     senders: DomainPatterns,
     recipients: DomainPatterns,
@@ -38,7 +38,7 @@ impl Routes {
     /// Builds the routes of the settings, in order. If a chain is missing from `chains`, its providers' capabilities
     /// are not checked.
     pub(super) fn new(settings: &[config::Route], chains: BTreeMap<String, Chain>) -> Self {
-        Self { routes: settings.iter().map(Route::new).collect(), chains: Arc::new(chains) }
+        Self { routes: settings.iter().map(ParsedRoute::new).collect(), chains: Arc::new(chains) }
     }
 
     /// The chain of a message. Fails if none of its providers can send the email; the error says what each of them
@@ -84,7 +84,7 @@ impl Routes {
     }
 }
 
-impl Route {
+impl ParsedRoute {
     fn new(settings: &config::Route) -> Self {
         Self {
             clients: settings.clients.iter().cloned().collect(),

@@ -21,7 +21,7 @@ use crate::wording;
 pub use flow::Flow;
 pub use incident::Incident;
 pub use next_step::{NextStep, RELOAD, Span, Step};
-pub use situation::{Route, Situation};
+pub use situation::{RouteSummary, Situation};
 
 /// The maximum number of problems that one process reports.
 const MAX_PER_PROCESS: usize = 100;

@@ -18,12 +18,12 @@ pub struct Situation {
     pub severity: Option<Severity>,
     /// Whether no chain sends.
     pub is_stopped: bool,
-    pub routes: Vec<Route>,
+    pub routes: Vec<RouteSummary>,
 }
 
 /// Where the emails of a chain go at present.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Route {
+pub struct RouteSummary {
     pub chain: String,
     pub providers: Vec<String>,
     /// It has no senders if the chain is judged to send nothing.
@@ -36,18 +36,18 @@ pub struct Route {
 
 impl Situation {
     /// `problems` must be the whole list. `routes` is empty if the chains could not be read.
-    pub fn new(problems: &[Problem], routes: Vec<Route>) -> Self {
+    pub fn new(problems: &[Problem], routes: Vec<RouteSummary>) -> Self {
         let is_stopped = if routes.is_empty() {
             problems.iter().any(|problem| problem.code == Code::NothingSent && problem.subject.chain.is_none())
         } else {
-            routes.iter().all(Route::is_stopped)
+            routes.iter().all(RouteSummary::is_stopped)
         };
         let (severity, headline) = headline(problems, &routes, is_stopped);
         Self { headline, severity, is_stopped, routes }
     }
 }
 
-fn headline(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option<Severity>, String) {
+fn headline(problems: &[Problem], routes: &[RouteSummary], is_stopped: bool) -> (Option<Severity>, String) {
     let critical = |text: &str| (Some(Severity::Critical), text.to_owned());
     // Without a start, only one query for the list has failed, and the process may still be sending.
     if problems.iter().any(|problem| problem.code == Code::DatabaseUnavailable && problem.since.is_some()) {
@@ -74,7 +74,7 @@ fn headline(problems: &[Problem], routes: &[Route], is_stopped: bool) -> (Option
 }
 
 /// The headline while at least one chain sends.
-fn flow_headline(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, String) {
+fn flow_headline(problems: &[Problem], routes: &[RouteSummary]) -> (Option<Severity>, String) {
     let flow = routes.iter().fold(Flow::default(), |flow, route| flow.merge(&route.flow));
     let senders = flow.main().join(" and ") + &flow.exceptions();
     let mut risks = routes.iter().filter(|route| !route.is_stopped()).map(|route| route.flow.risk);
@@ -111,14 +111,14 @@ fn flow_headline(problems: &[Problem], routes: &[Route]) -> (Option<Severity>, S
 }
 
 /// Says when the first chain will have used up the plans of its providers, if that is near.
-fn forecast(routes: &[Route], flow: &Flow) -> Option<String> {
+fn forecast(routes: &[RouteSummary], flow: &Flow) -> Option<String> {
     let (remaining, chain) = routes.iter().filter_map(|route| Some((route.remaining?, &route.chain))).min()?;
     let in_chain = if routes.len() > 1 { format!("in chain {chain}, ") } else { String::new() };
     let emails = if flow.waiting().next().is_some() { "the others wait too" } else { "emails wait" };
     Some(format!("{in_chain}after {} more, {emails}", wording::number(remaining)))
 }
 
-impl Route {
+impl RouteSummary {
     fn is_stopped(&self) -> bool {
         self.flow.main().is_empty()
     }

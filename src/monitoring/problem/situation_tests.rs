@@ -3,7 +3,7 @@
 use postrider_email::message::Priority;
 use time::OffsetDateTime;
 
-use super::{AffectedMessages, Flow, Problem, ProblemCode, ProblemSubject, Route, Severity, Situation};
+use super::{AffectedMessages, Flow, Problem, ProblemCode, ProblemSubject, RouteSummary, Severity, Situation};
 
 /// Parses problems from their keys. One that begins with `!` is critical, and `count` is its number of messages.
 fn problems(keys: &[&str]) -> Vec<Problem> {
@@ -24,19 +24,19 @@ fn problems(keys: &[&str]) -> Vec<Problem> {
 }
 
 /// A chain of the providers p and q. The senders are those of `HIGH`, `NORMAL` and `BULK` emails.
-fn route(chain: &str, senders: [&str; 3], risk: Option<Severity>) -> Route {
+fn route(chain: &str, senders: [&str; 3], risk: Option<Severity>) -> RouteSummary {
     let names = |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned));
     let flow = Flow { senders: Priority::ALL.into_iter().zip(senders.map(names)).collect(), risk };
-    Route { chain: chain.to_owned(), providers: names("p q"), flow, waiting: Vec::new(), remaining: None }
+    RouteSummary { chain: chain.to_owned(), providers: names("p q"), flow, waiting: Vec::new(), remaining: None }
 }
 
 #[test]
 fn the_headline_says_whether_email_is_going_out() {
     let one = |senders, risk| vec![route("a", senders, risk)];
     let working = || one(["q"; 3], None);
-    let with_waiting = |senders| vec![Route { waiting: vec![Priority::Bulk], ..route("a", senders, None) }];
+    let with_waiting = |senders| vec![RouteSummary { waiting: vec![Priority::Bulk], ..route("a", senders, None) }];
     let (fine, some) = ("Email is going out through q.", "Some email is not going out, and the rest goes through q.");
-    let cases: [(&[&str], Vec<Route>, &str); 21] = [
+    let cases: [(&[&str], Vec<RouteSummary>, &str); 21] = [
         (&[], working(), fine),
         (&["!PROVIDER_DEMOTED provider=p", "MESSAGES_FAILED client=shop"], working(), fine),
         (&["!NOTHING_SENT"], vec![], "No email is going out."),
@@ -71,7 +71,7 @@ fn the_headline_says_whether_email_is_going_out() {
 
 #[test]
 fn the_headline_warns_before_a_plan_is_used_up_and_then_begins_with_what_waits() {
-    let nearly_used = |senders| vec![Route { remaining: Some(1), ..route("a", senders, None) }];
+    let nearly_used = |senders| vec![RouteSummary { remaining: Some(1), ..route("a", senders, None) }];
     let warning = Some(Severity::Warning);
     let critical = Some(Severity::Critical);
     let limit = "PROVIDER_DAILY_LIMIT provider=q";

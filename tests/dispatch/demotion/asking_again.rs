@@ -23,7 +23,7 @@ use tokio::time::sleep;
 use super::{
     BANNED_IP,
     provider::{Event, Provider},
-    replay::{BACKUP, PRIMARY, Route, with_sender},
+    replay::{BACKUP, PRIMARY, TakenRoute, with_sender},
 };
 
 const ADA: &str = "ada@outlook.example";
@@ -67,7 +67,7 @@ impl Site {
     }
 
     /// Sends an email, and returns its way and what its provider needs for a report.
-    async fn send(&mut self, caller: &Caller, request: SendEmailRequest) -> (Route, Sent) {
+    async fn send(&mut self, caller: &Caller, request: SendEmailRequest) -> (TakenRoute, Sent) {
         let to = request.email.as_ref().unwrap().to[0].address.clone();
         let id = caller.send(request).await;
         let route = route_of(&caller.wait_for(&id, Status::SuccessSent).await);
@@ -76,7 +76,7 @@ impl Site {
     }
 
     /// Sends a code, which the provider at this position must get.
-    async fn expect(&mut self, caller: &Caller, to: &str, position: usize) -> (Route, Sent) {
+    async fn expect(&mut self, caller: &Caller, to: &str, position: usize) -> (TakenRoute, Sent) {
         let (route, sent) = self.send(caller, code_to(to)).await;
         assert_eq!(route.position, position, "{to}: {route:?}");
         (route, sent)
@@ -98,10 +98,10 @@ fn code_to(address: &str) -> SendEmailRequest {
     SendEmailRequest { sensitive: true, idempotency_key, ..email_to(address) }
 }
 
-fn route_of(status: &GetStatusResponse) -> Route {
+fn route_of(status: &GetStatusResponse) -> TakenRoute {
     let accepted = status.events.last().unwrap();
     let skipped = accepted.skipped.iter().map(|skip| format!("{} {}", skip.provider, skip.reason)).collect();
-    Route { position: if accepted.provider == "primary" { PRIMARY } else { BACKUP }, skipped }
+    TakenRoute { position: if accepted.provider == "primary" { PRIMARY } else { BACKUP }, skipped }
 }
 
 #[tokio::test]

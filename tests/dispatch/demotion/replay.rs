@@ -65,7 +65,7 @@ pub enum Fault {
 
 /// How an email was sent.
 #[derive(Debug)]
-pub struct Route {
+pub struct TakenRoute {
     /// The position of the provider that has accepted it.
     pub position: usize,
     /// Why providers were skipped, according to its history.
@@ -201,7 +201,7 @@ impl Chain {
     }
 
     /// Sends an email, and lets the provider that accepts it report on it.
-    pub async fn send(&mut self, service: &Service, request: SendEmailRequest) -> Route {
+    pub async fn send(&mut self, service: &Service, request: SendEmailRequest) -> TakenRoute {
         let to = request.email.as_ref().unwrap().to[0].address.clone();
         let process = &service.nodes[self.node].process;
         let id = process.send(request).await;
@@ -221,7 +221,7 @@ impl Chain {
             }
             None => {}
         }
-        Route { position, skipped: accepted.skipped.iter().map(|skipped| skipped.reason.as_str()).collect() }
+        TakenRoute { position, skipped: accepted.skipped.iter().map(|skipped| skipped.reason.as_str()).collect() }
     }
 
     /// Sends emails through both processes in turn, all of which the provider at this position must get. They are

@@ -6,7 +6,7 @@ mod providers;
 mod rejections;
 mod stalls;
 
-use postrider_monitoring::problem::{Flow, ProblemSubject, Route};
+use postrider_monitoring::problem::{Flow, ProblemSubject, RouteSummary};
 use postrider_shared_health::{DemotionScope, ProviderMode, Rank};
 
 use super::facts::Facts;
@@ -93,11 +93,11 @@ impl<'a> Judgment<'a> {
     }
 
     /// The chains, as the headline and the pictures show them.
-    pub(super) fn routes(&self) -> Vec<Route> {
+    pub(super) fn routes(&self) -> Vec<RouteSummary> {
         let routes = self.chains.iter().map(|chain| {
             let mut lanes = self.facts.lanes_of(chain.route.chain);
             lanes.retain(|lane| self.facts.waiting().iter().any(|emails| emails.lane == lane.id));
-            Route {
+            RouteSummary {
                 chain: chain.route.chain.to_owned(),
                 providers: chain.route.views().map(|view| view.provider.name.clone()).collect(),
                 flow: chain.flow.clone(),

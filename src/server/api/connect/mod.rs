@@ -31,7 +31,7 @@ use tonic::{Status, body::Body};
 use tower::Service;
 
 use self::body::Upload;
-pub(super) use self::resend::{ResendCall, Route as ResendRoute, Scheduled};
+pub(super) use self::resend::{ResendCall, ResendRoute, Scheduled};
 use super::{
     body_drainer::BodyDrainer,
     errors,

@@ -35,7 +35,7 @@ const RESOURCES: &str = "api-keys audiences automations broadcasts contact-prope
                          inboxes logs oauth segments suppressions templates topics usage webhooks";
 
 /// A route of Resend's API.
-pub(in crate::api) enum Route {
+pub(in crate::api) enum ResendRoute {
     Send,
     SendBatch,
     Get(String),
@@ -58,7 +58,7 @@ pub(in crate::api) struct ResendCall {
 #[derive(Clone, Copy)]
 pub(in crate::api) struct Scheduled;
 
-impl Route {
+impl ResendRoute {
     /// Returns `None` for a request that does not belong to Resend's API.
     pub(in crate::api) fn of<B>(request: &Request<B>) -> Option<Self> {
         if is_grpc(request) {

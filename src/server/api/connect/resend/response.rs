@@ -10,7 +10,7 @@ use postrider_proto::{v1 as pb, v1::send_email_batch_result::Result as ItemResul
 use serde_json::{Value, json};
 use tonic::{Code, Status, body::Body};
 
-use super::{Route, Scheduled};
+use super::{ResendRoute, Scheduled};
 use crate::{
     api::{
         connect::{Codec, response as connect},
@@ -39,7 +39,7 @@ const DELIVERY_EVENTS: [(pb::DeliveryEventKind, &str); 5] = [
     (pb::DeliveryEventKind::Unsubscribed, "delivered"),
 ];
 
-pub(in crate::api::connect) async fn from_grpc(response: Response<Body>, route: Route) -> Response<Body> {
+pub(in crate::api::connect) async fn from_grpc(response: Response<Body>, route: ResendRoute) -> Response<Body> {
     let scheduled = response.extensions().get().copied();
     match connect::read_message(response).await.and_then(|message| to_json(message, &route, scheduled)) {
         Ok(json) => connect::with_content(json.to_string().into(), Codec::Json.media_type()),
@@ -70,18 +70,18 @@ pub(in crate::api::connect) fn error_response(status: &Status) -> Response<Body>
     response
 }
 
-fn to_json(message: Bytes, route: &Route, scheduled: Option<Scheduled>) -> Result<Value, Status> {
+fn to_json(message: Bytes, route: &ResendRoute, scheduled: Option<Scheduled>) -> Result<Value, Status> {
     match route {
-        Route::Send => Ok(json!({"id": decode::<pb::SendEmailResponse>(message)?.message_id})),
-        Route::SendBatch => Ok(batch(decode(message)?)),
-        Route::Get(_) => Ok(email(&decode(message)?, scheduled)),
-        Route::Cancel(id) => {
+        ResendRoute::Send => Ok(json!({"id": decode::<pb::SendEmailResponse>(message)?.message_id})),
+        ResendRoute::SendBatch => Ok(batch(decode(message)?)),
+        ResendRoute::Get(_) => Ok(email(&decode(message)?, scheduled)),
+        ResendRoute::Cancel(id) => {
             if decode::<pb::CancelEmailResponse>(message)?.may_have_been_sent {
                 return Err(errors::invalid_field("id", "names an email that was or may have been sent"));
             }
             Ok(json!({"object": "email", "id": id}))
         }
-        Route::Unsupported(name) => Err(errors::resend_route_not_supported(name)),
+        ResendRoute::Unsupported(name) => Err(errors::resend_route_not_supported(name)),
     }
 }
 
