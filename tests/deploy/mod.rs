@@ -117,6 +117,15 @@ fn every_port_of_the_cluster_is_declared_served_and_allowed() {
     assert!(settings.providers["gateway"].events.is_some());
 }
 
+/// The pods of the old version still run while the scheduler chooses the nodes for the new ones.
+#[test]
+fn a_rollout_spreads_the_new_pods_regardless_of_the_old_ones() {
+    let deployment = read("deploy/kubernetes/base/deployment.yaml");
+    let (_, rest) = deployment.split_once("topologySpreadConstraints:\n").expect("a constraint");
+    let constraint = Vec::from_iter(rest.lines().map_while(|line| line.strip_prefix("        ")).map(str::trim));
+    assert!(constraint.contains(&"matchLabelKeys: [pod-template-hash]"), "{constraint:#?}");
+}
+
 #[test]
 fn a_pod_has_time_to_stop_after_its_sleep() {
     let settings = Secrets::new().load(&read("deploy/kubernetes/production/postrider.toml"), &[]);

@@ -41,6 +41,9 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/component: server
+          # Only pods of the same rollout count. Otherwise the old ones, which are about to stop, can push both new ones
+          # onto one node.
+          matchLabelKeys: [pod-template-hash]
       containers:
         - name: postrider
           image: postrider
