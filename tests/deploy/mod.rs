@@ -216,6 +216,23 @@ fn the_migration_in_a_cluster_needs_only_the_database_settings() {
     Secrets::new().load(&image_settings(), &variables("deploy/kubernetes/base/migrate.yaml"));
 }
 
+/// A namespace with a quota of memory refuses a pod that lacks either.
+#[test]
+fn every_container_of_the_cluster_has_a_request_and_a_limit_of_memory() {
+    let mut containers = 0;
+    for file in files(Path::new("deploy/kubernetes")) {
+        let text = read(&file);
+        let lines = Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.starts_with('#')));
+        for container in lines.join(" ").split(" image: ").skip(1) {
+            containers += 1;
+            for field in ["requests: memory: ", "limits: memory: "] {
+                assert!(container.contains(field), "{} lacks `{field}`", file.display());
+            }
+        }
+    }
+    assert_eq!(containers, 2);
+}
+
 #[test]
 fn pods_reach_the_keys_of_an_aws_role_and_nothing_else_without_tls() {
     let policy = read("deploy/kubernetes/base/network-policy.yaml");

@@ -37,6 +37,12 @@ spec:
             # Without the role `dispatch`, no providers are needed.
             - name: POSTRIDER_PROCESS__ROLES
               value: maintain
+          # A namespace with a quota of memory refuses a pod without these. Creating all tables takes about 26 MB.
+          resources:
+            requests:
+              memory: 64Mi
+            limits:
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
