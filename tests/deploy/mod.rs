@@ -267,6 +267,14 @@ fn images_and_packages_are_built_with_the_rust_of_the_tests() {
     }
 }
 
+/// SIGHUP ends a process that has no handler yet, and `Restart=on-failure` takes that for a clean exit.
+#[test]
+fn the_systemd_service_is_restarted_if_a_reload_ends_it() {
+    let unit = read("deploy/systemd/postrider.service");
+    let forced = unit.lines().find_map(|line| line.strip_prefix("RestartForceExitStatus="));
+    assert_eq!(forced, Some("SIGHUP"));
+}
+
 /// A minimal Debian has no procps, and so no program `kill`.
 #[tokio::test]
 async fn the_systemd_service_is_reloaded_with_only_a_shell() {
