@@ -242,6 +242,22 @@ async fn metrics_of_the_outbox_are_exported() {
     assert_eq!(received.values("postrider.outbox.days_postponed"), [], "not reported");
 }
 
+#[tokio::test]
+async fn the_tasks_of_the_service_are_counted_and_not_those_of_the_export() {
+    if is_service() {
+        let guard = telemetry::init(&settings(), &Web::default()).unwrap();
+        for _ in 0..100 {
+            tokio::spawn(std::future::pending::<()>());
+        }
+        return guard.shutdown().await;
+    }
+    let (address, received) = collector::start().await;
+    let endpoint = format!("http://{address}");
+    let test = "the_tasks_of_the_service_are_counted_and_not_those_of_the_export";
+    run(test, &[("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint)]).await;
+    assert_eq!(received.values("postrider.runtime.tasks"), [(vec![], 100)]);
+}
+
 /// Makes more spans than the export can hold, and ends.
 async fn work_and_end() {
     let started = Instant::now();

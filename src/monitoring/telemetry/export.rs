@@ -102,7 +102,6 @@ impl Pipeline {
     /// and goes on without it.
     pub(super) fn start(settings: &mut ExportSettings) -> Self {
         let Exporters { spans, metrics, runtime } = Exporters::new(settings);
-        let _context = runtime.as_ref().and_then(ExportRuntime::enter);
         let reader = if settings.scraped {
             or_warn(metrics::reader(), "there are no metrics at /metrics", &mut settings.warnings)
         } else {

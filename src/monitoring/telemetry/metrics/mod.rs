@@ -127,6 +127,8 @@ fn gauge_by<T: IntoIterator<Item = (u64, [KeyValue; N])>, const N: usize>(
 }
 
 /// Exports the resource usage of the process. Most of it is read from `/proc`, so it exists on Linux only.
+///
+/// The tasks are those of the current runtime, so call this in the service's runtime and not in that of the export.
 pub(super) fn observe_process() {
     let started_at = Instant::now();
     gauge("process.uptime", "How long the process has run.", "s", move || Some(started_at.elapsed().as_secs()));
