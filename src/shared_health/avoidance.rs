@@ -15,9 +15,7 @@
 
 use std::time::Duration;
 
-use postrider_email::delivery::{
-    Attempt, Check, DomainCoverage, HealthCause, OutcomeClass, ProviderSignal, ReplyClass, StepResult,
-};
+use postrider_email::delivery::{Attempt, Check, DomainCoverage, HealthCause, OutcomeClass, ReplyClass, StepResult};
 use time::OffsetDateTime;
 
 use super::{AccountFinding, Evidence, Failure, FailureKind};
@@ -70,11 +68,9 @@ impl FinishedCheck<'_> {
         self.check.result() == StepResult::Passed || may_not_ask || self.finding().is_some()
     }
 
-    /// The sender domains that the account lacks; `None` if the check has failed, or has had no answer about them.
+    /// See [`Check::lacking_domains`].
     pub fn lacking_domains(&self) -> Option<&[String]> {
-        let is_throttled = matches!(self.check.signal, ProviderSignal::Cooldown { .. });
-        let is_answered = !is_throttled && self.check.domains.coverage != DomainCoverage::Unanswered;
-        (is_answered && self.check.failure().is_none()).then_some(self.check.domains.lacking.as_slice())
+        self.check.lacking_domains()
     }
 
     /// All domains from which the account may send; `None` unless the check has listed them all.

@@ -14,7 +14,9 @@
 use std::collections::BTreeMap;
 
 use postrider_email::{
-    delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, ValidatedSenders, named_enum},
+    delivery::{
+        HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, ValidatedSenders, is_sender_lacking, named_enum,
+    },
     message::EmailAddress,
 };
 use time::{Duration, OffsetDateTime};
@@ -171,8 +173,7 @@ impl Evidence {
     /// address in lowercase.
     pub fn finding_for(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> Option<HealthCause> {
         let senders = self.senders.as_ref().filter(|_| self.has_checked_this_account());
-        let is_lacking = self.lacking_domains.iter().any(|lacking| lacking == domain)
-            || senders.is_some_and(|senders| !senders.cover(domain, is_sender));
+        let is_lacking = is_sender_lacking(&self.lacking_domains, senders, domain, is_sender);
         self.finding_for_all().or(is_lacking.then_some(HealthCause::SENDER_NOT_VERIFIED))
     }
 

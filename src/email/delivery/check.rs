@@ -49,9 +49,21 @@ pub struct ValidatedSenders(pub Vec<String>);
 
 impl ValidatedSenders {
     /// Whether a sender at `domain` is among them. `is_sender` compares it with an address.
-    pub fn cover(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> bool {
+    fn cover(&self, domain: &str, is_sender: impl Fn(&str) -> bool) -> bool {
         self.0.iter().any(|listed| listed.strip_prefix("*@") == Some(domain) || is_sender(listed))
     }
+}
+
+/// Whether an account lacks a sender at `domain`: it lacks the domain, or its validated `senders` are known and do not
+/// cover the sender. `is_sender` compares the sender with an address in lowercase.
+pub fn is_sender_lacking(
+    lacking_domains: &[String],
+    senders: Option<&ValidatedSenders>,
+    domain: &str,
+    is_sender: impl Fn(&str) -> bool,
+) -> bool {
+    lacking_domains.iter().any(|lacking| lacking == domain)
+        || senders.is_some_and(|senders| !senders.cover(domain, is_sender))
 }
 
 impl fmt::Debug for ValidatedSenders {
@@ -121,6 +133,20 @@ impl Check {
         } else {
             StepResult::Passed
         }
+    }
+
+    /// The sender domains that the account lacks; `None` if the check has failed, or has had no answer about them.
+    pub fn lacking_domains(&self) -> Option<&[String]> {
+        let is_throttled = matches!(self.signal, ProviderSignal::Cooldown { .. });
+        let is_answered = !is_throttled && self.domains.coverage != DomainCoverage::Unanswered;
+        (is_answered && self.failure().is_none()).then_some(self.domains.lacking.as_slice())
+    }
+
+    /// Whether the check shows that the account lacks this sender. A failed check shows nothing about senders.
+    pub fn lacks_sender(&self, sender: &EmailAddress) -> bool {
+        let Some(lacking_domains) = self.lacking_domains() else { return false };
+        let is_sender = |address: &str| sender.as_str().eq_ignore_ascii_case(address);
+        is_sender_lacking(lacking_domains, self.domains.senders.as_ref(), sender.domain(), is_sender)
     }
 }
 

@@ -54,7 +54,7 @@ mod transition;
 pub use cause::{HealthCause, ReplyClass};
 pub use check::{
     Check, CheckStep, DomainCoverage, NoticeEmail, ProviderRequest, SenderDomains, StepResult, TEST_CLIENT,
-    TestAddresses, TestEmail, TestEmailKind, ValidatedSenders,
+    TestAddresses, TestEmail, TestEmailKind, ValidatedSenders, is_sender_lacking,
 };
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,

@@ -1,6 +1,6 @@
 //! Compares the sender domains of the settings with those that a check has found in the account.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 use postrider_config::Settings;
 use postrider_email::{
@@ -9,8 +9,6 @@ use postrider_email::{
     policy::DomainPatterns,
 };
 use postrider_provider::Provider;
-use postrider_shared_health::{Evidence, FinishedCheck};
-use time::OffsetDateTime;
 
 const MAX_SHOWN_DOMAINS: usize = 3;
 
@@ -25,43 +23,20 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
     if check.result() != StepResult::Passed {
         return check;
     }
-    let (allowed, named) = match sender {
-        Some(sender) => (vec![sender.domain().to_owned()], [sender.domain().to_owned()].into()),
-        None => (all_sender_domains(settings), named_domains(settings)),
-    };
-    let domains = &check.domains;
-    let is_faulty = |name: &String| fault(domains, name).is_some();
-    let has_no_domain = domains.coverage == DomainCoverage::All && domains.usable.is_empty();
-    if has_no_domain || (!allowed.is_empty() && allowed.iter().all(is_faulty)) {
-        let mut candidates = allowed.iter().chain(&named).chain(domains.unusable.iter().map(|(domain, _)| domain));
-        let name = candidates.next().map_or("", String::as_str);
-        let detail = fault(domains, name).unwrap_or_default();
-        check.steps.push(CheckStep::new(format!("domain {name}").trim_end(), StepResult::Failed, detail));
+    let configured = ConfiguredDomains::new(sender, settings);
+    if let Some(step) = failed_step(&check.domains, &configured) {
+        check.steps.push(step);
         check.cause = Some(HealthCause::SENDER_NOT_VERIFIED);
         return check;
     }
-    if domains.coverage == DomainCoverage::Forbidden && !named.is_empty() {
-        let detail = "the key may not list the sender domains; a test email shows whether they may send";
-        check.steps.push(CheckStep::new("domains", StepResult::Inconclusive, detail));
-    }
-    if domains.coverage == DomainCoverage::Unanswered {
-        let detail = "the provider did not answer the request for the sender domains";
-        check.steps.push(CheckStep::new("domains", StepResult::Inconclusive, detail));
-    }
+    check.steps.extend(unlisted_step(check.domains.coverage, &configured));
     if has_unknown_senders(&check) {
-        let detail = "warning: the account's senders cannot all be read, so an email from an address that is not \
-            validated may be accepted and lost";
-        check.steps.push(CheckStep::new("senders", StepResult::Passed, detail));
+        check.steps.push(Warning::UnknownSenders.step());
     }
-    // With several chains, a provider may be meant for only some domains. A wildcard does not say that one is in use.
-    // But one that would discard the emails of a domain must not get them.
-    let needs_all = settings.chains.len() <= 1 || check.accepts_anyway || named.iter().all(is_faulty);
-    for name in named.into_iter().filter(|name| !name.starts_with('*')) {
-        let is_needed = needs_all || check.domains.unusable.iter().any(|(domain, _)| *domain == name);
-        if let Some(detail) = fault(&check.domains, &name).filter(|_| is_needed) {
-            let detail = format!("warning: {detail}");
-            check.steps.push(CheckStep::new(&format!("domain {name}"), StepResult::Inconclusive, detail));
-            check.domains.lacking.push(name);
+    for domain in needed_domains(&check, &configured, settings) {
+        if let Some(fault) = fault(&check.domains, domain) {
+            check.steps.push(Warning::LackingDomain { domain, fault: &fault }.step());
+            check.domains.lacking.push(domain.to_owned());
         }
     }
     check
@@ -70,13 +45,8 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
 /// Adds a warning if the account has not validated the sender of a test email. Such an account accepts the email.
 pub(super) fn warn_of_sender(check: &mut Check, adapter: &dyn Provider, from: &EmailAddress) {
     let sender = adapter.capabilities().sender.as_ref().unwrap_or(from);
-    let mut evidence = Evidence::default();
-    let began_at = OffsetDateTime::UNIX_EPOCH;
-    evidence.record_check(FinishedCheck { check, began_at, duration: Duration::ZERO, is_first: false });
-    if check.accepts_anyway && check.failure().is_none() && evidence.finding_for_address(sender).is_some() {
-        let detail = "warning: the provider has not validated this sender, and may accept and discard its emails. \
-            So it is no backup for them";
-        check.steps.push(CheckStep::new("sender", StepResult::Inconclusive, detail));
+    if check.accepts_anyway && check.lacks_sender(sender) {
+        check.steps.push(Warning::UnvalidatedSender.step());
     }
 }
 
@@ -84,6 +54,102 @@ pub(super) fn warn_of_sender(check: &mut Check, adapter: &dyn Provider, from: &E
 pub(super) fn has_unknown_senders(check: &Check) -> bool {
     let is_answered = check.failure().is_none() && check.domains.coverage != DomainCoverage::Unanswered;
     check.accepts_anyway && is_answered && check.domains.senders.is_none()
+}
+
+/// The sender domains of the general policy and of all clients. If any of those lists is empty, which allows every
+/// domain, the result is empty too.
+pub(super) fn all_sender_domains(settings: &Settings) -> Vec<String> {
+    let client_lists = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
+    let lists: Vec<&Vec<String>> = client_lists.chain([&settings.policy.sender_domains]).collect();
+    if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
+}
+
+/// The sender domains of the settings that concern one provider. They may be wildcards.
+struct ConfiguredDomains {
+    /// The only domains that emails may come from; empty if any may.
+    allowed: Vec<String>,
+    /// Every domain that a setting names, even if others are allowed too.
+    named: BTreeSet<String>,
+}
+
+impl ConfiguredDomains {
+    fn new(sender: Option<&EmailAddress>, settings: &Settings) -> Self {
+        match sender.map(EmailAddress::domain) {
+            Some(domain) => Self { allowed: vec![domain.to_owned()], named: [domain.to_owned()].into() },
+            None => Self { allowed: all_sender_domains(settings), named: named_domains(settings) },
+        }
+    }
+}
+
+/// A finding that keeps only some emails from being sent, and so does not fail the check.
+#[derive(Clone, Copy)]
+enum Warning<'a> {
+    /// See [`has_unknown_senders`].
+    UnknownSenders,
+    /// The account cannot send from a domain that it needs.
+    LackingDomain { domain: &'a str, fault: &'a str },
+    /// The account may discard the emails of the test email's sender.
+    UnvalidatedSender,
+}
+
+impl Warning<'_> {
+    fn step(self) -> CheckStep {
+        let (name, result, text) = match self {
+            Self::UnknownSenders => (
+                "senders".to_owned(),
+                StepResult::Passed,
+                "the account's senders cannot all be read, so an email from an address that is not validated may be \
+                accepted and lost",
+            ),
+            Self::LackingDomain { domain, fault } => (format!("domain {domain}"), StepResult::Inconclusive, fault),
+            Self::UnvalidatedSender => (
+                "sender".to_owned(),
+                StepResult::Inconclusive,
+                "the provider has not validated this sender, and may accept and discard its emails. So it is no backup \
+                for them",
+            ),
+        };
+        CheckStep::new(&name, result, format!("warning: {text}"))
+    }
+}
+
+/// Returns a failed step if the account can send from no allowed domain. It names one domain as an example, if any is
+/// known.
+fn failed_step(account: &SenderDomains, configured: &ConfiguredDomains) -> Option<CheckStep> {
+    let ConfiguredDomains { allowed, named } = configured;
+    let has_no_domain = account.coverage == DomainCoverage::All && account.usable.is_empty();
+    let lacks_all_allowed = !allowed.is_empty() && allowed.iter().all(|name| fault(account, name).is_some());
+    if !has_no_domain && !lacks_all_allowed {
+        return None;
+    }
+    let unusable = account.unusable.iter().map(|(domain, _)| domain);
+    let example = allowed.iter().chain(named).chain(unusable).next().map_or("", String::as_str);
+    let detail = fault(account, example).unwrap_or_default();
+    Some(CheckStep::new(format!("domain {example}").trim_end(), StepResult::Failed, detail))
+}
+
+/// Returns an inconclusive step if the provider did not list the account's domains when asked.
+fn unlisted_step(coverage: DomainCoverage, configured: &ConfiguredDomains) -> Option<CheckStep> {
+    let detail = match coverage {
+        DomainCoverage::Forbidden if !configured.named.is_empty() => {
+            "the key may not list the sender domains; a test email shows whether they may send"
+        }
+        DomainCoverage::Unanswered => "the provider did not answer the request for the sender domains",
+        DomainCoverage::Forbidden | DomainCoverage::Some | DomainCoverage::All => return None,
+    };
+    Some(CheckStep::new("domains", StepResult::Inconclusive, detail))
+}
+
+/// The named domains that the account must be able to send from. A wildcard does not say that a domain is in use.
+///
+/// With several chains, a provider may be meant for only some domains, so it needs only those that it lists as
+/// unusable. It still needs all if it has none of them, or if it would discard the emails of the others.
+fn needed_domains<'a>(check: &Check, configured: &'a ConfiguredDomains, settings: &Settings) -> Vec<&'a str> {
+    let account = &check.domains;
+    let lacks_all_named = configured.named.iter().all(|name| fault(account, name).is_some());
+    let needs_all = settings.chains.len() <= 1 || check.accepts_anyway || lacks_all_named;
+    let domains = configured.named.iter().map(String::as_str).filter(|name| !name.starts_with('*'));
+    domains.filter(|name| needs_all || account.unusable.iter().any(|(domain, _)| domain == name)).collect()
 }
 
 /// Why the account cannot send from a domain, or from any that a wildcard matches. `None` if it can, or may be able to.
@@ -101,14 +167,6 @@ fn fault(domains: &SenderDomains, name: &str) -> Option<String> {
     let is_missing = !domains.usable.iter().any(|domain| pattern.matches(domain));
     let shown = domains.usable[..domains.usable.len().min(MAX_SHOWN_DOMAINS)].join(", ");
     is_missing.then(|| format!("the account does not have it, but {shown}{}", domains.advice))
-}
-
-/// The sender domains of the general policy and of all clients. If any of those lists is empty, which allows every
-/// domain, the result is empty too.
-pub(super) fn all_sender_domains(settings: &Settings) -> Vec<String> {
-    let client_lists = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
-    let lists: Vec<&Vec<String>> = client_lists.chain([&settings.policy.sender_domains]).collect();
-    if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
 }
 
 /// The sender domains of the policies, of the regular test email and of notices.
