@@ -4,11 +4,9 @@
 //! A reply whose text is not recognized suppresses nobody, even if the status code or the provider reports an unknown
 //! address. [`Evidence::reason`] has the rules, and [`phrases`] has the phrases that they look for.
 //!
-//! The rules were fitted to the 241 test emails of the bounce parsers `flufl.bounce` 4.0 and
-//! `Mail::DeliveryStatus::BounceParser` 1.543, and were not measured on others. Each email was posted to a running
-//! service, for a message to its recipients. A third parser, Sisimai 4.25, calls 60 of the emails hard bounces, and our
-//! rules suppress the address for 54 of those. They also suppress it for 15 other emails, whose text says that the
-//! address does not exist (model-labelled).
+//! Replies have no standard wording, so the phrases cannot be complete. They are based on the test emails of the
+//! bounce parsers `flufl.bounce` 4.0 and `Mail::DeliveryStatus::BounceParser` 1.543. How well they recognize other
+//! replies is not measured.
 
 pub(super) mod cause;
 mod names;
