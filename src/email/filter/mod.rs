@@ -1,8 +1,9 @@
 //! The filter with which operators select messages, and its conditions as text.
 //!
-//! [`CONDITIONS`] describes each condition once, for the console, the API, the audit log and the commands that problems
-//! suggest. A further one also needs its field in `proto/` and `server/api/operator_service/messages.rs`, its option in
-//! `cli/filter.rs`, and its SQL in `store/outbox/manage/list/`.
+//! A constant of [`Condition`] describes each condition once, for the console, the API, the audit log and the commands
+//! that problems suggest. A further one also needs its entry in [`CONDITIONS`], its field in `proto/` and
+//! `server/api/operator_service/messages.rs`, its option in `cli/filter.rs`, and its SQL in
+//! `store/outbox/manage/list/`.
 
 mod values;
 
@@ -112,7 +113,27 @@ pub enum ValueKind {
 
 /// All conditions but the lane, which only the database can look up.
 pub const CONDITIONS: &[Condition] = &[
-    Condition {
+    Condition::STATUS,
+    Condition::CLIENT,
+    Condition::PROVIDER,
+    Condition::FAILED_PROVIDER,
+    Condition::SENDER,
+    Condition::RECIPIENT,
+    Condition::RECIPIENT_DOMAIN,
+    Condition::SUBJECT,
+    Condition::TAG,
+    Condition::CORRELATION_ID,
+    Condition::DOCUMENT_TYPE,
+    Condition::LAST_OUTCOME,
+    Condition::DELIVERY,
+    Condition::CAUSE,
+    Condition::CANCELED,
+    Condition::ACCEPTED_AFTER,
+    Condition::ACCEPTED_BEFORE,
+];
+
+impl Condition {
+    const STATUS: Self = Self {
         name: "status",
         option: Some("--status"),
         label: "Status",
@@ -121,8 +142,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Choice(values::status_words),
         read: |filter, text, _| parse_statuses(text).map(|statuses| filter.statuses = statuses),
         write: |filter| values::write_statuses(&filter.statuses),
-    },
-    Condition {
+    };
+
+    pub const CLIENT: Self = Self {
         name: "client",
         option: Some("--of-client"),
         label: "Client",
@@ -131,8 +153,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| parse_client(text).map(|client| filter.client = Some(client)),
         write: |filter| filter.client.as_ref().map(ClientId::to_string),
-    },
-    Condition {
+    };
+
+    pub const PROVIDER: Self = Self {
         name: "provider",
         option: Some("--provider"),
         label: "Last provider",
@@ -141,8 +164,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::term(text).map(|name| filter.provider = Some(LastProvider::parse(name))),
         write: |filter| filter.provider.as_ref().map(|provider| provider.label().to_owned()),
-    },
-    Condition {
+    };
+
+    pub const FAILED_PROVIDER: Self = Self {
         name: "failed_provider",
         option: Some("--failed-provider"),
         label: "Failed provider",
@@ -151,8 +175,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::term(text).map(|name| filter.failed_provider = Some(ProviderName::new(name))),
         write: |filter| filter.failed_provider.as_ref().map(|name| name.as_str().to_owned()),
-    },
-    Condition {
+    };
+
+    pub const SENDER: Self = Self {
         name: "sender",
         option: Some("--sender"),
         label: "Sender or its domain",
@@ -161,8 +186,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::address_or_domain(text).map(|sender| filter.sender = Some(sender)),
         write: |filter| filter.sender.clone(),
-    },
-    Condition {
+    };
+
+    pub const RECIPIENT: Self = Self {
         name: "recipient",
         option: Some("--recipient"),
         label: "Recipient",
@@ -171,8 +197,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::address(text).map(|address| filter.recipient = Some(address)),
         write: |filter| filter.recipient.clone(),
-    },
-    Condition {
+    };
+
+    pub const RECIPIENT_DOMAIN: Self = Self {
         name: "recipient_domain",
         option: Some("--recipient-domain"),
         label: "Recipient domain",
@@ -181,8 +208,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| parse_domain(text).map(|domain| filter.recipient_domain = Some(domain)),
         write: |filter| filter.recipient_domain.clone(),
-    },
-    Condition {
+    };
+
+    pub const SUBJECT: Self = Self {
         name: "subject",
         option: Some("--subject"),
         label: "Subject contains",
@@ -191,8 +219,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::subject(text).map(|subject| filter.subject = Some(subject.to_owned())),
         write: |filter| filter.subject.clone(),
-    },
-    Condition {
+    };
+
+    pub const TAG: Self = Self {
         name: "tag",
         option: Some("--tag"),
         label: "Tag",
@@ -201,8 +230,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::term(text).map(|tag| filter.tag = Some(tag.to_owned())),
         write: |filter| filter.tag.clone(),
-    },
-    Condition {
+    };
+
+    pub const CORRELATION_ID: Self = Self {
         name: "correlation_id",
         option: Some("--correlation-id"),
         label: "Correlation ID",
@@ -211,8 +241,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::term(text).map(|id| filter.correlation_id = Some(id.to_owned())),
         write: |filter| filter.correlation_id.clone(),
-    },
-    Condition {
+    };
+
+    pub const DOCUMENT_TYPE: Self = Self {
         name: "document_type",
         option: Some("--document-type"),
         label: "Document type",
@@ -221,8 +252,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Text,
         read: |filter, text, _| values::term(text).map(|name| filter.document_type = Some(name.to_ascii_uppercase())),
         write: |filter| filter.document_type.clone(),
-    },
-    Condition {
+    };
+
+    const LAST_OUTCOME: Self = Self {
         name: "last_outcome",
         option: Some("--outcome"),
         label: "Last outcome",
@@ -233,8 +265,9 @@ pub const CONDITIONS: &[Condition] = &[
             choose(text, &OutcomeClass::ALL, OutcomeClass::as_str).map(|class| filter.last_outcome = Some(class))
         },
         write: |filter| filter.last_outcome.map(|class| class.as_str().to_owned()),
-    },
-    Condition {
+    };
+
+    const DELIVERY: Self = Self {
         name: "delivery",
         option: Some("--delivery"),
         label: "Delivery",
@@ -245,8 +278,9 @@ pub const CONDITIONS: &[Condition] = &[
             choose(text, &DeliveryFilter::ALL, DeliveryFilter::as_str).map(|kind| filter.delivery = Some(kind))
         },
         write: |filter| filter.delivery.map(|kind| kind.as_str().to_owned()),
-    },
-    Condition {
+    };
+
+    const CAUSE: Self = Self {
         name: "cause",
         option: Some("--cause"),
         label: "Cause",
@@ -257,8 +291,9 @@ pub const CONDITIONS: &[Condition] = &[
             choose(text, &EventCause::ALL, EventCause::as_str).map(|cause| filter.cause = Some(cause))
         },
         write: |filter| filter.cause.map(|cause| cause.as_str().to_owned()),
-    },
-    Condition {
+    };
+
+    const CANCELED: Self = Self {
         name: "canceled",
         option: None,
         label: "Canceled before any attempt",
@@ -270,8 +305,9 @@ pub const CONDITIONS: &[Condition] = &[
                 .map(|is_wanted| filter.is_canceled_untried = Some(is_wanted))
         },
         write: |filter| filter.is_canceled_untried.map(|is_wanted| values::canceled_word(is_wanted).to_owned()),
-    },
-    Condition {
+    };
+
+    const ACCEPTED_AFTER: Self = Self {
         name: "accepted_after",
         option: Some("--since"),
         label: "Accepted from",
@@ -280,8 +316,9 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Time,
         read: |filter, text, now| parse_time(text, now).map(|time| filter.accepted_after = Some(time)),
         write: |filter| rfc3339::exact(filter.accepted_after?).ok(),
-    },
-    Condition {
+    };
+
+    const ACCEPTED_BEFORE: Self = Self {
         name: "accepted_before",
         option: Some("--before"),
         label: "Accepted before",
@@ -290,10 +327,8 @@ pub const CONDITIONS: &[Condition] = &[
         kind: ValueKind::Time,
         read: |filter, text, now| parse_time(text, now).map(|time| filter.accepted_before = Some(time)),
         write: |filter| rfc3339::exact(filter.accepted_before?).ok(),
-    },
-];
+    };
 
-impl Condition {
     pub fn named(name: &str) -> Option<&'static Self> {
         CONDITIONS.iter().find(|condition| condition.name == name)
     }

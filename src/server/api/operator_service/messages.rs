@@ -207,23 +207,22 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
     }
 
     let mut text = Filter::default();
-    for (name, value) in [
-        ("client", &filter.client),
-        ("provider", &filter.provider),
-        ("failed_provider", &filter.failed_provider),
-        ("sender", &filter.sender),
-        ("recipient", &filter.recipient),
-        ("recipient_domain", &filter.recipient_domain),
-        ("subject", &filter.subject),
-        ("tag", &filter.tag),
-        ("correlation_id", &filter.correlation_id),
-        ("document_type", &filter.document_type),
+    for (condition, value) in [
+        (Condition::CLIENT, &filter.client),
+        (Condition::PROVIDER, &filter.provider),
+        (Condition::FAILED_PROVIDER, &filter.failed_provider),
+        (Condition::SENDER, &filter.sender),
+        (Condition::RECIPIENT, &filter.recipient),
+        (Condition::RECIPIENT_DOMAIN, &filter.recipient_domain),
+        (Condition::SUBJECT, &filter.subject),
+        (Condition::TAG, &filter.tag),
+        (Condition::CORRELATION_ID, &filter.correlation_id),
+        (Condition::DOCUMENT_TYPE, &filter.document_type),
     ] {
-        let condition = Condition::named(name).expect("each field of the API is a condition");
         if !value.is_empty()
             && let Err(cause) = (condition.read)(&mut text, value, OffsetDateTime::now_utc())
         {
-            violations.add(format!("{path}.{name}"), cause);
+            violations.add(format!("{path}.{}", condition.name), cause);
         }
     }
     let accepted_after = time(&format!("{path}.accepted_after"), filter.accepted_after);
