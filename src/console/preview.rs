@@ -11,10 +11,10 @@
 use std::collections::HashMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use html5gum::{StartTag, Token, Tokenizer, naive_next_state};
+use html5gum::{StartTag, Token, naive_next_state};
 use maud::Render as _;
 use percent_encoding::percent_decode_str;
-use postrider_email::message::Attachment;
+use postrider_email::message::{Attachment, html_tokens::tokenize};
 use url::Url;
 
 /// How much of the HTML is shown.
@@ -55,7 +55,7 @@ pub enum Links {
 pub fn document(html: &str, attachments: &[Attachment], links: Links) -> String {
     let images = attachments.iter().filter_map(|file| Some((file.content_id.as_deref()?, file))).collect();
     let mut writer = Writer { output: DOCUMENT_START.to_owned(), images, image_bytes_left: MAX_IMAGE_BYTES, links };
-    let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(MAX_HTML_BYTES)]);
+    let mut tokens = tokenize(&html[..html.floor_char_boundary(MAX_HTML_BYTES)]);
     // The name of the last start tag; any end tag clears it. No stack is needed, because `style` and the
     // `HIDDEN_ELEMENTS` elements are expected to hold only text.
     let mut open_element = String::new();

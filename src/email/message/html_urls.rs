@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
-use html5gum::{Token, Tokenizer};
+use html5gum::Token;
 use percent_encoding::percent_decode_str;
+
+use super::html_tokens::tokenize;
 
 /// The maximum number of image references that are read, since each is compared with all parts. An image that is first
 /// referenced after this limit becomes an ordinary attachment.
@@ -109,6 +111,6 @@ fn decoded_url(url: &str) -> String {
         return url.to_owned();
     }
     let element = format!("<a href=\"{}\">", url.replace('"', "&quot;"));
-    let Some(Ok(Token::StartTag(tag))) = Tokenizer::new(&element).next() else { return url.to_owned() };
+    let Some(Ok(Token::StartTag(tag))) = tokenize(&element).next() else { return url.to_owned() };
     tag.attributes.values().map(|value| String::from_utf8_lossy(value)).collect()
 }

@@ -11,6 +11,7 @@ mod attachment;
 mod clock;
 mod codes;
 pub mod header_section;
+pub mod html_tokens;
 pub(crate) mod html_urls;
 mod id;
 mod marks;
