@@ -3,9 +3,7 @@
 
 use std::borrow::Cow;
 
-use html5gum::{StartTag, Token, Tokenizer, naive_next_state};
-
-use super::{charset, content_headers::ContentHeaders, flowed};
+use super::{charset, content_headers::ContentHeaders, flowed, html_text::to_text};
 
 /// A decoded body.
 pub(super) enum Body {
@@ -79,109 +77,4 @@ pub(super) fn escaped_length(text: &str) -> usize {
 fn to_html(text: &str) -> String {
     let escaped = text.trim_end().replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     format!("<div>{}</div>", escaped.replace('\n', "<br>\n"))
-}
-
-/// The block elements, which get lines of their own in the text.
-const BLOCK_ELEMENTS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
-
-/// The elements whose content is not shown.
-const HIDDEN_ELEMENTS: [&str; 4] = ["script", "style", "title", "xml"];
-
-/// The text that HTML shows, with the URL of each link after it.
-pub fn to_text(html: &str) -> String {
-    let mut text = String::new();
-    let mut link = String::new();
-    let mut hidden_element = None;
-    let mut tokens = Tokenizer::new(html);
-    while let Some(Ok(token)) = tokens.next() {
-        match token {
-            // The end of the head also ends a title that is not closed.
-            Token::EndTag(tag) if hidden_element.as_ref() == Some(&tag.name) || tag.name == b"head" => {
-                hidden_element = None;
-            }
-            _ if hidden_element.is_some() => {}
-            Token::String(shown) => text += &String::from_utf8_lossy(&shown).replace(['\r', '\n'], " "),
-            Token::StartTag(tag) if is_among(&tag.name, &HIDDEN_ELEMENTS) && !tag.self_closing => {
-                if let Some(state) = naive_next_state(&tag.name).filter(|_| tag.name != b"title") {
-                    tokens.set_state(state);
-                }
-                hidden_element = Some(tag.name);
-            }
-            Token::StartTag(tag) => match tag.name.as_slice() {
-                b"a" => link = absolute_url(&tag).unwrap_or_default(),
-                b"td" | b"th" => text.push(' '),
-                b"br" | b"p" => text.push('\n'),
-                name => end_line_at_block(&mut text, name),
-            },
-            Token::EndTag(tag) if tag.name == b"a" => {
-                let link = std::mem::take(&mut link);
-                if !text.ends_with(link.trim_start_matches("mailto:")) {
-                    text.extend([" <", link.as_str(), ">"]);
-                }
-            }
-            Token::EndTag(tag) => end_line_at_block(&mut text, &tag.name),
-            _ => {}
-        }
-    }
-    collapse_whitespace(&text)
-}
-
-fn is_among(name: &[u8], elements: &[&str]) -> bool {
-    elements.iter().any(|element| element.as_bytes() == name)
-}
-
-fn absolute_url(link: &StartTag<()>) -> Option<String> {
-    let url = String::from_utf8_lossy(link.attributes.get(b"href".as_slice())?);
-    url.contains(':').then(|| url.replace(['\r', '\n'], " "))
-}
-
-fn end_line_at_block(text: &mut String, element: &[u8]) {
-    if is_among(element, &BLOCK_ELEMENTS) {
-        text.truncate(text.trim_end_matches(' ').len());
-        if !text.ends_with('\n') {
-            text.push('\n');
-        }
-    }
-}
-
-/// The text with single spaces between its words, and at most one empty line in a row.
-fn collapse_whitespace(text: &str) -> String {
-    let mut output = String::with_capacity(text.len());
-    for line in text.lines() {
-        for (index, word) in line.split_whitespace().enumerate() {
-            if index > 0 {
-                output.push(' ');
-            }
-            output.push_str(word);
-        }
-        if !output.ends_with("\n\n") {
-            output.push('\n');
-        }
-    }
-    output.trim().to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn html_is_converted_to_the_text_that_it_shows() {
-        for (html, expected) in [
-            ("<html><head><title>x</title></head><body><br>Kind regards</body></html>", "Kind regards"),
-            ("<p><b>Note:</b> a &lt; b &amp;\n c</p>\n<p>Bye</P>", "Note: a < b & c\n\nBye"),
-            ("Hello<div>Ada</div>\n <div>Bob<br/></div><!-- <p>no</p> -->", "Hello\nAda\nBob"),
-            ("<p>Orders < 50 EUR: we <3 you.</p>", "Orders < 50 EUR: we <3 you."),
-            ("<a title=\"a > b\" href=\"https://a.example\">Pay</a>", "Pay <https://a.example>"),
-            // Mail clients also read the rest as the value of the attribute.
-            ("Hi<p class=\"x>Hello</p>", "Hi"),
-            ("<head><title>Reset</head><body>Your code", "Your code"),
-            ("<title/><script>if (a<b) {}</script><xml><o:dpi>96</o:dpi></xml>Hello", "Hello"),
-            ("<tr><td>Total</td><td>40&nbsp;EUR</td></tr><style type=x>p {}</style>", "Total 40 EUR"),
-            ("<a class=x href=\"https://a.example/?b&amp;c\">Pay</a> now", "Pay <https://a.example/?b&c> now"),
-            ("<a href='mailto:a@b.example'>a@b.example</a> <a name=x>here</a>", "a@b.example here"),
-        ] {
-            assert_eq!(to_text(html), expected, "{html}");
-        }
-    }
 }

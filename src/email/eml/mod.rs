@@ -18,6 +18,7 @@ mod flowed;
 mod header_end;
 mod header_repair;
 mod headers;
+mod html_text;
 mod images;
 mod mime_email;
 mod part_headers;
@@ -30,11 +31,11 @@ mod structure;
 mod transfer_encoding;
 
 pub use self::{
-    bodies::to_text,
     conversion::{convert, preview},
     copy::copy_of_original,
     file::{EmlError, is_sensitive, read},
     header_repair::{file_names, repair_headers},
+    html_text::to_text,
     mime_email::{read_mime, repairs_at_intake},
     sender::{has_dkim_signature, has_other_sender, with_sender},
 };
