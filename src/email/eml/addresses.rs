@@ -44,30 +44,69 @@ pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
     all.filter(|entry| !entry.is_empty())
 }
 
-/// Rewrites the address headers in which an address is inside an encoded word, or a name lacks its quotes.
-/// Returns all headers, or `None` if none is changed.
+/// Rewrites the address headers that [`repair_list`] changes. Returns all headers, or `None` if none is changed.
 pub(super) fn repair_lists(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Option<Vec<u8>> {
     let (mut headers, mut is_changed) = (Vec::new(), false);
     for field in &section.fields {
         let name = ADDRESS_LIST_HEADERS.into_iter().find(|name| field.is(name));
-        let repaired = name.and_then(|name| repair_list(name, field.value, decoder));
+        let repaired =
+            name.and_then(|name| Some([name.as_bytes(), b":", &repair_list(name, field.value, decoder)?].concat()));
         is_changed |= repaired.is_some();
-        headers.extend_from_slice(repaired.as_ref().map_or(field.bytes, String::as_bytes));
+        headers.extend_from_slice(repaired.as_deref().unwrap_or(field.bytes));
     }
     is_changed.then_some(headers)
 }
 
-fn repair_list(name: &str, list: &[u8], decoder: &Decoder<'_>) -> Option<String> {
-    let mut are_addresses = entries(list).map(|entry| entry.address().is_some());
+/// Rewrites the value of the header `name` if an address is inside an encoded word, a name lacks its quotes, or an
+/// encoded name has punctuation that is not encoded.
+pub(super) fn repair_list(name: &str, written: &[u8], decoder: &Decoder<'_>) -> Option<Vec<u8>> {
+    let list = with_punctuation_encoded(written);
+    let is_changed = list != written;
+    let mut are_addresses = entries(written).map(|entry| entry.address().is_some());
     // A From with an address has stricter rules, since it must name one sender.
-    let is_left = if name == "From" { are_addresses.any(|it| it) } else { are_addresses.all(|it| it) };
-    if is_left {
+    let is_readable = if name == "From" { are_addresses.any(|it| it) } else { are_addresses.all(|it| it) };
+    if is_readable && !is_changed {
         return None;
     }
-    let mailboxes = mailboxes(list, decoder)
-        .or_else(|| mailboxes(decoder.text(list).as_bytes(), decoder))
-        .or_else(|| Some(vec![mailbox_with_unclosed_name(list, decoder)?]))?;
-    mime::address_header(name, &mailboxes).ok()
+    let mailboxes = mailboxes(&list, decoder)
+        .or_else(|| mailboxes(decoder.text(&list).as_bytes(), decoder))
+        .or_else(|| Some(vec![mailbox_with_unclosed_name(&list, decoder)?]));
+    match mailboxes.and_then(|mailboxes| mime::address_header(name, &mailboxes).ok()) {
+        Some(header) => Some(header[name.len() + ":".len()..].into()),
+        None => is_changed.then_some(list),
+    }
+}
+
+/// Encodes the characters that would split a list within a Q-encoded word, where some programs leave them as they are
+/// (RFC 2047, section 5). Quoted strings and comments stay unchanged.
+pub(super) fn with_punctuation_encoded(mut list: &[u8]) -> Vec<u8> {
+    let mut encoded = Vec::with_capacity(list.len());
+    while let Some(first) = list.first() {
+        let word_length = q_word_length(list);
+        let length = match first {
+            b'"' | b'(' => enclosed_length(list).unwrap_or(list.len()),
+            _ => word_length.unwrap_or(1),
+        };
+        let (token, rest) = list.split_at(length);
+        for &byte in token {
+            if word_length.is_some() && b",;:()<>".contains(&byte) {
+                encoded.extend(format!("={byte:02X}").bytes());
+            } else {
+                encoded.push(byte);
+            }
+        }
+        list = rest;
+    }
+    encoded
+}
+
+/// The length of the word `=?charset?Q?text?=` at the beginning, if there is one.
+fn q_word_length(text: &[u8]) -> Option<usize> {
+    let mut pieces = text.strip_prefix(b"=?")?.splitn(4, |byte| *byte == b'?');
+    let is_charset = pieces.next()?.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_*".contains(byte));
+    let is_q_encoded = pieces.next()?.eq_ignore_ascii_case(b"Q");
+    let after = pieces.nth(1)?.strip_prefix(b"=")?;
+    (is_charset && is_q_encoded).then(|| text.len() - after.len())
 }
 
 /// Reads a single mailbox whose name opens a comment or a quotation and does not close it: `Shop (EU <a@b.example>`.
@@ -104,8 +143,14 @@ impl Entry {
         !self.is_malformed && self.bracketed.is_none() && self.outside.trim_ascii().is_empty()
     }
     /// Reads a header that names one mailbox, whose name may lack its quotation marks: `Shop, Inc. <a@b>`.
-    pub(super) fn single(mut value: &[u8]) -> Self {
+    fn single(mut value: &[u8]) -> Self {
         Self::read(&mut value, b",;:")
+    }
+
+    /// Recovers the part of its name that an unquoted comma or colon has cut off, if `list` is only this mailbox.
+    pub(super) fn with_whole_name(self, list: &[u8]) -> Self {
+        let whole = Self::single(list);
+        if whole.address().is_some() && whole.address() == self.address() { whole } else { self }
     }
 
     pub(super) fn address(&self) -> Option<EmailAddress> {

@@ -215,9 +215,7 @@ fn sender(
         return Err(violation("From", "names more than one sender"));
     }
 
-    // Reading the header as a single mailbox recovers a display name with an unquoted comma.
-    let whole_header = section.first("From").map(Entry::single);
-    let entry = whole_header.filter(|whole| whole.address().as_ref() == Some(&address)).unwrap_or(entry);
+    let entry = entry.with_whole_name(section.first("From").unwrap_or_default());
     let is_from_kept = section.all("From").count() == 1 && !entry.lacks_quotes();
     Ok((Mailbox { name: entry.name(decoder), address }, is_from_kept))
 }

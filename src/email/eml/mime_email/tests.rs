@@ -145,6 +145,31 @@ fn a_senders_name_needs_no_quotation_marks() {
 }
 
 #[test]
+fn punctuation_in_an_encoded_name_is_part_of_the_name() {
+    for name in ["Team:_Ada", "Team:_L.,_Ada", "L.;_Ada", "Ada_(EU)", "Ada_<EU>"] {
+        let mailbox = format!("=?utf-8?Q?{name}?= <ada@example.com>");
+        for rest in ["", ", root"] {
+            let email =
+                accepted(&to_ada(format!("From: {mailbox}\nTo: {mailbox}{rest}\nReply-To: {mailbox}\n\na"))).email;
+            let names = [&email.from, &email.to[0], &email.reply_to[0]].map(|mailbox| mailbox.name.as_deref());
+            assert_eq!(names, [Some(name.replace('_', " ").as_str()); 3], "{rest}");
+        }
+    }
+}
+
+#[test]
+fn a_valid_list_with_encoded_names_is_not_rewritten() {
+    for list in [
+        "\"=?utf-8?Q?L.,_Ada?=\" <ada@example.com>",
+        "ada@example.com (=?utf-8?Q?L.,_Ada?=)",
+        "=?utf-8?Q?Team?=: =?utf-8?Q?Ada_L.?= <ada@example.com>, =?utf-8?Q?Bob?= <bob@example.com>;",
+    ] {
+        let data = format!("{COMPLETE}To: {list}\r\n\r\na\r\n");
+        assert_eq!(repaired_text(&data), data);
+    }
+}
+
+#[test]
 fn missing_headers_are_added_on_top() {
     let added = "Date: Tue, 01 Dec 2026 12:00:00 +0000\r\nMessage-ID: <ID@shop.example>\r\n";
     for (input, expected) in [
