@@ -3,12 +3,12 @@
 use std::{panic, path::Path};
 
 use postrider_email::{
-    eml,
+    eml::{self, EmlFile},
     policy::{Draft, DraftAttachment, DraftMailbox},
 };
 use postrider_proto::v1;
 
-use super::{CommandError, input_files::read_file};
+use super::{CommandError, input_files::read_file, output};
 
 pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     let file = read_file(path)?;
@@ -17,9 +17,13 @@ pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     // user sees only that error.
     let hook = panic::take_hook();
     panic::set_hook(Box::new(|_| {}));
-    let draft = eml::read(file);
+    let result = eml::read(file);
     panic::set_hook(hook);
-    let draft = draft.map_err(|cause| CommandError::Usage(format!("{}: {cause}", path.display())))?;
+    let EmlFile { draft, warnings } =
+        result.map_err(|cause| CommandError::Usage(format!("{}: {cause}", path.display())))?;
+    for warning in warnings {
+        output::print_note(&format!("{}: {warning}", path.display()))?;
+    }
     Ok(v1::SendEmailRequest { email: Some(email(draft)), sensitive, ..Default::default() })
 }
 

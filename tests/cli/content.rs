@@ -89,6 +89,17 @@ async fn an_email_in_any_charset_keeps_its_text() {
 }
 
 #[tokio::test]
+async fn a_recipient_that_is_not_an_address_is_named() {
+    let (gateway, program) = service().await;
+    program.workspace.write("mail.eml", "From: shop@example.com\nTo: ada@example.org, bob.example.org\n\nHello\n");
+    let output = program.run(["send", "--eml", "mail.eml", "--wait"]).await;
+    let warning = "postrider: mail.eml: \"bob.example.org\" in To is not read as an address, so no email goes to it\n";
+    assert_eq!((output.code, output.err.as_str()), (0, warning));
+    assert_eq!(gateway.inbox().get(0).expect("an email").recipients, ["ada@example.org"]);
+    program.stop().await;
+}
+
+#[tokio::test]
 async fn headers_and_media_types_are_normalized() {
     let (gateway, program) = service().await;
     let references: Vec<String> = (0..70).map(|n| format!("<{n}@mail.example.com>")).collect();

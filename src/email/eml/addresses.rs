@@ -171,6 +171,11 @@ impl Entry {
         if self.stray.contains(&b'@') { [address, &b" "[..], &self.stray].concat() } else { address.clone() }
     }
 
+    /// What it has besides comments and angle brackets.
+    pub(super) fn text_outside_brackets(&self) -> Vec<u8> {
+        [self.phrase.as_slice(), &self.stray].concat()
+    }
+
     pub(super) fn is_bracketed(&self) -> bool {
         self.bracketed.is_some()
     }

@@ -6,6 +6,7 @@ use super::{
     attachments,
     bodies::{self, Body},
     charset,
+    content_headers::is_body_type,
     structure::Part,
 };
 use crate::{
@@ -68,6 +69,23 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<DecodedConte
     let mut files = attachments::read(parts, &html_parts, &mut html)?;
     files.extend(attached_texts);
     Some(DecodedContent { text, html, files })
+}
+
+/// Makes a body of each version of the text that has a file name, but is not marked as an attachment. Some programs
+/// also put real attachments among the alternatives, so it stays a file beside a body of its type, or after the HTML.
+pub(super) fn show_named_alternatives(parts: &mut [Part]) {
+    for index in 0..parts.len() {
+        let Part { headers, role, alternative, is_version, .. } = &parts[index];
+        if !is_version || *role != Some(PartRole::File) || headers.is_attachment || !is_body_type(&headers.essence) {
+            continue;
+        }
+        let is_body = |other: &&Part| other.role == Some(PartRole::Body) && other.alternative == *alternative;
+        let has_rival = parts.iter().filter(is_body).any(|body| body.headers.essence == headers.essence);
+        let follows_html = parts[..index].iter().filter(is_body).any(|body| body.headers.essence == "text/html");
+        if !has_rival && !follows_html {
+            parts[index].role = Some(PartRole::Body);
+        }
+    }
 }
 
 /// Decodes the body parts that pass `is_wanted`, and drops the blank ones.

@@ -18,11 +18,24 @@ const MAX_FILENAMES: usize = 4;
 
 pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid boundary parameter";
 
-pub(super) const UNSUPPORTED_ENCODING: &str = "has a Content-Transfer-Encoding that cannot be decoded";
-
 /// Unregistered names of text types that some programs use, each with the registered media type.
 const TEXT_TYPES: [(&str, &str); 4] =
     [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
+
+/// Why the headers of a part cannot be read. The text tells the sender what is wrong with the part.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HeaderError {
+    #[error("has a Content-Transfer-Encoding that cannot be decoded")]
+    UnsupportedEncoding,
+    #[error("{0}")]
+    Malformed(String),
+}
+
+impl From<String> for HeaderError {
+    fn from(description: String) -> Self {
+        Self::Malformed(description)
+    }
+}
 
 /// The parsed `Content-` headers of one part.
 #[derive(Clone)]
@@ -51,16 +64,19 @@ pub(super) struct ContentHeaders {
 }
 
 impl ContentHeaders {
-    /// Parses the headers of a part. `default_type` is the media type to assume if it has no Content-Type. The error
-    /// text tells the sender what is wrong with the part.
-    pub(super) fn read(section: &HeaderSection<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
+    /// Parses the headers of a part. `default_type` is the media type to assume if it has no Content-Type.
+    pub(super) fn read(
+        section: &HeaderSection<'_>,
+        default_type: &str,
+        decoder: &Decoder<'_>,
+    ) -> Result<Self, HeaderError> {
         let declared = unambiguous_value(section, "Content-Type", is_same_type)?;
         let disposition = unambiguous_value(section, "Content-Disposition", |_, _| false)?;
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
         let encoding = unambiguous_value(section, "Content-Transfer-Encoding", is_same_encoding)?;
         let encoding = String::from_utf8_lossy(encoding).to_ascii_lowercase();
         if is_unsupported(&encoding) || encoding.contains("=?") {
-            return Err(UNSUPPORTED_ENCODING.to_owned());
+            return Err(HeaderError::UnsupportedEncoding);
         }
 
         let content_type = parse(declared, decoder);

@@ -58,10 +58,11 @@ fn read(
 ) -> Result<Email, ConversionError> {
     let result = catch_unwind(AssertUnwindSafe(|| {
         let decoder = Decoder::new(&original.mime);
-        let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
+        let mut parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
         if let Some(error) = part_error(&parts) {
             return Err(error);
         }
+        content::show_named_alternatives(&mut parts);
         as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable)
     }));
     result.unwrap_or(Err(ConversionError::Unreadable))

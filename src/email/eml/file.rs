@@ -9,16 +9,16 @@ use bytes::Bytes;
 use mail_parser::Encoding;
 
 use super::{
-    addresses::entries,
+    addresses::{Entry, entries, repair_list, with_punctuation_encoded},
     bodies, charset,
     content::{self, DecodedContent},
-    content_headers::{UNSUPPORTED_ENCODING, is_body_type},
+    content_headers::is_body_type,
     fields::{HeaderSection, NonHeaderLine, TOO_MANY, with_crlf},
     header_end,
     headers::Decoder,
     part_repair::repair_parts,
     source::{self, Source},
-    structure::{Part, Reader},
+    structure::{Part, PartError, Reader},
     transfer_encoding::decode,
 };
 use crate::{
@@ -27,7 +27,7 @@ use crate::{
         parser::{self, Unreadable},
         unfold,
     },
-    policy::{Draft, DraftHeader, DraftMailbox, PartRole},
+    policy::{Draft, DraftHeader, DraftMailbox, PartRole, Violation, non_empty},
 };
 
 /// The headers that are kept besides the addresses and the subject. The other headers of an .eml file mostly record how
@@ -39,6 +39,13 @@ const PRESERVED_HEADERS: [&str; 6] =
 const READ_HEADERS: [&str; 8] =
     ["From", "To", "Cc", "Bcc", "Reply-To", "Subject", "Content-Type", "Content-Disposition"];
 
+/// What an .eml file contains.
+pub struct EmlFile {
+    pub draft: Draft,
+    /// What its sender may have meant differently. The texts quote the file, so they are not for logs.
+    pub warnings: Vec<String>,
+}
+
 /// Why an .eml file cannot be read into a draft. The text may quote the file, so it is not for logs.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -48,7 +55,7 @@ pub struct EmlError(String);
 /// changed. Addresses and limits are checked later, by [`policy`](crate::policy).
 ///
 /// A panic of a decoder is returned as an error. The panic hook of the process still runs.
-pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
+pub fn read(file: Vec<u8>) -> Result<EmlFile, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
@@ -58,7 +65,7 @@ pub fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))
 }
 
-fn parse(source: &Source) -> Result<Draft, String> {
+fn parse(source: &Source) -> Result<EmlFile, String> {
     // The reader of parts does not look into forwarded emails.
     if let Err(error @ Unreadable::TooDeep) = parser::check_nesting(&source.bytes) {
         return Err(error.to_string());
@@ -71,18 +78,22 @@ fn parse(source: &Source) -> Result<Draft, String> {
     let mut parts = read_parts(&email, saved, &decoder)?;
     show_named_text(&mut parts);
     let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source, &decoder)).collect::<Result<_, _>>()?;
-    let DecodedContent { text, html, files } =
-        content::read(&parts, &mut Repairs::new()).ok_or_else(|| Unreadable::Malformed.to_string())?;
-
     let section = HeaderSection::read(&email, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
-    let mailboxes = |name| mailboxes(&section, name, &decoder);
+    let draft = draft(&section, &parts, &decoder).ok_or_else(|| Unreadable::Malformed.to_string())?;
+    Ok(EmlFile { draft, warnings: address_warnings(&section, &decoder) })
+}
+
+/// Returns `None` if a file cannot be decoded.
+fn draft(section: &HeaderSection<'_>, parts: &[Part], decoder: &Decoder<'_>) -> Option<Draft> {
+    let DecodedContent { text, html, files } = content::read(parts, &mut Repairs::new())?;
+    let mailboxes = |name| mailboxes(section, name, decoder);
     let headers = PRESERVED_HEADERS.into_iter().filter_map(|name| {
         let value = section.first(name)?;
         let raw = decoder.utf8(value);
         let value = if raw.contains("=?") { decoder.text(value) } else { unfold(raw.trim()) };
         Some(DraftHeader { name: name.to_owned(), value })
     });
-    Ok(Draft {
+    Some(Draft {
         from: mailboxes("From").into_iter().next(),
         to: mailboxes("To"),
         cc: mailboxes("Cc"),
@@ -104,16 +115,18 @@ fn read_parts(email: &Bytes, saved: Option<&[u8]>, decoder: &Decoder<'_>) -> Res
     let mut parts = Reader::new(decoder).read_to_rebuild(email);
     let needs_repair = match &parts {
         Ok(parts) => saved.is_some() && parts.iter().any(|part| is_unencoded(part) && part.is_file()),
-        Err(violation) => violation.description != UNSUPPORTED_ENCODING,
+        Err(PartError::Malformed(_)) => true,
+        Err(PartError::UnreadableContent(_)) => false,
     };
     if needs_repair && let Some((repaired, _)) = repair_parts(email, saved, Requirement::Conversion) {
         parts = Reader::new(decoder).read_to_rebuild(&repaired);
     }
-    parts.map_err(|violation| format!("{} {}", violation.field, violation.description))
+    parts.map_err(Violation::from).map_err(|violation| format!("{} {}", violation.field, violation.description))
 }
 
 /// Some mail programs give the text of an email a file name. Such an inline text is a body unless another precedes it.
 fn show_named_text(parts: &mut [Part]) {
+    content::show_named_alternatives(parts);
     let mut texts = parts.iter_mut().filter(|part| is_body_type(&part.headers.essence) && !part.headers.is_attachment);
     if let Some(first) = texts.next().filter(|part| part.role == Some(PartRole::File)) {
         first.role = Some(PartRole::Body);
@@ -157,14 +170,50 @@ fn decoded(mut part: Part, source: &Source, decoder: &Decoder<'_>) -> Result<Par
 
 /// The entries that are meant as addresses. The service says what is wrong with an invalid one.
 fn mailboxes(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Vec<DraftMailbox> {
-    // Some charsets write letters with the bytes of a parenthesis or a quotation mark, so they are decoded first.
-    let lists = Vec::from_iter(section.all(name).map(|list| decoder.with_words_kept(list)));
-    let mailboxes = lists.iter().flat_map(|list| entries(list.as_bytes())).filter_map(|entry| {
-        let address = decoder.text(&entry.written_address());
-        let is_meant = entry.has_at() || address.contains('@') || (entry.is_bracketed() && !address.is_empty());
-        is_meant.then(|| DraftMailbox { address, name: entry.name(decoder).unwrap_or_default() })
-    });
-    mailboxes.collect()
+    let mut mailboxes = Vec::new();
+    for list in address_lists(section, name, decoder) {
+        let list = repair_list(name, &list, decoder).unwrap_or(list);
+        for entry in entries(&list).filter(|entry| is_meant_as_address(entry, decoder)) {
+            let entry = if name == "From" { entry.with_whole_name(&list) } else { entry };
+            let address = decoder.text(&entry.written_address());
+            mailboxes.push(DraftMailbox { address, name: entry.name(decoder).unwrap_or_default() });
+        }
+    }
+    mailboxes
+}
+
+/// Names each text in the address headers that may be a mistyped recipient. The file is not refused for it, since it may
+/// also be part of a name, or a placeholder that an option of the command replaces.
+fn address_warnings(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for name in ["To", "Cc", "Bcc", "Reply-To"] {
+        for list in address_lists(section, name, decoder) {
+            for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry, decoder)) {
+                warnings.push(format!("{text:?} in {name} is not read as an address, so no email goes to it"));
+            }
+        }
+    }
+    warnings
+}
+
+/// The text of an entry without an address, or another address that a missing comma has made part of its name.
+fn unused_text(entry: &Entry, decoder: &Decoder<'_>) -> Option<String> {
+    if !is_meant_as_address(entry, decoder) {
+        return non_empty(decoder.text(&entry.text_outside_brackets()));
+    }
+    let own = entry.address()?;
+    entry.addresses_in_name().find(|other| other.key() != own.key()).map(|other| other.as_str().to_owned())
+}
+
+/// The values of the headers of this name, in UTF-8. Some charsets write letters with the bytes of a parenthesis or a
+/// quotation mark, so a list is decoded before it is split.
+fn address_lists(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Vec<Vec<u8>> {
+    section.all(name).map(|list| decoder.with_words_kept(list).into_bytes()).collect()
+}
+
+fn is_meant_as_address(entry: &Entry, decoder: &Decoder<'_>) -> bool {
+    let address = decoder.text(&entry.written_address());
+    entry.has_at() || address.contains('@') || (entry.is_bracketed() && !address.is_empty())
 }
 
 #[cfg(test)]

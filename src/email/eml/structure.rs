@@ -13,7 +13,7 @@ use mail_parser::Encoding;
 use memchr::memmem;
 
 use super::{
-    content_headers::{ContentHeaders, NO_BOUNDARY, contains},
+    content_headers::{ContentHeaders, HeaderError, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, NonHeaderLine, with_crlf},
     headers::Decoder,
     transfer_encoding::{decode, decode_base64},
@@ -56,6 +56,21 @@ const REPORT_PART_TYPES: [&str; 8] = [
     EMAIL_TYPE,
 ];
 
+/// Why the parts of an email cannot be read.
+pub(super) enum PartError {
+    /// A repair may make the email readable.
+    Malformed(Violation),
+    /// A repair would have to drop content, or guess how it is encoded.
+    UnreadableContent(Violation),
+}
+
+impl From<PartError> for Violation {
+    fn from(error: PartError) -> Self {
+        let (PartError::Malformed(violation) | PartError::UnreadableContent(violation)) = error;
+        violation
+    }
+}
+
 /// A part of an email, which may be a multipart.
 #[derive(Clone)]
 pub(super) struct Part {
@@ -66,6 +81,9 @@ pub(super) struct Part {
     pub(super) role: Option<PartRole>,
     /// The outermost `multipart/alternative` around this part, as an index into the list of parts.
     pub(super) alternative: Option<usize>,
+    /// Whether it is a version of the text by its position: directly in a `multipart/alternative`, or the first part of
+    /// a multipart in one.
+    pub(super) is_version: bool,
     /// Its raw bytes: the header section and the body.
     pub(super) text: Bytes,
     /// Its content, still encoded.
@@ -87,7 +105,8 @@ struct Position {
     /// The delimiters (`--BOUNDARY`) of enclosing multiparts that also occur other than on a line of their own. A
     /// lenient mail client could start a part at such a place.
     stray_delimiters: Vec<String>,
-    /// Whether the email is only ever sent as fields. It then does not matter how mail clients would read its bytes.
+    /// Whether the email is only ever sent as fields. It then does not matter how mail clients would read its bytes,
+    /// but only that no part is lost.
     is_rebuilt: bool,
 }
 
@@ -108,11 +127,12 @@ impl<'a> Reader<'a> {
     /// forwarded email is one part.
     pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
         let mut parts = Vec::new();
-        self.read_part(email, &Position::default(), &mut parts).map(|()| parts)
+        self.read_part(email, &Position::default(), &mut parts)?;
+        Ok(parts)
     }
 
     /// Like [`read`](Self::read), for an email whose original is never sent.
-    pub(super) fn read_to_rebuild(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
+    pub(super) fn read_to_rebuild(&mut self, email: &Bytes) -> Result<Vec<Part>, PartError> {
         let mut parts = Vec::new();
         self.read_part(email, &Position { is_rebuilt: true, ..Position::default() }, &mut parts).map(|()| parts)
     }
@@ -168,14 +188,20 @@ impl<'a> Reader<'a> {
         }
         let position = Position { number: part.number.clone(), depth: part.depth + 1, ..Position::default() };
         let mut parts = Vec::new();
-        self.read_part(&email, &position, &mut parts).map(|()| parts)
+        self.read_part(&email, &position, &mut parts)?;
+        Ok(parts)
     }
 
-    fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
-        let refused = |reason: &str| violation(&position.number, reason);
+    fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), PartError> {
+        let refused = |reason: &str| PartError::Malformed(violation(&position.number, reason));
         let section = self.read_header_section(text, position).map_err(|reason| refused(&reason))?;
         let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let headers = ContentHeaders::read(&section, default_type, self.decoder).map_err(|reason| refused(&reason))?;
+        let headers = ContentHeaders::read(&section, default_type, self.decoder).map_err(|error| match error {
+            HeaderError::UnsupportedEncoding => {
+                PartError::UnreadableContent(violation(&position.number, &error.to_string()))
+            }
+            HeaderError::Malformed(reason) => refused(&reason),
+        })?;
         // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
         // only for a text or HTML body.
         let is_unterminated =
@@ -194,6 +220,8 @@ impl<'a> Reader<'a> {
             headers,
             role: None,
             alternative: position.alternative,
+            is_version: position.parent == "multipart/alternative"
+                || (position.alternative.is_some() && position.index == 0),
             text: text.clone(),
             body,
             depth: position.depth,
@@ -201,13 +229,13 @@ impl<'a> Reader<'a> {
         if part.headers.essence.starts_with("multipart/") {
             return self.read_multipart(part, position, parts);
         }
-        parts.push(part.into_leaf(position)?);
+        parts.push(part.into_leaf(position).map_err(PartError::Malformed)?);
         Ok(())
     }
 
     /// Adds a multipart to `parts`, followed by the parts in it.
-    fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), Violation> {
-        let refused = |reason: &str| violation(&position.number, reason);
+    fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), PartError> {
+        let refused = |reason: &str| PartError::Malformed(violation(&position.number, reason));
         let body = part.body.clone();
         let headers = &part.headers;
         if is_encoded(&body, headers.encoding) {
@@ -221,26 +249,30 @@ impl<'a> Reader<'a> {
 
         let delimiter = headers.delimiter();
         let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter, position));
-        let (children, has_stray_delimiter) = match found {
+        let pieces = match found {
             Ok(found) => found,
             Err(reason) if has_content_headers(&body) => return Err(refused(reason)),
             // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
                 (part.headers.essence, part.headers.boundary) = ("text/plain".to_owned(), None);
-                parts.push(part.into_leaf(position)?);
+                parts.push(part.into_leaf(position).map_err(PartError::Malformed)?);
                 return Ok(());
             }
         };
+        if position.is_rebuilt && delimiter.as_ref().is_some_and(|delimiter| pieces.has_part_outside(delimiter)) {
+            let reason = "has a part before its first boundary or after its last one";
+            return Err(PartError::UnreadableContent(violation(&position.number, reason)));
+        }
 
         let mut inner = Position { parent: headers.essence.clone(), depth: position.depth + 1, ..position.clone() };
         if inner.alternative.is_none() && headers.essence == "multipart/alternative" {
             inner.alternative = Some(parts.len());
         }
-        if has_stray_delimiter && !position.is_rebuilt {
+        if pieces.has_stray_delimiter {
             inner.stray_delimiters.extend(delimiter);
         }
         parts.push(part);
-        for (index, child) in children.into_iter().enumerate() {
+        for (index, child) in pieces.parts.into_iter().enumerate() {
             (inner.number, inner.index) = (child_number(&position.number, index), index);
             self.read_part(&body.slice_ref(child), &inner, parts)?;
         }
@@ -326,14 +358,32 @@ impl Part {
 
     /// Gives a part that is not a multipart its role and its number.
     fn into_leaf(mut self, position: &Position) -> Result<Self, Violation> {
-        if position.stray_delimiters.iter().any(|delimiter| has_content_headers_after(&self.text, delimiter)) {
-            return Err(violation(&self.number, "contains the boundary of a multipart around it, followed by headers"));
+        for delimiter in &position.stray_delimiters {
+            if position.is_rebuilt && self.runs_past(delimiter) {
+                return Err(violation(&self.number, "contains a boundary that is not on a line of its own"));
+            }
+            if !position.is_rebuilt && has_content_headers_after(&self.text, delimiter) {
+                return Err(violation(
+                    &self.number,
+                    "contains the boundary of a multipart around it, followed by headers",
+                ));
+            }
         }
         if position.parent.is_empty() {
             self.number = child_number(&self.number, 0);
         }
         self.role = Some(role(&self.headers, position));
         self.into_file_if_binary()
+    }
+
+    /// Whether it has a delimiter that was meant to end it: one that a part follows, or a closing one at its end.
+    fn runs_past(&self, delimiter: &str) -> bool {
+        let is_email = self.is_email();
+        // The delimiters of a forwarded email may begin like this one.
+        let mut starts =
+            memmem::find_iter(&self.text, delimiter).filter(|at| !(is_email && self.text[..*at].ends_with(b"\n")));
+        starts.next().is_some_and(|at| has_part(&self.text[at..]))
+            || self.text.trim_ascii_end().ends_with(format!("{delimiter}--").as_bytes())
     }
 
     /// Treats an alternative text format as a file if it has a NUL, as archives and programs do.
@@ -367,6 +417,13 @@ fn has_eml_extension(filename: &str) -> bool {
 /// Whether the delimiter occurs in the text with headers after it. A lenient mail client would find a part there.
 fn has_content_headers_after(text: &[u8], delimiter: &str) -> bool {
     memmem::find(text, delimiter.as_bytes()).is_some_and(|at| has_content_headers(&text[at..]))
+}
+
+/// Whether the text has a type or a disposition, then an empty line, and then content.
+fn has_part(text: &[u8]) -> bool {
+    let text = text.trim_ascii_end();
+    let before_content = &text[..memmem::rfind(text, b"\r\n\r\n").unwrap_or(0)];
+    contains(before_content, "content-type:") || contains(before_content, "content-disposition:")
 }
 
 /// Whether decoding would change the body of a multipart. Some mail clients decode such a body and others do not, so
@@ -415,6 +472,7 @@ fn role(headers: &ContentHeaders, position: &Position) -> PartRole {
 }
 
 /// The body of a multipart, split at its delimiters.
+#[derive(Default)]
 pub(super) struct Pieces<'t> {
     pub(super) preamble: &'t [u8],
     pub(super) parts: Vec<&'t [u8]>,
@@ -453,29 +511,36 @@ impl<'t> Pieces<'t> {
         }
         Some(Self { preamble: parts.remove(0), parts, epilogue: &body[start..], has_stray_delimiter })
     }
+
+    /// Whether the preamble or the epilogue has a part, because a delimiter is missing or closes the multipart early.
+    fn has_part_outside(&self, delimiter: &str) -> bool {
+        let further = Pieces::split(self.epilogue, delimiter).unwrap_or_default();
+        has_part(self.preamble)
+            || has_part(self.epilogue)
+            || has_content_headers(further.preamble)
+            || further.parts.iter().any(|part| !part.trim_ascii().is_empty())
+    }
 }
 
-/// Returns the parts of a multipart, and whether it has a stray delimiter. Fails if its content is outside its parts.
-fn split<'t>(body: &'t [u8], delimiter: &str, position: &Position) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
-    let Some(Pieces { preamble, parts, epilogue, has_stray_delimiter }) = Pieces::split(body, delimiter) else {
+/// Splits the body of a multipart. Fails if its content is outside its parts.
+fn split<'t>(body: &'t [u8], delimiter: &str, position: &Position) -> Result<Pieces<'t>, &'static str> {
+    let Some(pieces) = Pieces::split(body, delimiter) else {
         // A blank body is allowed, because a report, such as a bounce, may return only the headers of a multipart
         // email.
         let is_blank = body.trim_ascii().is_empty();
         return if is_blank {
-            Ok((Vec::new(), false))
+            Ok(Pieces::default())
         } else {
             Err("is a multipart in which its boundary does not occur")
         };
     };
-    // An inner multipart with the same boundary has closed this one, so further parts would be lost.
-    let has_further_parts = Pieces::split(epilogue, delimiter).is_some();
-    if (has_further_parts || !position.is_rebuilt) && (has_content_headers(preamble) || has_content_headers(epilogue)) {
+    if !position.is_rebuilt && (has_content_headers(pieces.preamble) || has_content_headers(pieces.epilogue)) {
         return Err("has the headers of a part before its first boundary or after its last one");
     }
-    if parts.is_empty() && !preamble.trim_ascii().is_empty() {
+    if pieces.parts.is_empty() && !pieces.preamble.trim_ascii().is_empty() {
         return Err("is a multipart whose text is in no part");
     }
-    Ok((parts, has_stray_delimiter))
+    Ok(pieces)
 }
 
 /// Whether the text has a `Content-` header that could make a part something other than plain text.

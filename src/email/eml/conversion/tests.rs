@@ -90,6 +90,26 @@ fn every_part_arrives() {
 }
 
 #[test]
+fn an_alternative_with_a_name_stays_the_body_unless_it_is_meant_as_a_file() {
+    let text = "Content-Type: text/plain; name=a.txt\n\nNamed";
+    let html = "Content-Type: text/html; name=a.html\n\n<p>Named</p>";
+    let inline = "Content-Type: text/html\nContent-Disposition: inline; filename=a.html\n\n<p>Named</p>";
+    let attached = inline.replace("inline", "attachment");
+    for (parts, expected) in [
+        (&[TEXT, html][..], ["Hello", "<p>Named</p>", ""]),
+        (&[text, inline], ["Named", "<p>Named</p>", ""]),
+        (&[text, HTML], ["Named", "<p>Hi</p>", ""]),
+        (&[TEXT, &multipart("related", &[html])], ["Hello", "<p>Named</p>", ""]),
+        (&[TEXT, &attached], ["Hello", "", "a.html (text/html)"]),
+        (&[TEXT, HTML, html], ["Hello", "<p>Hi</p>", "a.html (text/html)"]),
+        (&[HTML, text], ["", "<p>Hi</p>", "a.txt (text/plain)"]),
+        (&[&multipart("mixed", &[TEXT, inline])], ["Hello", "", "a.html (text/html)"]),
+    ] {
+        assert_eq!(content(&converted(multipart("alternative", parts))), expected, "{parts:?}");
+    }
+}
+
+#[test]
 fn a_file_keeps_its_bytes() {
     let bytes: Vec<u8> = (0..=255).collect();
     for (part, expected) in [

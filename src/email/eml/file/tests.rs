@@ -6,7 +6,7 @@ fn email(lines: &str) -> Draft {
 }
 
 fn read_bytes(bytes: Vec<u8>) -> Result<Draft, String> {
-    read(bytes).map_err(|error| error.to_string())
+    read(bytes).map(|file| file.draft).map_err(|error| error.to_string())
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn a_text_that_would_be_lost_or_changed_is_refused() {
         (
             "Content-Type: multipart/mixed; boundary=x\n\n--x\nContent-Type: multipart/mixed; boundary=x\n\n\
              --x\n\nOne\n--x--\n--x\nContent-Type: text/plain\n\nTwo\n--x--\n",
-            "email has the headers of a part before its first boundary or after its last one",
+            "email has a part before its first boundary or after its last one",
         ),
         ("Subject: Hi\nHello there\n", "\"Hello there\" is not a header; there must be an empty line before the text"),
         (
@@ -360,6 +360,7 @@ fn a_page_is_read_in_the_charset_that_it_names_itself() {
 
 #[test]
 fn an_unsupported_encoding_is_refused() {
+    const UNSUPPORTED_ENCODING: &str = "has a Content-Transfer-Encoding that cannot be decoded";
     let encoded = b"From: a@b.example\r\nContent-Transfer-Encoding: x-uuencode\r\n\r\nbegin 644 a.txt".to_vec();
     assert_eq!(read_bytes(encoded).expect_err("uu"), format!("email {UNSUPPORTED_ENCODING}"));
     for encoding in ["base64 (standard)", "base64;", "\"base64\"", "(x) quoted-printable"] {
@@ -491,5 +492,90 @@ fn an_address_after_a_missing_comma_is_not_dropped() {
         [("A <a@b.example> B <c@b.example>", "a@b.example B<c@b.example>"), ("<a@b.example> A", "a@b.example")]
     {
         assert_eq!(email(&format!("To: {list}\n\nHello")).to[0].address, address);
+    }
+}
+
+#[test]
+fn a_name_arrives_whole() {
+    for (written, expected) in [
+        ("Example, Inc.", "Example, Inc."),
+        ("=?utf-8?Q?M=C3=BCller,_Hans?=", "Müller, Hans"),
+        ("=?utf-8?Q?B=C3=BCro:_M=C3=BCller;_Hans_(EU)?=", "Büro: Müller; Hans (EU)"),
+        ("Shop (EU", "Shop (EU"),
+    ] {
+        for header in ["From", "To", "Cc", "Bcc", "Reply-To"] {
+            let Draft { from, to, cc, bcc, reply_to, .. } = email(&format!("{header}: {written} <a@b.example>\n\nHi"));
+            let mailboxes = from.into_iter().chain(to).chain(cc).chain(bcc).chain(reply_to);
+            let found = Vec::from_iter(mailboxes.map(|mailbox| format!("{}|{}", mailbox.name, mailbox.address)));
+            assert_eq!(found, [format!("{expected}|a@b.example")], "{header}");
+        }
+    }
+    assert_eq!(email("From: Shop: Billing <a@b.example>\n\nHi").from.expect("a sender").name, "Shop: Billing");
+}
+
+#[test]
+fn a_text_that_may_be_a_mistyped_recipient_is_named() {
+    for (list, unused) in [
+        ("ada@example.org, bob.example.org", Some("bob.example.org")),
+        ("bob.example.org, Ada <ada@example.org>", Some("bob.example.org")),
+        ("Bob <>, ada@example.org", Some("Bob")),
+        ("bob@example.org Ada <ada@example.org>", Some("bob@example.org")),
+        ("ada@example.org <ada@example.org>,", None),
+        ("=?utf-8?Q?L.,_Ada?= <ada@example.org>", None),
+        ("=?utf-8?Q?Ada_=3Cada=40example.org=3E?=", None),
+        ("undisclosed-recipients:;, ada@example.org", None),
+    ] {
+        let EmlFile { draft, warnings } = read(format!("Cc: {list}\n\nHello").into()).expect("an email");
+        let expected = unused.map(|text| format!("{text:?} in Cc is not read as an address, so no email goes to it"));
+        assert_eq!(warnings, expected.as_slice(), "{list}");
+        assert_eq!(Vec::from_iter(draft.cc.iter().map(|mailbox| &mailbox.address)), ["ada@example.org"], "{list}");
+    }
+}
+
+#[test]
+fn a_misplaced_boundary_is_refused() {
+    const PDF: &str = "Content-Type: application/pdf; name=a.pdf\nContent-Transfer-Encoding: base64\n\nJVBERi0=";
+    let in_line = "part 1 contains a boundary that is not on a line of its own";
+    let outside = "email has a part before its first boundary or after its last one";
+    let table = [
+        (format!("--x\n\nHello--x\n{PDF}\n--x--"), in_line),
+        (format!("--x\n\nHello\n--x{PDF}\n--x--"), in_line),
+        ("--x\nContent-Type: text/csv\n\na;b--x--".to_owned(), in_line),
+        (format!("--x\n\nHello\n--x--\n{PDF}"), outside),
+        ("--x\n\nHello\n--x--\nContent-Type: text/html\n\n<p>Hello".to_owned(), outside),
+        ("--x\n\nHello\n--x--\n--x\n\nBye\n--x--".to_owned(), outside),
+        (format!("{PDF}\n--x\n\nHello\n--x--"), outside),
+        (
+            format!("--x\nContent-Type: multipart/mixed; boundary=y\n\n--y\n\nHello\n--y--\n{PDF}\n--x--"),
+            "part 1 has a part before its first boundary or after its last one",
+        ),
+    ];
+    let errors = table.iter().map(|(body, _)| {
+        read_bytes(format!("Content-Type: multipart/mixed; boundary=x\n\n{body}\n").into()).err().unwrap_or_default()
+    });
+    assert_eq!(Vec::from_iter(errors), table.each_ref().map(|(_, error)| *error));
+}
+
+#[test]
+fn a_file_is_read_if_no_part_is_hidden_by_what_looks_like_one() {
+    let forwarded = "Content-Type: message/rfc822\n\nContent-Type: multipart/mixed; boundary=x1\n\n\
+                     --x1\nContent-Type: text/plain\n\nHi\n--x1--";
+    for (body, files) in [
+        ("Content-Transfer-Encoding: 7bit\n\nThis is MIME.\n--x\n\nHello\n--x--\n--x--\nFooter".to_owned(), 0),
+        (format!("--x\n\nHello\n--x\n{forwarded}\n--x--"), 1),
+    ] {
+        let email = email(&format!("Content-Type: multipart/mixed; boundary=x\n\n{body}\n"));
+        assert_eq!((email.text.as_str(), email.attachments.len()), ("Hello", files), "{body}");
+    }
+}
+
+#[test]
+fn an_alternative_with_a_name_stays_the_body() {
+    for text_name in ["", "; name=body.txt"] {
+        let email = email(&format!(
+            "Content-Type: multipart/alternative; boundary=x\n\n--x\nContent-Type: text/plain{text_name}\n\nHello\n\
+             --x\nContent-Type: text/html; name=body.html\n\n<p>Hi</p>\n--x--\n"
+        ));
+        assert_eq!((email.text.as_str(), email.html.as_str(), email.attachments.len()), ("Hello", "<p>Hi</p>", 0));
     }
 }
