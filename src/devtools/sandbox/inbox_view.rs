@@ -68,7 +68,7 @@ fn mailbox_list(mailboxes: &[DraftMailbox]) -> String {
 
 fn read(mail: &Mail) -> Option<Draft> {
     match &mail.content {
-        MailContent::Mime(bytes) => eml::read(bytes.to_vec()).ok(),
+        MailContent::Mime(bytes) => eml::read_delivered(bytes),
         MailContent::Json(bytes) => Some(read_json(&serde_json::from_slice(bytes).ok()?)),
         MailContent::Dropped => None,
     }

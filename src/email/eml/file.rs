@@ -60,6 +60,19 @@ pub fn read(file: Vec<u8>) -> Result<EmlFile, EmlError> {
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
+/// Reads an email that has been delivered, as a mail client shows it. Unlike [`read`], it accepts a damaged text.
+/// Returns `None` if its parts cannot be told apart, or a file cannot be decoded.
+pub fn read_delivered(mime: &[u8]) -> Option<Draft> {
+    let read = || {
+        let email = Bytes::from(with_crlf(mime).into_owned());
+        let decoder = Decoder::new(&email);
+        let mut parts = Reader::new(&decoder).read(&email).ok()?;
+        show_named_text(&mut parts);
+        draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts, &decoder)
+    };
+    panic::catch_unwind(read).ok()?
+}
+
 /// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
 pub fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| header_end::has_sensitive_mark(&source.bytes))

@@ -33,7 +33,7 @@ mod transfer_encoding;
 pub use self::{
     conversion::{convert, preview},
     copy::copy_of_original,
-    file::{EmlError, EmlFile, is_sensitive, read},
+    file::{EmlError, EmlFile, is_sensitive, read, read_delivered},
     header_repair::{file_names, repair_headers},
     html_text::to_text,
     mime_email::{read_mime, repairs_at_intake},

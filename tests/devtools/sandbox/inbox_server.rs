@@ -1,5 +1,6 @@
 //! The server of the inbox page, as curl sees it.
 
+use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor, address::Envelope};
 use postrider_devtools::sandbox::{
     Inbox,
     http::{Fault, HttpOptions, HttpServer},
@@ -44,6 +45,29 @@ async fn emails_are_listed_and_shown_unchanged() {
     let faults = get("faults").await.expect("an answer").text().await.expect("text");
     assert!(faults.contains("action=\"faults/relay/silent%3Adot?"));
     assert!(!page.contains("next="), "an email of another sender has no message to link to");
+}
+
+#[tokio::test]
+async fn a_damaged_email_is_shown_as_a_mail_client_shows_it() {
+    let (server, _http, smtp) = sandbox().await;
+    let relay =
+        AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous("127.0.0.1").port(smtp.address().port()).build();
+    let envelope = Envelope::new(None, vec!["a@example.org".parse().expect("an address")]).expect("an envelope");
+    let emails = [
+        "Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: quoted-printable\n\nR=FCckruf",
+        "Subject: =?x-klingon?Q?a?=\n\nRückruf",
+        "Content-Transfer-Encoding: base64\n\nUsO8Y2tydWY=\n\n-- \nList",
+        "Content-Type: multipart/mixed; boundary=x\n\n--x\nRückruf\n--x--",
+    ];
+    let mut not_shown = Vec::new();
+    for (number, email) in emails.into_iter().enumerate() {
+        relay.send_raw(&envelope, email.replace('\n', "\r\n").as_bytes()).await.expect("kept");
+        let view = client().get(format!("{}inbox/{number}/view", server.url())).send().await.expect("an answer");
+        if view.status() != StatusCode::OK || !view.text().await.expect("text").contains("Rückruf") {
+            not_shown.push(email);
+        }
+    }
+    assert_eq!(not_shown, [""; 0]);
 }
 
 #[tokio::test]
