@@ -102,7 +102,7 @@ endurance: postgres
 # Each test program that has such tests runs them concurrently, for that many minutes.
 FUZZ_MINUTES ?= 7
 fuzz: postgres
-	POSTRIDER_TEST_FUZZ=$(FUZZ_MINUTES) cargo test --locked --no-fail-fast fuzz -- by_machine --include-ignored --nocapture --test-threads=32
+	POSTRIDER_TEST_FUZZ=$(FUZZ_MINUTES) cargo test --locked --no-fail-fast fuzz -- --include-ignored --nocapture --test-threads=32
 
 model:
 	cargo test --locked --test store $(MODEL_TEST) -- --ignored --nocapture

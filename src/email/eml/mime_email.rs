@@ -479,6 +479,6 @@ fn violation(field: &str, description: &str) -> Violation {
 }
 
 #[cfg(test)]
-mod by_machine;
+mod fuzz;
 #[cfg(test)]
 pub(super) mod tests;

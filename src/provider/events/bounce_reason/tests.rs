@@ -230,10 +230,10 @@ fn no_generated_reply_suppresses_if_it_has_a_sign_of_another_cause() {
     let words = vec(prop_oneof![phrase(&[UNKNOWN_MAILBOX, UNKNOWN_DOMAIN, AMBIGUOUS]), noise], 0..5);
     let cause = phrase(&[MAILBOX_FULL, PROBABLY_MAILBOX_FULL, BLOCKED, GAVE_UP, &["disabled", "suspended"], UNCERTAIN]);
     let replies = (prefix, code, words, cause, any::<prop::sample::Index>(), any::<String>());
-    postrider_test_base::generated::check(500, replies, |(prefix, code, mut words, cause, place, any_text)| {
+    postrider_test_base::generated::check(500, replies, |(prefix, code, mut words, cause, position, any_text)| {
         let plain = format!("{prefix}{code}{}", words.join(" "));
         prop_assert!(!code.contains("4.1.1") || !suppresses(&plain));
-        words.insert(place.index(words.len() + 1), format!("and {} too", cause.replace('*', " ")));
+        words.insert(position.index(words.len() + 1), format!("and {} too", cause.replace('*', " ")));
         for reply in [format!("{prefix}{code}{}", words.join(" ")), format!("{code}{}", words.join(" ").to_uppercase())]
         {
             prop_assert!(!suppresses(&reply), "{reply}");
