@@ -18,7 +18,8 @@ const BLOCK_ELEMENTS: [&str; 44] = [
 /// The elements whose content is not shown.
 const HIDDEN_ELEMENTS: [&str; 4] = ["script", "style", "title", "xml"];
 
-/// What stands between two table cells that have text on the same line.
+/// What stands between two table cells that have words or numbers on the same line. Beside a cell with only a bullet, a
+/// separator or a currency sign, a space does.
 const CELL_SEPARATOR: &str = " | ";
 
 /// The invisible characters with which templates pad the preview of an email. Within a word or an emoji, they join or
@@ -64,6 +65,8 @@ struct TextWriter {
     /// Whether a browser would show the current line. It may still look empty, as with `&nbsp;`.
     is_line_begun: bool,
     is_preformatted: bool,
+    /// Whether the last finished cell has a letter or a digit.
+    follows_words: bool,
     /// The URL of the open link, or nothing.
     link: String,
 }
@@ -124,12 +127,14 @@ impl TextWriter {
         if pending.chars().all(is_blank) {
             return;
         }
+        let has_words = pending.contains(char::is_alphanumeric);
         if !self.text.is_empty() && !self.text.ends_with('\n') {
-            self.text.push_str(CELL_SEPARATOR);
+            self.text.push_str(if self.follows_words && has_words { CELL_SEPARATOR } else { " " });
         }
+        self.follows_words = has_words;
         let shown = without_padding(&pending);
         if self.is_preformatted {
-            return self.text.push_str(shown.trim_start_matches('\n').trim_end());
+            return self.text.push_str(&shown.trim_start_matches('\n').trim_end().replace('\u{a0}', " "));
         }
         for (index, word) in shown.split_whitespace().enumerate() {
             if index > 0 {
@@ -224,6 +229,7 @@ mod tests {
     fn preformatted_text_keeps_its_lines_and_its_spaces() {
         for (html, expected) in [
             ("Codes:<pre>\r\n1111\r\n2222\r\n</pre>Keep\n  them.", "Codes:\n1111\n2222\nKeep them."),
+            ("<pre>a&nbsp;=&nbsp;1</pre>", "a = 1"),
             ("<pre>  Tea   <b>4</b>\n\n  Book 10<br>  Pen   1</pre>", "  Tea   4\n\n  Book 10\n  Pen   1"),
         ] {
             assert_eq!(to_text(html), expected, "{html}");
@@ -237,6 +243,8 @@ mod tests {
             ("<th>Item<th>Price<tr><td>Tea<td>4", "Item | Price\nTea | 4"),
             ("<td>&nbsp;</td><td>Hello</td><td><img src=a.png></td><td>&zwnj;</td>", "Hello"),
             ("<td>Tea</td><td></td><td><b>4</b> EUR</td>", "Tea | 4 EUR"),
+            ("<td>Privacy</td><td>|</td><td>Terms</td><td>·</td><td>Help</td>", "Privacy | Terms · Help"),
+            ("<td>•</td><td>Tea</td><td>4</td><td>€</td>", "• Tea | 4 €"),
             ("<td><div>Left</div></td><td>Right<br></td><td>End</td>", "Left\nRight\nEnd"),
             ("<td>Logo</td><td><table><tr><td>Menu</td></tr></table></td>", "Logo\nMenu"),
         ] {
