@@ -109,8 +109,8 @@ const PIECES: [&[u8]; 38] = [
 fn a_randomly_damaged_email_is_refused_or_converted_within_the_policy() {
     // Half of the edits are at the end of a line, where a header can be added.
     let line_ends: Vec<usize> = MIXED.match_indices('\r').map(|(at, _)| at).collect();
-    let places = prop_oneof![0..MIXED.len(), select(line_ends)];
-    let edits = vec((places, select(&[0, 0, 2, 2, 1, 7, 60][..]), select(&PIECES[..])), 0..4);
+    let offsets = prop_oneof![0..MIXED.len(), select(line_ends)];
+    let edits = vec((offsets, select(&[0, 0, 2, 2, 1, 7, 60][..]), select(&PIECES[..])), 0..4);
     let (settings, converted) = (config::Policy::default(), std::cell::Cell::new(0));
     generated::check(1_000, edits, |edits| {
         let mut data = MIXED.as_bytes().to_vec();
