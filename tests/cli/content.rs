@@ -93,7 +93,7 @@ async fn a_recipient_that_is_not_an_address_is_named() {
     let (gateway, program) = service().await;
     program.workspace.write("mail.eml", "From: shop@example.com\nTo: ada@example.org, bob.example.org\n\nHello\n");
     let output = program.run(["send", "--eml", "mail.eml", "--wait"]).await;
-    let warning = "postrider: mail.eml: \"bob.example.org\" in To is not read as an address, so no email goes to it\n";
+    let warning = "postrider: mail.eml: \"bob.example.org\" in To is not read as an address\n";
     assert_eq!((output.code, output.err.as_str()), (0, warning));
     assert_eq!(gateway.inbox().get(0).expect("an email").recipients, ["ada@example.org"]);
     program.stop().await;

@@ -46,9 +46,12 @@ pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
 
 /// Rewrites the address headers that [`repair_list`] changes. Returns all headers, or `None` if none is changed.
 pub(super) fn repair_lists(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Option<Vec<u8>> {
+    let is_signed = section.first("DKIM-Signature").is_some();
     let (mut headers, mut is_changed) = (Vec::new(), false);
     for field in &section.fields {
         let name = ADDRESS_LIST_HEADERS.into_iter().find(|name| field.is(name));
+        // A wrong name does less harm than a broken signature.
+        let name = name.filter(|name| !(is_signed && is_readable(name, field.value)));
         let repaired =
             name.and_then(|name| Some([name.as_bytes(), b":", &repair_list(name, field.value, decoder)?].concat()));
         is_changed |= repaired.is_some();
@@ -62,10 +65,7 @@ pub(super) fn repair_lists(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -
 pub(super) fn repair_list(name: &str, written: &[u8], decoder: &Decoder<'_>) -> Option<Vec<u8>> {
     let list = with_punctuation_encoded(written);
     let is_changed = list != written;
-    let mut are_addresses = entries(written).map(|entry| entry.address().is_some());
-    // A From with an address has stricter rules, since it must name one sender.
-    let is_readable = if name == "From" { are_addresses.any(|it| it) } else { are_addresses.all(|it| it) };
-    if is_readable && !is_changed {
+    if !is_changed && is_readable(name, written) {
         return None;
     }
     let mailboxes = mailboxes(&list, decoder)
@@ -75,6 +75,13 @@ pub(super) fn repair_list(name: &str, written: &[u8], decoder: &Decoder<'_>) -> 
         Some(header) => Some(header[name.len() + ":".len()..].into()),
         None => is_changed.then_some(list),
     }
+}
+
+/// Whether the addresses in the value of the header `name` can be read without a repair.
+fn is_readable(name: &str, list: &[u8]) -> bool {
+    let mut are_addresses = entries(list).map(|entry| entry.address().is_some());
+    // A From with an address has stricter rules, since it must name one sender.
+    if name == "From" { are_addresses.any(|it| it) } else { are_addresses.all(|it| it) }
 }
 
 /// Encodes the characters that would split a list within a Q-encoded word, where some programs leave them as they are
@@ -142,6 +149,7 @@ impl Entry {
     fn is_empty(&self) -> bool {
         !self.is_malformed && self.bracketed.is_none() && self.outside.trim_ascii().is_empty()
     }
+
     /// Reads a header that names one mailbox, whose name may lack its quotation marks: `Shop, Inc. <a@b>`.
     fn single(mut value: &[u8]) -> Self {
         Self::read(&mut value, b",;:")
@@ -174,6 +182,11 @@ impl Entry {
     /// What it has besides comments and angle brackets.
     pub(super) fn text_outside_brackets(&self) -> Vec<u8> {
         [self.phrase.as_slice(), &self.stray].concat()
+    }
+
+    /// The text after its angle brackets, unless that belongs to its [`written_address`](Self::written_address).
+    pub(super) fn trailing_text(&self) -> Option<&[u8]> {
+        (!self.stray.is_empty() && !self.stray.contains(&b'@')).then_some(&self.stray)
     }
 
     pub(super) fn is_bracketed(&self) -> bool {

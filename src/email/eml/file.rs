@@ -66,7 +66,8 @@ pub fn read_delivered(mime: &[u8]) -> Option<Draft> {
     let read = || {
         let email = Bytes::from(with_crlf(mime).into_owned());
         let decoder = Decoder::new(&email);
-        let mut parts = Reader::new(&decoder).read(&email).ok()?;
+        // The second reader accepts some of what is refused in a file, such as a boundary within a line.
+        let mut parts = read_parts(&email, None, &decoder).or_else(|_| Reader::new(&decoder).read(&email)).ok()?;
         show_named_text(&mut parts);
         draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts, &decoder)
     };
@@ -187,7 +188,7 @@ fn mailboxes(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> 
     for list in address_lists(section, name, decoder) {
         let list = repair_list(name, &list, decoder).unwrap_or(list);
         for entry in entries(&list).filter(|entry| is_meant_as_address(entry, decoder)) {
-            let entry = if name == "From" { entry.with_whole_name(&list) } else { entry };
+            let entry = if name == "From" && mailboxes.is_empty() { entry.with_whole_name(&list) } else { entry };
             let address = decoder.text(&entry.written_address());
             mailboxes.push(DraftMailbox { address, name: entry.name(decoder).unwrap_or_default() });
         }
@@ -202,17 +203,20 @@ fn address_warnings(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Vec<S
     for name in ["To", "Cc", "Bcc", "Reply-To"] {
         for list in address_lists(section, name, decoder) {
             for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry, decoder)) {
-                warnings.push(format!("{text:?} in {name} is not read as an address, so no email goes to it"));
+                warnings.push(format!("{text:?} in {name} is not read as an address"));
             }
         }
     }
     warnings
 }
 
-/// The text of an entry without an address, or another address that a missing comma has made part of its name.
+/// The text of an entry without an address, or what a missing comma has put after its address or into its name.
 fn unused_text(entry: &Entry, decoder: &Decoder<'_>) -> Option<String> {
     if !is_meant_as_address(entry, decoder) {
         return non_empty(decoder.text(&entry.text_outside_brackets()));
+    }
+    if let Some(text) = entry.trailing_text() {
+        return Some(decoder.text(text));
     }
     let own = entry.address()?;
     entry.addresses_in_name().find(|other| other.key() != own.key()).map(|other| other.as_str().to_owned())

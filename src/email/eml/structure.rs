@@ -82,7 +82,7 @@ pub(super) struct Part {
     /// The outermost `multipart/alternative` around this part, as an index into the list of parts.
     pub(super) alternative: Option<usize>,
     /// Whether it is a version of the text by its position: directly in a `multipart/alternative`, or the first part of
-    /// a multipart in one.
+    /// a multipart in one, or of a `multipart/related`.
     pub(super) is_version: bool,
     /// Its raw bytes: the header section and the body.
     pub(super) text: Bytes,
@@ -221,7 +221,7 @@ impl<'a> Reader<'a> {
             role: None,
             alternative: position.alternative,
             is_version: position.parent == "multipart/alternative"
-                || (position.alternative.is_some() && position.index == 0),
+                || (position.index == 0 && (position.alternative.is_some() || position.parent == "multipart/related")),
             text: text.clone(),
             body,
             depth: position.depth,
@@ -229,7 +229,7 @@ impl<'a> Reader<'a> {
         if part.headers.essence.starts_with("multipart/") {
             return self.read_multipart(part, position, parts);
         }
-        parts.push(part.into_leaf(position).map_err(PartError::Malformed)?);
+        parts.push(part.into_leaf(position)?);
         Ok(())
     }
 
@@ -255,7 +255,7 @@ impl<'a> Reader<'a> {
             // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
                 (part.headers.essence, part.headers.boundary) = ("text/plain".to_owned(), None);
-                parts.push(part.into_leaf(position).map_err(PartError::Malformed)?);
+                parts.push(part.into_leaf(position)?);
                 return Ok(());
             }
         };
@@ -357,23 +357,22 @@ impl Part {
     }
 
     /// Gives a part that is not a multipart its role and its number.
-    fn into_leaf(mut self, position: &Position) -> Result<Self, Violation> {
+    fn into_leaf(mut self, position: &Position) -> Result<Self, PartError> {
         for delimiter in &position.stray_delimiters {
             if position.is_rebuilt && self.runs_past(delimiter) {
-                return Err(violation(&self.number, "contains a boundary that is not on a line of its own"));
+                let reason = "contains a boundary that is not on a line of its own";
+                return Err(PartError::UnreadableContent(violation(&self.number, reason)));
             }
             if !position.is_rebuilt && has_content_headers_after(&self.text, delimiter) {
-                return Err(violation(
-                    &self.number,
-                    "contains the boundary of a multipart around it, followed by headers",
-                ));
+                let reason = "contains the boundary of a multipart around it, followed by headers";
+                return Err(PartError::Malformed(violation(&self.number, reason)));
             }
         }
         if position.parent.is_empty() {
             self.number = child_number(&self.number, 0);
         }
         self.role = Some(role(&self.headers, position));
-        self.into_file_if_binary()
+        self.into_file_if_binary().map_err(PartError::Malformed)
     }
 
     /// Whether it has a delimiter that was meant to end it: one that a part follows, or a closing one at its end.

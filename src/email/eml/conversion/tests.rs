@@ -107,6 +107,7 @@ fn an_alternative_with_a_name_stays_the_body_unless_it_is_meant_as_a_file() {
     ] {
         assert_eq!(content(&converted(multipart("alternative", parts))), expected, "{parts:?}");
     }
+    assert_eq!(content(&converted(multipart("related", &[html]))), ["", "<p>Named</p>", ""]);
 }
 
 #[test]

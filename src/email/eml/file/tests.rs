@@ -518,6 +518,7 @@ fn a_text_that_may_be_a_mistyped_recipient_is_named() {
     for (list, unused) in [
         ("ada@example.org, bob.example.org", Some("bob.example.org")),
         ("bob.example.org, Ada <ada@example.org>", Some("bob.example.org")),
+        ("Ada <ada@example.org> bob.example.org", Some("bob.example.org")),
         ("Bob <>, ada@example.org", Some("Bob")),
         ("bob@example.org Ada <ada@example.org>", Some("bob@example.org")),
         ("ada@example.org <ada@example.org>,", None),
@@ -526,7 +527,7 @@ fn a_text_that_may_be_a_mistyped_recipient_is_named() {
         ("undisclosed-recipients:;, ada@example.org", None),
     ] {
         let EmlFile { draft, warnings } = read(format!("Cc: {list}\n\nHello").into()).expect("an email");
-        let expected = unused.map(|text| format!("{text:?} in Cc is not read as an address, so no email goes to it"));
+        let expected = unused.map(|text| format!("{text:?} in Cc is not read as an address"));
         assert_eq!(warnings, expected.as_slice(), "{list}");
         assert_eq!(Vec::from_iter(draft.cc.iter().map(|mailbox| &mailbox.address)), ["ada@example.org"], "{list}");
     }
@@ -541,6 +542,7 @@ fn a_misplaced_boundary_is_refused() {
         (format!("--x\n\nHello--x\n{PDF}\n--x--"), in_line),
         (format!("--x\n\nHello\n--x{PDF}\n--x--"), in_line),
         ("--x\nContent-Type: text/csv\n\na;b--x--".to_owned(), in_line),
+        (format!("--x\nContent-Type: application/pdf; name=b.pdf\n\n%PDF-1.7\n%%EOF--x\n{PDF}\n--x--"), in_line),
         (format!("--x\n\nHello\n--x--\n{PDF}"), outside),
         ("--x\n\nHello\n--x--\nContent-Type: text/html\n\n<p>Hello".to_owned(), outside),
         ("--x\n\nHello\n--x--\n--x\n\nBye\n--x--".to_owned(), outside),
@@ -564,8 +566,10 @@ fn a_file_is_read_if_no_part_is_hidden_by_what_looks_like_one() {
         ("Content-Transfer-Encoding: 7bit\n\nThis is MIME.\n--x\n\nHello\n--x--\n--x--\nFooter".to_owned(), 0),
         (format!("--x\n\nHello\n--x\n{forwarded}\n--x--"), 1),
     ] {
-        let email = email(&format!("Content-Type: multipart/mixed; boundary=x\n\n{body}\n"));
+        let mime = format!("Content-Type: multipart/mixed; boundary=x\n\n{body}\n");
+        let email = email(&mime);
         assert_eq!((email.text.as_str(), email.attachments.len()), ("Hello", files), "{body}");
+        assert_eq!(read_delivered(mime.as_bytes()).expect("it is shown").text, "Hello", "{body}");
     }
 }
 

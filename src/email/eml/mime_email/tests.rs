@@ -170,6 +170,14 @@ fn a_valid_list_with_encoded_names_is_not_rewritten() {
 }
 
 #[test]
+fn a_signed_list_is_not_rewritten_only_for_a_name() {
+    for name in ["Ada_(EU)", "Team:_Ada"] {
+        let data = format!("DKIM-Signature: v=1\r\n{COMPLETE}To: =?utf-8?Q?{name}?= <ada@example.com>\r\n\r\na\r\n");
+        assert_eq!(repaired_text(&data), data);
+    }
+}
+
+#[test]
 fn missing_headers_are_added_on_top() {
     let added = "Date: Tue, 01 Dec 2026 12:00:00 +0000\r\nMessage-ID: <ID@shop.example>\r\n";
     for (input, expected) in [
