@@ -18,9 +18,11 @@ const BLOCK_ELEMENTS: [&str; 44] = [
 /// The elements whose content is not shown.
 const HIDDEN_ELEMENTS: [&str; 4] = ["script", "style", "title", "xml"];
 
-/// What stands between two table cells that have words or numbers on the same line. Beside a cell with only a bullet, a
-/// separator or a currency sign, a space does.
+/// What stands between two table cells that have text on the same line.
 const CELL_SEPARATOR: &str = " | ";
+
+/// A cell with only one of these separates its neighbours by itself. A dash does not, since it can stand for an amount.
+const SEPARATING_MARKS: [&str; 3] = ["|", "•", "·"];
 
 /// The invisible characters with which templates pad the preview of an email. Within a word or an emoji, they join or
 /// separate its parts.
@@ -65,8 +67,8 @@ struct TextWriter {
     /// Whether a browser would show the current line. It may still look empty, as with `&nbsp;`.
     is_line_begun: bool,
     is_preformatted: bool,
-    /// Whether the last finished cell has a letter or a digit.
-    follows_words: bool,
+    /// Whether the last finished cell is one of the [`SEPARATING_MARKS`].
+    follows_mark: bool,
     /// The URL of the open link, or nothing.
     link: String,
 }
@@ -127,11 +129,11 @@ impl TextWriter {
         if pending.chars().all(is_blank) {
             return;
         }
-        let has_words = pending.contains(char::is_alphanumeric);
+        let is_mark = SEPARATING_MARKS.contains(&pending.trim());
         if !self.text.is_empty() && !self.text.ends_with('\n') {
-            self.text.push_str(if self.follows_words && has_words { CELL_SEPARATOR } else { " " });
+            self.text.push_str(if self.follows_mark || is_mark { " " } else { CELL_SEPARATOR });
         }
-        self.follows_words = has_words;
+        self.follows_mark = is_mark;
         let shown = without_padding(&pending);
         if self.is_preformatted {
             return self.text.push_str(&shown.trim_start_matches('\n').trim_end().replace('\u{a0}', " "));
@@ -244,7 +246,7 @@ mod tests {
             ("<td>&nbsp;</td><td>Hello</td><td><img src=a.png></td><td>&zwnj;</td>", "Hello"),
             ("<td>Tea</td><td></td><td><b>4</b> EUR</td>", "Tea | 4 EUR"),
             ("<td>Privacy</td><td>|</td><td>Terms</td><td>·</td><td>Help</td>", "Privacy | Terms · Help"),
-            ("<td>•</td><td>Tea</td><td>4</td><td>€</td>", "• Tea | 4 €"),
+            ("<td>&nbsp;• </td><td>Tea</td><td>3</td><td>-</td><td>10.00</td>", "• Tea | 3 | - | 10.00"),
             ("<td><div>Left</div></td><td>Right<br></td><td>End</td>", "Left\nRight\nEnd"),
             ("<td>Logo</td><td><table><tr><td>Menu</td></tr></table></td>", "Logo\nMenu"),
         ] {
