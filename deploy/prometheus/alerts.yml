@@ -31,7 +31,7 @@ groups:
             unless on (job) postrider_problem_list_complete == 1
           )
 
-      # Also if no process exports a list, as those of version 0.4.0 do not.
+      # Also if no process exports a list.
       - alert: PostriderListIncomplete
         expr: |
           (
@@ -121,16 +121,6 @@ groups:
           description: Emails wait because their bodies cannot be read, or are refused because they cannot be stored.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#content_store_failing
 
-      - alert: PostriderContentStoreFails
-        expr: max by (job, code) (job:postrider_problems:max{code="CONTENT_STORE_FAILING"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: The content store fails
-          description: For minutes, its check, uploads or reads have failed.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#content_store_failing
-
       - alert: PostriderSlotBroken
         expr: |
           max by (job, code, source) (label_replace(
@@ -172,17 +162,6 @@ groups:
           description: The disk of that database can fill up.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderslotbehind
 
-      # Whoever has just made the mistake usually corrects it within minutes.
-      - alert: PostriderReloadFailed
-        expr: max by (job, code) (job:postrider_problems:max{code="RELOAD_FAILED"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: A process could not reload its settings
-          description: The process works on with its previous settings and keys, and may not start again.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#reload_failed
-
       - alert: PostriderNotMaintained
         expr: max by (job, code) (job:postrider_problems:max{code="ROLE_MISSING", name="maintain"})
         for: 15m
@@ -216,16 +195,6 @@ groups:
           summary: Messages are kept longer than allowed
           description: A long transaction prevents their removal. The database grows.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#retention_failing
-
-      - alert: PostriderCallsFail
-        expr: max by (job, code) (job:postrider_problems:max{code="CALLS_FAILING", severity="critical"})
-        for: 1m
-        labels:
-          severity: critical
-        annotations:
-          summary: Emails are not accepted
-          description: Many calls that send emails fail, and callers have to retry them.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#calls_failing
 
       # If there is only one process, its restart takes less than two minutes.
       - alert: PostriderNoDispatcher
@@ -355,61 +324,6 @@ groups:
           description: If one more of its providers fails, its emails have to wait.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#no_second_provider
 
-      - alert: PostriderEventsRefused
-        expr: max by (job, code, provider) (job:postrider_problems:max{code="EVENTS_REFUSED"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: Events of provider {{ $labels.provider }} are refused
-          description: Its deliveries, bounces and complaints are not recorded.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#events_refused
-
-      - alert: PostriderBounceRateHigh
-        expr: max by (job, code, provider, client) (job:postrider_problems:max{code="MANY_BOUNCES"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: Many emails of provider {{ $labels.provider }} bounce
-          description: They are from client {{ $labels.client }}. The provider may suspend the account.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#many_bounces
-
-      - alert: PostriderComplaintRateHigh
-        expr: max by (job, code, provider) (job:postrider_problems:max{code="MANY_COMPLAINTS"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: Many emails of provider {{ $labels.provider }} are marked as spam
-          description: The provider may suspend the account.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#many_complaints
-
-      # One email is enough: many programs ignore a refusal.
-      - alert: PostriderEmailsRefused
-        expr: max by (job, code, client) (job:postrider_problems:max{code=~"EMAILS_REFUSED|RECENT_REFUSALS"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: Emails of client {{ or $labels.client `(unknown)` }} are refused
-          description: They were not stored, and may be lost.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#{{ $labels.code | toLower }}
-
-      # When a dispatcher comes back, its alert ends a moment before the list does.
-      - alert: PostriderMailLate
-        expr: |
-          max by (job, code, priority) (
-            job:postrider_problems:max{code="LANE_DELAYED", severity="critical"} unless job:postrider_problems:told
-          )
-        for: 1m
-        labels:
-          severity: critical
-        annotations:
-          summary: Emails are late
-          description: A message of priority {{ $labels.priority }} should have been sent minutes ago.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#lane_delayed
-
       - alert: PostriderBulkLate
         expr: |
           max by (job, code) (
@@ -446,16 +360,6 @@ groups:
           description: A duplicate would do harm, so they need manual action.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridermessagesheld
 
-      - alert: PostriderManyRefused
-        expr: max by (job, code) (job:postrider_problems:max{code="MANY_WRONG_ADDRESSES"})
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: Many messages are refused
-          description: Many of their recipients are rejected or suppressed.
-          runbook_url: https://runbooks.example.com/postrider/runbook.md#many_wrong_addresses
-
       # The last two rules take every problem that has no rule of its severity above, also those of later versions.
       - alert: PostriderCriticalProblem
         expr: |
@@ -463,7 +367,7 @@ groups:
             job:postrider_problems:max{
               severity="critical",
               code!~"DATABASE_UNAVAILABLE|NO_PARTITION|FEW_PARTITIONS|CONTENT_STORE_FAILING|SQL_INTAKE_FAILING",
-              code!~"CALLS_FAILING|NOTHING_SENT|PROVIDER_DEMOTED|LANE_DELAYED"
+              code!~"NOTHING_SENT|PROVIDER_DEMOTED"
             }
             unless job:postrider_problems:told
           )
@@ -480,10 +384,8 @@ groups:
           max without (lead) (
             job:postrider_problems:max{
               severity="warning",
-              code!~"LIST_INCOMPLETE|FEW_PARTITIONS|CONTENT_STORE_FAILING|SQL_INTAKE_FAILING|RELOAD_FAILED",
-              code!~"PROVIDER_DEMOTED|PROVIDER_FAILING|NO_SECOND_PROVIDER|EVENTS_REFUSED|MANY_BOUNCES|MANY_COMPLAINTS",
-              code!~"EMAILS_REFUSED|RECENT_REFUSALS|LANE_PAUSED|MANY_WRONG_ADDRESSES|RETENTION_FAILING",
-              code!="PROVIDER_HOURLY_LIMIT"
+              code!~"LIST_INCOMPLETE|FEW_PARTITIONS|SQL_INTAKE_FAILING|PROVIDER_DEMOTED|PROVIDER_FAILING",
+              code!~"NO_SECOND_PROVIDER|LANE_PAUSED|RETENTION_FAILING|PROVIDER_HOURLY_LIMIT"
             }
             unless job:postrider_problems:max{code="ROLE_MISSING", name="maintain"}
             unless job:postrider_problems:max{code="LANE_DELAYED", priority="BULK"}

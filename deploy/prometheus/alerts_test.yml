@@ -503,7 +503,7 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 4m
         exp_samples:
-          - { labels: '{alertname="PostriderCallsFail"}', value: 1 }
+          - { labels: '{alertname="PostriderCriticalProblem"}', value: 1 }
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 11m
 
@@ -520,16 +520,16 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 7m
         exp_samples:
-          - { labels: '{alertname="PostriderCallsFail"}', value: 1 }
+          - { labels: '{alertname="PostriderCriticalProblem"}', value: 1 }
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 19m
         exp_samples:
-          - { labels: '{alertname="PostriderCallsFail"}', value: 1 }
+          - { labels: '{alertname="PostriderCriticalProblem"}', value: 1 }
           - { labels: '{alertname="PostriderDatabaseAway"}', value: 1 }
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="PostriderCallsFail"}', value: 1 }
+          - { labels: '{alertname="PostriderCriticalProblem"}', value: 1 }
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="PostriderDown"})
         eval_time: 21m
 
@@ -895,13 +895,10 @@ tests:
               summary: Postrider has the problem PROVIDER_SLOW
               description: "`postrider problems` says what to do."
               runbook_url: https://runbooks.example.com/postrider/runbook.md#provider_slow
-      - alertname: PostriderEmailsRefused
-        eval_time: 6m
-        exp_alerts:
           - exp_labels: { job: postrider, code: EMAILS_REFUSED, severity: warning }
             exp_annotations:
-              summary: Emails of client (unknown) are refused
-              description: They were not stored, and may be lost.
+              summary: Postrider has the problem EMAILS_REFUSED
+              description: "`postrider problems` says what to do."
               runbook_url: https://runbooks.example.com/postrider/runbook.md#emails_refused
 
   - name: the rules for charts leave out suppressed addresses, and count a first refusal
