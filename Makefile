@@ -14,6 +14,7 @@
 # make fingerprints a hash of each of 2,000 histories, in a file to compare with that of another commit
 # make sequences   the promises of sending again, on 2,000 generated sequences of faults and actions
 # make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
+# make beside      an upgrade from the program PREVIOUS=path under load, and back; prints what was counted
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
 # make memory      the peak memory in a burst of invoices and with the largest email, within 256 MiB
@@ -29,7 +30,7 @@ MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
 .PHONY: help rust postgres program run demo test test-peers check lint-tests dist sqlx golden openapi \
-  endurance fuzz model histories fingerprints sequences simulation newest bench memory delay
+  endurance fuzz model histories fingerprints sequences simulation beside newest bench memory delay
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -72,8 +73,8 @@ check: postgres lint-tests
 	.ci/top-level
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/{build,notices} deploy/packages/debian/* \
 	  tests/deploy/production.sh tests/support/mail_server/*.sh deploy/examples/curl/*.sh
-	pyflakes3 deploy/examples/python/*.py tests/released/harness tests/peers/sdks tests/peers/resend_api \
-	  tests/peers/submission/with_django_{accounts,outbox}.py tests/delay tests/memory
+	pyflakes3 deploy/examples/python/*.py tests/released/{harness,check,record,beside} tests/peers/sdks \
+	  tests/peers/resend_api tests/peers/submission/with_django_{accounts,outbox}.py tests/delay tests/memory
 	cargo fmt --all --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
@@ -124,6 +125,12 @@ sequences: postgres
 
 simulation:
 	cargo test --release --locked --test dispatch $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
+
+# It needs the program of the previous release, so CI does not run it.
+beside: postgres program
+	@.ci/packages python:grpc=python3-grpcio python:google.protobuf=python3-protobuf openssl=openssl
+	tests/released/beside "$(or $(PREVIOUS),$(error give the program of the previous release as PREVIOUS=path))" \
+	  "$${CARGO_TARGET_DIR:-target}/debug/postrider"
 
 # Ignores Cargo.lock, as `cargo install` does for users. The result depends on the day, so CI does not run it.
 newest: postgres

@@ -113,29 +113,6 @@ $$;
 
 COMMENT ON FUNCTION postrider.advance_event_sequences() IS 'Moves the sequences of events past every number that a copy of this database has used. False if another call has the lock.';
 
-CREATE FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) RETURNS TABLE(id uuid, token bigint, nth integer, round integer, provider text, started_at timestamp with time zone, duration_us bigint, class postrider.class, scope postrider.scope, code text, detail text, provider_message_id text, offered smallint[], verdicts jsonb, skipped jsonb)
-    LANGUAGE sql STABLE PARALLEL SAFE
-    BEGIN ATOMIC
- SELECT one.id,
-     one.token,
-     one.nth,
-     one.round,
-     one.provider,
-     one.started_at,
-     one.duration_us,
-     (one.class)::postrider.class AS class,
-     (one.scope)::postrider.scope AS scope,
-     one.code,
-     one.detail,
-     one.provider_message_id,
-     (string_to_array(one.offered, ','::text))::smallint[] AS string_to_array,
-     (one.verdicts)::jsonb AS verdicts,
-     (one.skipped)::jsonb AS skipped
-    FROM UNNEST(attempts.ids, attempts.tokens, attempts.nths, attempts.rounds, attempts.providers, attempts.starts, attempts.durations_us, attempts.classes, attempts.scopes, attempts.codes, attempts.details, attempts.provider_message_ids, attempts.offers, attempts.verdicts_of, attempts.skips) one(id, token, nth, round, provider, started_at, duration_us, class, scope, code, detail, provider_message_id, offered, verdicts, skipped);
-END;
-
-COMMENT ON FUNCTION postrider.attempts(ids uuid[], tokens bigint[], nths integer[], rounds integer[], providers text[], starts timestamp with time zone[], durations_us bigint[], classes text[], scopes text[], codes text[], details text[], provider_message_ids text[], offers text[], verdicts_of text[], skips text[]) IS 'Turns attempts from arrays into rows. Only versions up to 0.8 call it.';
-
 CREATE FUNCTION postrider.billing_date(day date, billing_day integer) RETURNS date
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     AS $$
@@ -623,7 +600,7 @@ COMMENT ON COLUMN postrider.pending.skipped IS 'The providers that the last roun
 
 COMMENT ON COLUMN postrider.pending.deferred_by IS 'A provider that deferred a recipient in the last round.';
 
-COMMENT ON COLUMN postrider.pending.deferrals IS 'Only versions up to 0.10 read it: in how many rounds deferred_by has deferred it.';
+COMMENT ON COLUMN postrider.pending.deferrals IS 'Unused. Only 0.15.0 writes it.';
 
 COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, a ContentFault if its content was not read, or RESTORED. A blocked message becomes due when the reason is gone. Only valid while the message waits; RESTORED also while it is IN_PROCESS.';
 
@@ -682,6 +659,8 @@ CREATE TABLE postrider.provider_state (
 WITH (vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.provider_state IS 'The shared state of each provider: mode, circuit breaker, cooldowns and demotions.';
+
+COMMENT ON COLUMN postrider.provider_state.causes_version IS 'Only 0.15.0 reads it.';
 
 CREATE FUNCTION postrider.is_unavailable(state postrider.provider_state) RETURNS boolean
     LANGUAGE sql STABLE
@@ -963,6 +942,17 @@ CREATE FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) RETUR
 $_$;
 
 COMMENT ON FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) IS 'The attempts that were answered with HTTP 500, 408 or an error in a 2xx, and retried. Null recipients: all.';
+
+CREATE FUNCTION postrider.set_causes_version() RETURNS trigger
+    LANGUAGE plpgsql
+    AS $$
+begin
+    new.causes_version := new.version;
+    return new;
+end
+$$;
+
+COMMENT ON FUNCTION postrider.set_causes_version() IS 'Keeps the causes of a provider valid for 0.15.0.';
 
 CREATE FUNCTION postrider.set_paused_since() RETURNS trigger
     LANGUAGE plpgsql
@@ -1503,6 +1493,8 @@ WITH (vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.dispatcher IS 'The running processes of every role, with their last heartbeat and their problems.';
 
+COMMENT ON COLUMN postrider.dispatcher.daily_limits IS 'Unused. Only 0.15.0 writes it.';
+
 CREATE TABLE postrider.ended_demotion (
     provider text NOT NULL,
     demotion jsonb NOT NULL,
@@ -1839,41 +1831,17 @@ WITH (fillfactor='50', vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.provider_daily_count IS 'The recipients counted against the plan limits of a provider, by day and hour in UTC.';
 
-CREATE VIEW postrider.provider_daily_usage AS
- SELECT limits.provider,
-    limits.day,
-    limits.messages_per_day,
-    COALESCE(counted.recipients, (0)::bigint) AS recipients
-   FROM (( SELECT setting.key AS provider,
-            ((now() AT TIME ZONE 'utc'::text))::date AS day,
-            min((setting.value)::bigint) AS messages_per_day
-           FROM (postrider.dispatcher
-             CROSS JOIN LATERAL jsonb_each_text(dispatcher.daily_limits) setting(key, value))
-          WHERE (dispatcher.seen_at > (now() - '00:01:00'::interval))
-          GROUP BY setting.key) limits
-     LEFT JOIN postrider.provider_daily_count counted ON (((counted.provider = limits.provider) AND (counted.day = limits.day))));
-
-COMMENT ON VIEW postrider.provider_daily_usage IS 'The daily limit of each provider and its count for today, for versions before 0.11.';
-
 CREATE VIEW postrider.provider_plan_usage AS
  SELECT settings.provider,
     postrider.plan_usage(settings.provider, jsonb_object_agg(settings.name, settings.lowest), now()) AS usage
-   FROM ( SELECT setting.provider,
-            setting.name,
-            min((setting.value)::bigint) AS lowest
-           FROM (postrider.dispatcher
-             CROSS JOIN LATERAL ( SELECT plan.key,
-                    entry.key,
-                    entry.value
-                   FROM (jsonb_each(dispatcher.plan_limits) plan(key, value)
-                     CROSS JOIN LATERAL jsonb_each_text(plan.value) entry(key, value))
-                UNION ALL
-                 SELECT jsonb_each_text.key,
-                    'day'::text,
-                    jsonb_each_text.value
-                   FROM jsonb_each_text(dispatcher.daily_limits) jsonb_each_text(key, value)) setting(provider, name, value))
+   FROM ( SELECT plan.key AS provider,
+            entry.key AS name,
+            min((entry.value)::bigint) AS lowest
+           FROM ((postrider.dispatcher
+             CROSS JOIN LATERAL jsonb_each(dispatcher.plan_limits) plan(key, value))
+             CROSS JOIN LATERAL jsonb_each_text(plan.value) entry(key, value))
           WHERE (dispatcher.seen_at > (now() - '00:01:00'::interval))
-          GROUP BY setting.provider, setting.name) settings
+          GROUP BY plan.key, entry.key) settings
   GROUP BY settings.provider;
 
 COMMENT ON VIEW postrider.provider_plan_usage IS 'The plan limits of each provider that has one, and how much of each is used.';
@@ -2245,9 +2213,6 @@ ALTER TABLE ONLY postrider.page_token_key
 ALTER TABLE ONLY postrider.partly_sent
     ADD CONSTRAINT partly_sent_pkey PRIMARY KEY (message_id, class);
 
-ALTER TABLE postrider.pending
-    ADD CONSTRAINT pending_is_deferred_by_somebody CHECK (((deferred_by IS NULL) = (deferrals IS NULL))) NOT VALID;
-
 ALTER TABLE ONLY postrider.pending
     ADD CONSTRAINT pending_pkey PRIMARY KEY (id);
 
@@ -2389,6 +2354,8 @@ CREATE TRIGGER erase_metadata BEFORE UPDATE OF tags ON postrider.message FOR EAC
 CREATE TRIGGER keep_to_count BEFORE UPDATE OF content ON postrider.message FOR EACH ROW WHEN (((old.to_count IS NULL) AND (cardinality(old.recipients) > 1))) EXECUTE FUNCTION postrider.keep_to_count();
 
 CREATE TRIGGER record_ended_demotions AFTER UPDATE OF demotions ON postrider.provider_state FOR EACH ROW WHEN ((new.demotions <> old.demotions)) EXECUTE FUNCTION postrider.record_ended_demotions();
+
+CREATE TRIGGER set_causes_version BEFORE UPDATE ON postrider.provider_state FOR EACH ROW EXECUTE FUNCTION postrider.set_causes_version();
 
 CREATE TRIGGER set_paused_since BEFORE INSERT OR UPDATE ON postrider.lane FOR EACH ROW EXECUTE FUNCTION postrider.set_paused_since();
 

@@ -6,6 +6,10 @@
 -- Safe while an older version runs: it ignores the columns, so its own attempts are not counted. Messages that already
 -- wait begin with a count of zero. No data changes.
 
+-- Migration 0094 needs this table in the same transaction. An accept of 0.15.0 locks it before `pending`, so in the
+-- other order the two would wait for each other until the lock timeout.
+lock table sensitive_message;
+
 alter table pending
     add column possible_copies jsonb,
     add column crashes integer not null default 0;

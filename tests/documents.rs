@@ -58,20 +58,6 @@ fn the_runbook_has_exactly_the_codes_of_the_problems() {
 }
 
 #[test]
-fn every_log_target_comes_from_the_table() {
-    let is_checked = |file: &&PathBuf| file.extension() == Some("rs".as_ref()) && !file.ends_with("log_targets.rs");
-    for file in files(Path::new("src")).iter().filter(is_checked) {
-        let source: String = read(file).split_whitespace().collect();
-        for name in ["error", "warn", "info", "debug", "trace", "event", "span", "info_span", "debug_span"] {
-            for arguments in source.split(&format!("tracing::{name}!(")).skip(1) {
-                assert!(arguments.starts_with("target:log::target!"), "{} uses tracing::{name}!", file.display());
-            }
-        }
-        assert!(!source.contains("target:\"postrider"), "{} has a log target of its own", file.display());
-    }
-}
-
-#[test]
 fn every_link_has_a_target() {
     let leads = |page: &Path, target: &str| {
         let (file, anchor) = target.split_once('#').map_or((target, None), |(file, anchor)| (file, Some(anchor)));
@@ -165,7 +151,7 @@ async fn documented_queries_run() {
 #[test]
 fn every_column_of_the_view_is_described() {
     let page = read("docs/reference.md");
-    for line in read("tests/released/v1/view.txt").lines() {
+    for line in read("tests/released/v21/lists/view.txt").lines() {
         let (column, _) = line.split_once(' ').expect("a column and its type");
         assert!(page.contains(&format!("`{column}`")), "{column}");
     }

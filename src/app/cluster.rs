@@ -19,7 +19,7 @@ use postrider_config::Reloadable;
 use postrider_email::delivery::ProviderName;
 use postrider_monitoring::{
     problem::{Problem, ProblemSources, Severity},
-    telemetry::{OutboxGauges, log},
+    telemetry::OutboxGauges,
 };
 use postrider_primitives::backoff::Backoff;
 use postrider_shared_health::LimitShare;
@@ -85,7 +85,7 @@ impl ProviderSync {
                     self.notifier.provider_health_changed();
                 }
                 Err(error) => {
-                    log::debug!(provider = provider.as_str(), %error, "a provider's state was not shared; retrying");
+                    tracing::debug!(provider = provider.as_str(), %error, "a provider's state was not shared; retrying");
                     self.providers.restore_unshared(&provider, change);
                 }
             }
@@ -144,7 +144,7 @@ impl ProviderSync {
         for (provider, share) in shares {
             let processes = share.processes();
             if processes != previous.get(provider).copied().unwrap_or_default().processes() {
-                log::info!(
+                tracing::info!(
                     provider = provider.as_str(),
                     processes,
                     "the number of processes that share a provider account has changed"
@@ -209,7 +209,7 @@ impl ClusterMember {
     pub(super) async fn join(&self) -> Arc<Member> {
         let member = self.member.get();
         if let Err(error @ StoreError::NotSetUp(_)) = self.send_heartbeat(&member).await {
-            log::warn!(%error, "the heartbeat was refused; until that is repaired, this process counts as stopped");
+            tracing::warn!(%error, "the heartbeat was refused; until that is repaired, this process counts as stopped");
         }
         self.notifier.membership_changed();
         member
@@ -247,8 +247,6 @@ impl ClusterMember {
         let member = member.clone().with_problems(problems);
         let membership = self.cluster.heartbeat(&member).await?;
         self.notifier.set_others(membership.others);
-        // This is the highest version of the stored content format that every running process can read.
-        self.outbox.set_common_version(membership.content_version);
         self.gauges.set_dispatchers(membership.others + usize::from(self.sends));
         let Some(providers) = &self.providers else { return Ok(()) };
         providers.apply_membership(&membership).await
@@ -337,7 +335,7 @@ impl ClusterMember {
         if let Some(moved) = log_and_continue("move messages of unknown chains", self.outbox.requeue_orphans().await)
             && moved > 0
         {
-            log::warn!(messages = moved, "messages of chains that no process has go on in the default chain");
+            tracing::warn!(messages = moved, "messages of chains that no process has go on in the default chain");
             self.notifier.lanes_changed();
         }
     }
@@ -383,5 +381,5 @@ fn problem_keys(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
 
 /// Logs a failed cluster task and ignores it. Processes also poll the database, which makes up for the failure.
 fn log_and_continue<T>(task: &str, result: Result<T, StoreError>) -> Option<T> {
-    result.inspect_err(|error| log::debug!(what = task, %error, "a cluster task failed; it is tried again")).ok()
+    result.inspect_err(|error| tracing::debug!(what = task, %error, "a cluster task failed; it is tried again")).ok()
 }

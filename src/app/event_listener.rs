@@ -4,7 +4,6 @@ use std::{net::SocketAddr, sync::Arc};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use postrider_config::Settings;
-use postrider_monitoring::telemetry::log;
 use postrider_net::listen;
 use postrider_server::event_receiver::{EventEndpoints, serve_events};
 use tokio_util::sync::CancellationToken;
@@ -24,6 +23,6 @@ pub(super) fn open(
     let cannot_listen = |error| StartError::Events(configured, error);
     let listener = listen(configured).map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;
-    log::info!(%address, "delivery events are received");
+    tracing::info!(%address, "delivery events are received");
     Ok((Some(address), serve_events(listener, endpoints, stop).boxed()))
 }

@@ -41,7 +41,7 @@ use postrider_console::{Console, Revocations};
 use postrider_dispatch::{ExpressPath, MIN_FINAL_WRITE_TIME};
 use postrider_email::delivery::ProviderName;
 use postrider_intake::Intake;
-use postrider_monitoring::{problem::ProblemSources, telemetry::log};
+use postrider_monitoring::{problem::ProblemSources, telemetry::version};
 use postrider_net::{listen, outbound::SettingsError};
 use postrider_operations::{
     alerts::{AlertJob, OutageAlerts},
@@ -76,6 +76,12 @@ pub enum StartError {
     Database(#[from] StoreError),
     #[error("the database's tables are not up to date: run `postrider migrate` first ({0} migrations are missing)")]
     NotMigrated(usize),
+    #[error(
+        "a process of version {0} is running, and only {previous} can run beside this version: stop all processes, \
+        then migrate (a process that was killed counts for 30 seconds)",
+        previous = version::PREVIOUS
+    )]
+    OldProcess(String),
     #[error("database.url is not set")]
     NoDatabase,
     #[error("{0}")]
@@ -132,11 +138,19 @@ pub struct App {
 }
 
 /// Migrates the database, and creates partitions for the days ahead. Returns the number of migrations that were
-/// missing.
+/// missing. It refuses while a process runs that is too old for the migrated tables.
 #[boxed]
 pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     let store = services::connect(settings).await?;
     let missing = store.database.missing_migrations().await?;
+    if missing > 0
+        && store.database.has_tables().await?
+        && let Some(oldest) = store.cluster.running_versions().await?.into_iter().next()
+        && version::numbers(&oldest.version) < version::numbers(version::PREVIOUS)
+    {
+        store.close().await;
+        return Err(StartError::OldProcess(oldest.version));
+    }
     let migrated = async {
         store.database.migrate().await?;
         store.outbox.create_partitions(settings.retention.days_ahead).await
@@ -146,7 +160,7 @@ pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
         Err(error)
             if missing == 0 && matches!(error.database_fault(), Some(FaultKind::ReadOnly | FaultKind::DiskFull)) =>
         {
-            log::warn!(%error, "no migration is missing, but the database takes no writes");
+            tracing::warn!(%error, "no migration is missing, but the database takes no writes");
         }
         result => drop(result?),
     }
@@ -387,7 +401,7 @@ async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop
     if let Err(error) =
         Box::pin(api.serve(listener, &parts.settings.get(), parts.clients, stop.cancelled_owned())).await
     {
-        log::error!(%error, "the API server failed");
+        tracing::error!(%error, "the API server failed");
     }
 }
 

@@ -9,7 +9,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, TryFutureExt as _, future::join};
 use postrider_config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings};
-use postrider_monitoring::telemetry::{self, OutboxGauges, log};
+use postrider_monitoring::telemetry::{self, OutboxGauges};
 use postrider_operations::operator::{Operator, resending_clients};
 use postrider_shared_health::demotion::DemotionSettings;
 use postrider_store::{
@@ -107,7 +107,7 @@ impl Maintenance {
                 self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
                 && created > 0
             {
-                log::info!(made = created, "tables for the coming days were created");
+                tracing::info!(made = created, "tables for the coming days were created");
             }
             // Other processes may have created some too.
             let Some(latest) = self.read_partition_status().await else { return };
@@ -241,7 +241,7 @@ impl Maintenance {
         result
     }
 
-    /// Removes messages past their retention.
+    /// Removes messages past their retention, and corrects what a wrong clock or owner has left.
     async fn run_retention(&self) {
         let mut retention = RetentionJob::new(self.outbox.clone(), self.retention.clone());
         let mut events = EventRetention::new(self.event_log.clone(), &self.events, self.retention.clone());
@@ -250,6 +250,7 @@ impl Maintenance {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
+            self.correct_retry_times().await;
             self.clean_up("correct the owners of tables", self.outbox.database().correct_owners()).await;
             self.clean_up("remove old entries of the audit log", audit_log.run_once()).await;
             self.clean_up("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
@@ -271,11 +272,19 @@ impl Maintenance {
             let since_1970 = self.outbox.clock().now() - OffsetDateTime::UNIX_EPOCH;
             self.gauges.set_cleaned_up(since_1970.try_into().unwrap_or_default());
             if removed.finished > 0 {
-                log::info!(messages = removed.finished, "messages past their retention were removed");
+                tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
 
             self.clean_up("remove old delivery events", events.run_once()).await;
             self.sweep(&mut retention).await;
+        }
+    }
+
+    async fn correct_retry_times(&self) {
+        if let Some(messages @ 1..) =
+            self.log_failure("check the times of retries", self.outbox.correct_retry_times()).await
+        {
+            tracing::warn!(messages, "the database's clock was set back; retries were brought forward");
         }
     }
 
@@ -290,7 +299,7 @@ impl Maintenance {
             None => self.sweeps.record_swept(),
         }
         if objects > 0 {
-            log::info!(objects, "objects that no message needs were deleted from the content store");
+            tracing::info!(objects, "objects that no message needs were deleted from the content store");
         }
     }
 
@@ -343,7 +352,7 @@ impl Maintenance {
         match &result {
             Ok(_) => self.log_recovery(job),
             Err(error) if self.faults.record_failure(job, error) => {
-                log::warn!(what = job, %error, "maintenance failed; it is tried again")
+                tracing::warn!(what = job, %error, "maintenance failed; it is tried again")
             }
             Err(_) => {}
         }
@@ -352,7 +361,7 @@ impl Maintenance {
 
     fn log_recovery(&self, job: &'static str) {
         if self.faults.record_success(job) {
-            log::info!(what = job, "maintenance works again");
+            tracing::info!(what = job, "maintenance works again");
         }
     }
 }
@@ -363,10 +372,10 @@ fn log_partition_change(before: PartitionStatus, now: PartitionStatus) {
     let lacks_partitions = now.ahead < MIN_DAYS_AHEAD;
     let days_ahead = now.ahead;
     if before.is_ready_for_intake && !now.is_ready_for_intake {
-        log::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
+        tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
     } else if lacks_partitions && !lacked_partitions {
-        log::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
+        tracing::warn!(days_ahead, "there are tables for only a few days ahead; without one, messages are refused");
     } else if lacked_partitions && !lacks_partitions {
-        log::info!(days_ahead, "there are enough tables ahead again");
+        tracing::info!(days_ahead, "there are enough tables ahead again");
     }
 }

@@ -8,7 +8,7 @@ use postrider_config::Reloadable;
 use postrider_email::message::Clock;
 use postrider_monitoring::{
     readiness::{DatabaseState, Readiness},
-    telemetry::{self, log},
+    telemetry,
 };
 use postrider_server::{api::GrpcHealth, web::LifecycleHandle};
 use postrider_shared_health::registry::ProviderRegistry;
@@ -210,8 +210,8 @@ impl DatabaseMonitor {
             return;
         }
         match error {
-            None => log::info!("the database is back: emails are accepted and sent"),
-            Some(error) => log::error!(
+            None => tracing::info!("the database is back: emails are accepted and sent"),
+            Some(error) => tracing::error!(
                 reason = state.as_str(),
                 %error,
                 "{state}: until it recovers, no email is accepted or sent"

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use postrider_config::Reloadable;
-use postrider_monitoring::telemetry::log;
 use postrider_server::clients::ClientDirectory;
 use postrider_store::RefusedEmails;
 use tokio::time::{sleep, timeout};
@@ -28,7 +27,7 @@ const CREDENTIALS_JOB: &str = "remember credentials";
 pub(super) async fn run(emails: RefusedEmails, stop: CancellationToken) {
     stop.run_until_cancelled(write_when_added(&emails)).await;
     if !matches!(timeout(LAST_WRITE_TIMEOUT, emails.write()).await, Ok(Ok(()))) {
-        log::info!("the last refused emails could not be stored; they are only in the log");
+        tracing::info!("the last refused emails could not be stored; they are only in the log");
     }
 }
 
@@ -38,7 +37,7 @@ async fn write_when_added(emails: &RefusedEmails) {
         emails.added().await;
         while let Err(error) = emails.write().await {
             if failures.record_failure(JOB, &error) {
-                log::warn!(%error, "refused emails could not be stored; it is tried again");
+                tracing::warn!(%error, "refused emails could not be stored; it is tried again");
             }
             sleep(WRITE_DELAY).await;
         }
@@ -62,7 +61,7 @@ pub(super) async fn remember_credentials(emails: RefusedEmails, clients: Reloada
                 }
                 Err(error) => {
                     if failures.record_failure(CREDENTIALS_JOB, &error) {
-                        log::warn!(%error, "the fingerprints of credentials could not be stored; it is tried again");
+                        tracing::warn!(%error, "the fingerprints of credentials could not be stored; it is tried again");
                     }
                     delay = WRITE_DELAY;
                 }

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use postrider_config::{Changes, ReloadResult, Settings, SettingsSource};
 use postrider_monitoring::{
     problem::{Problem, ProblemCode, ProblemSource, ProblemSources, Severity},
-    telemetry::{self, log},
+    telemetry,
 };
 use postrider_primitives::{
     boxed,
@@ -92,15 +92,15 @@ impl Reloader {
 
         let settings = self.parts.settings.get();
         if let Err(error) = telemetry::change_level(&settings.telemetry) {
-            log::error!(%error, "reloading the log level failed; it stays unchanged");
+            tracing::error!(%error, "reloading the log level failed; it stays unchanged");
         }
         for warning in settings.warnings() {
             if !previous_warnings.contains(&warning) {
-                log::warn!("{warning}");
+                tracing::warn!("{warning}");
             }
         }
         if !need_restart.is_empty() {
-            log::warn!(settings = need_restart.join(", "), "changed settings need a restart");
+            tracing::warn!(settings = need_restart.join(", "), "changed settings need a restart");
         }
         log_changes("SIGHUP", &changes);
         Ok(())
@@ -207,10 +207,10 @@ fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
 fn log_changes(cause: &str, Changes { added, changed, removed }: &Changes) {
     let [added, changed, removed] =
         [added, changed, removed].map(|names| (!names.is_empty()).then(|| names.join(", ")));
-    log::info!(cause, added, changed, removed, "settings reloaded");
+    tracing::info!(cause, added, changed, removed, "settings reloaded");
 }
 
 fn report_failure(cause: &str, error: String) -> ReloadFailure {
-    log::error!(cause, error, "the settings were not reloaded; the previous ones stay in use");
+    tracing::error!(cause, error, "the settings were not reloaded; the previous ones stay in use");
     ReloadFailure { error, at: OffsetDateTime::now_utc() }
 }

@@ -14,7 +14,7 @@ use postrider_intake::Intake;
 use postrider_monitoring::{
     problem::ProblemSources,
     readiness::{DatabaseState, SharedProcessState},
-    telemetry::{self, OutboxGauges, log},
+    telemetry::{self, OutboxGauges},
 };
 use postrider_net::MemoryBudget;
 use postrider_operations::{
@@ -77,7 +77,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
     loop {
         match Store::connect(&settings.database, url).await {
             Err(StoreError::Unavailable(reason)) if retries < MAX_CONNECT_RETRIES => {
-                log::warn!(%reason, "the database is not available yet; trying again");
+                tracing::warn!(%reason, "the database is not available yet; trying again");
                 tokio::time::sleep(backoff::doubled(FIRST_CONNECT_DELAY, retries)).await;
                 retries += 1;
             }
@@ -99,7 +99,7 @@ impl<'a> Services<'a> {
         // Compact the tally before anything is written: its sums refer to Postgres transaction IDs. After a restore on
         // another server, those are IDs of the old server, and cannot be compared with those of the new one.
         if let Err(error) = store.outbox.compact_tally().await {
-            log::warn!(%error, "the tally could not be folded; maintenance does it later");
+            tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
 
         store.outbox.mark_or_hold_restored().await?;

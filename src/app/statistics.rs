@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use postrider_monitoring::telemetry::log;
 use postrider_store::{FaultKind, StatisticsStore, StatisticsWriter};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -17,7 +16,7 @@ pub(super) async fn run(statistics: StatisticsStore, stop: CancellationToken) {
     let mut writer = StatisticsWriter::new(statistics);
     stop.run_until_cancelled(write_periodically(&mut writer)).await;
     if !matches!(timeout(LAST_WRITE_TIMEOUT, writer.write()).await, Ok(Ok(()))) {
-        log::info!("the last statistics could not be written; they may be missing in the charts");
+        tracing::info!("the last statistics could not be written; they may be missing in the charts");
     }
 }
 
@@ -32,7 +31,7 @@ async fn write_periodically(writer: &mut StatisticsWriter) {
         // The database monitor reports outages.
         let is_outage = error.affects_all_statements() || error.database_fault() == Some(FaultKind::TimedOut);
         if !is_outage && !has_warned {
-            log::warn!(%error, "the statistics could not be written; it is tried again");
+            tracing::warn!(%error, "the statistics could not be written; it is tried again");
             has_warned = true;
         }
     }

@@ -1,7 +1,6 @@
 //! The tasks of a process, one for each part.
 
 use futures_util::{FutureExt as _, future::BoxFuture};
-use postrider_monitoring::telemetry::log;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +31,7 @@ impl Tasks {
         self.stop.cancel();
         for (part, task) in self.running.drain(..) {
             if let Err(error) = task.await {
-                log::error!(part, %error, "a part of Postrider failed");
+                tracing::error!(part, %error, "a part of Postrider failed");
             }
         }
     }

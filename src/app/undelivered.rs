@@ -4,7 +4,6 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_config::{Reloadable, Settings};
-use postrider_monitoring::telemetry::log;
 use postrider_shared_health::undelivered::UndeliveredAddresses;
 use postrider_store::{Store, StoreError, UndeliveredReader};
 use tokio::time::{Instant, sleep};
@@ -72,7 +71,7 @@ impl UndeliveredJob {
         match result {
             // The database monitor reports outages.
             Err(error) if !error.affects_all_statements() && self.faults.record_failure(job, error) => {
-                log::warn!(what = job, %error, "a job for undelivered addresses failed; it is tried again");
+                tracing::warn!(what = job, %error, "a job for undelivered addresses failed; it is tried again");
             }
             Err(_) => {}
             Ok(()) => _ = self.faults.record_success(job),

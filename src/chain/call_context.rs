@@ -104,7 +104,7 @@ impl OwnedSender {
     }
 }
 
-/// Block reasons store this hash, so it must stay that of version 0.11.0, although rehearsals store another one.
+/// Block reasons store this hash, so it must not change, although rehearsals store another one.
 /// Processes that disagree on it keep unblocking each other's messages.
 fn short_hash(address: &str) -> u32 {
     let mut hasher = DefaultHasher::new();

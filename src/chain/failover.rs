@@ -20,7 +20,7 @@ use postrider_email::{
     delivery::{Attempt, HoldBack, OutcomeClass, ProviderName, Round, Skip, SkipEnd},
     message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_provider::{CallProgress, ConversionCache, FailoverTimeouts, Fit, SendRequest};
 use postrider_shared_health::{Rank, Unavailable, UnavailableReason};
 use tokio::time::{Instant, sleep};
@@ -511,7 +511,7 @@ impl FailoverRound {
         };
         telemetry::count_failover(&self.chain.name, provider.name(), accepted_by);
         if provider.health.record_failover() {
-            log::warn!(
+            tracing::warn!(
                 chain = &*self.chain.name,
                 provider = provider.name().as_str(),
                 by = accepted_by.as_str(),

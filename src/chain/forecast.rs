@@ -90,8 +90,7 @@ fn availability(
     let exclusion =
         discard_cause.filter(|cause| has_better_account(cause, providers.iter().map(SharedProvider::account)));
     let reason = exclusion.map(|_| UnavailableReason::Misconfigured).or(provider.unavailable.clone());
-    let max_avoidance = provider.settings.and_then(|settings| settings.breaker.open_longest);
-    let purpose = RankPurpose::Send { is_urgent, is_occupied: false, max_avoidance };
+    let purpose = RankPurpose::Send { is_urgent, is_occupied: false };
     Availability {
         unavailable: reason.or(provider.limit_reason(call)).map(|reason| Unavailable::recheck_at(now, reason)),
         rank: provider.evidence.rank(purpose, provider.demotion, provider.read_at),

@@ -8,7 +8,6 @@ use std::{
 
 use futures_util::future::join_all;
 use postrider_email::delivery::ProviderName;
-use postrider_monitoring::telemetry::log;
 use postrider_provider::{Provider, guarded_check};
 use postrider_shared_health::{Evidence, FinishedCheck, HealthChange, LimitShare, LimitUsage, ProviderStatus};
 use tokio::time::sleep;
@@ -148,7 +147,7 @@ async fn check_account(provider: &ManagedProvider) {
                     sleep(backoff).await;
                 }
             }
-            Err(_) => log::error!(
+            Err(_) => tracing::error!(
                 provider = provider.name().as_str(),
                 "the adapter panicked during an account check; will check again"
             ),

@@ -196,7 +196,7 @@ pub(crate) fn settings() -> config::Provider {
     let relay = config::SmtpProvider::new("mail.example.org");
     let mut settings = config::Provider::new(config::ProviderKind::Smtp(relay));
     // The cooldowns after throttling, and after a misconfigured account or a used-up quota.
-    settings.throttle_rest = Some(Duration::from_secs(7));
+    settings.throttle_rest = Duration::from_secs(7);
     settings.account_rest = Some(Duration::from_secs(300));
     settings.breaker = breaker_settings();
     settings

@@ -81,7 +81,7 @@ pub(super) struct Cancel {
     #[arg(value_name = "MESSAGE_ID")]
     message_ids: Vec<String>,
     /// The idempotency key of the message, in place of its ID.
-    #[arg(long, alias = "key", value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
     #[arg(conflicts_with_all = ["message_ids", "all"])]
     idempotency_key: Option<String>,
     /// Every message that is not finished.
@@ -188,8 +188,7 @@ impl Cancel {
     ) -> Result<ExitStatus, CommandError> {
         let mut unsent = Some(Vec::new());
         if response.status() == v1::Status::SuccessSent {
-            // An older service sends no fate, and does not name these recipients either.
-            let message = Box::pin(self.status(id, client, operator)).await.filter(|message| !message.fate.is_empty());
+            let message = Box::pin(self.status(id, client, operator)).await;
             unsent = message.map(|message| message.unsent_recipients);
         }
         self.print(id, response, unsent.as_deref())?;
@@ -262,7 +261,7 @@ impl Cancel {
     }
 
     async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
-        let mut client = self.options.service.connect_as_operator().await?;
+        let mut client = self.options.filter.connect(&self.options.service).await?;
         self.check_scheduled(&selected, &mut client).await?;
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {

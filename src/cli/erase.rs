@@ -13,7 +13,7 @@ use super::{
     bulk::{BulkOptions, run_batches},
     confirmation,
     connection::OperatorClient,
-    filter::{id_selection, subjects_table},
+    filter::{id_selection, require_version, subjects_table},
     output,
 };
 
@@ -67,6 +67,9 @@ impl Erase {
         let target = self.target()?;
         let BulkOptions { dry_run, format, service, .. } = &self.options;
         let mut client = service.connect_as_operator().await?;
+        if !matches!(target, Target::Person(_)) {
+            require_version("0.16.0", service, &mut client).await?;
+        }
         if self.options.needs_confirmation() {
             self.confirm(&target, &mut client).await?;
         }

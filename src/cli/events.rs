@@ -86,9 +86,6 @@ impl Events {
         let request = StreamEventsRequest { cursor, from_now, until_caught_up: !follow, status_events };
         let mut stream = client.stream_events(self.service.request(request)).await?.into_inner();
         while let Some(response) = stream.message().await? {
-            if status_events && !response.status_events {
-                return Err(CommandError::other("the service is too old for --status-events"));
-            }
             let lines: String = response.events.into_iter().map(|event| self.line(event) + "\n").collect();
             if output::print_part(&lines)?.is_break() {
                 break;

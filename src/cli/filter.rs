@@ -10,19 +10,17 @@ use postrider_email::{
     delivery::Status,
     filter::{self, choose},
 };
-use postrider_monitoring::wording::SubjectCounts;
+use postrider_monitoring::{telemetry::version, wording::SubjectCounts};
 use postrider_operations::status::{EmailResult, Fate};
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
-    self, DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds,
-    MessageSelection, MessageSummary, OutcomeClass, ScheduledFilter, message_selection::Selection,
+    self, DeliveryFilter, EventCause, GetOverviewRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
+    MessageIds, MessageSelection, MessageSummary, OutcomeClass, ScheduledFilter, message_selection::Selection,
 };
-use postrider_server::contract::{
-    from_proto::{has_condition, has_recipient_filter},
-    to_proto,
-};
+use postrider_server::contract::{from_proto::has_condition, to_proto};
 use prost_types::Timestamp;
 use time::OffsetDateTime;
+use tonic::Code;
 
 use super::{
     CommandError, confirmation,
@@ -116,6 +114,18 @@ impl FilterArgs {
         if self.of_client.is_some() { Ok(()) } else { service.refuse_client_option("use --of-client") }
     }
 
+    /// Connects to the service. Fails if one of its processes may ignore a condition, and so select too many messages.
+    pub(super) async fn connect(&self, service: &ConnectionOptions) -> Result<OperatorClient, CommandError> {
+        let filter = self.read()?;
+        let mut client = service.connect_as_operator().await?;
+        if filter != MessageFilter::default() {
+            // A condition that a later release adds must raise this.
+            let needed = if filter.results.is_empty() && filter.scheduled == 0 { version::PREVIOUS } else { "0.16.0" };
+            require_version(needed, service, &mut client).await?;
+        }
+        Ok(client)
+    }
+
     /// Converts the options to the filter of the API.
     pub(super) fn read(&self) -> Result<MessageFilter, CommandError> {
         let mut statuses = Vec::new();
@@ -158,6 +168,27 @@ impl FilterArgs {
     }
 }
 
+/// Fails unless every running process has at least this version. A process ignores the fields that it does not know.
+pub(super) async fn require_version(
+    needed: &str,
+    service: &ConnectionOptions,
+    client: &mut OperatorClient,
+) -> Result<(), CommandError> {
+    let running = match client.get_overview(service.request(GetOverviewRequest::default())).await {
+        Ok(overview) => overview.into_inner().versions,
+        // Only the scope `list` can select messages but not ask this. The previous release does not have that scope.
+        Err(status) if status.code() == Code::PermissionDenied => return Ok(()),
+        Err(status) => return Err(status.into()),
+    };
+    // The oldest version is listed first.
+    let oldest = running.first().map_or("an unknown version", |oldest| &oldest.version);
+    if version::numbers(oldest) < version::numbers(needed) {
+        let text = format!("this selection needs version {needed}, but a process runs {oldest}: upgrade it first");
+        return Err(CommandError::Other(text));
+    }
+    Ok(())
+}
+
 /// Reads a value of `--status`: a status or a group of them. For any other result or fate that lists and exports show,
 /// the error names the filter that finds it.
 fn parse_statuses(text: &str) -> Result<Vec<Status>, CommandError> {
@@ -172,48 +203,11 @@ fn parse_statuses(text: &str) -> Result<Vec<Status>, CommandError> {
     })
 }
 
-/// Fails if an older service ignored a condition that it does not support, and so listed too many messages.
-pub(super) fn ensure_filters_applied(
-    request: &ListMessagesRequest,
-    page: &ListMessagesResponse,
-) -> Result<(), CommandError> {
-    if (!request.search.is_empty() || request.delivery != 0) && !page.search_applied {
-        return Err(CommandError::other("the service has a version without --search and --delivery"));
-    }
-    if request.filter.as_ref().is_some_and(has_recipient_filter) && !page.recipient_filter_applied {
-        return Err(CommandError::other(
-            "the service is too old for --recipient-domain, --cause or this use of --delivery",
-        ));
-    }
-    if request.filter.as_ref().is_some_and(|filter| !filter.failed_provider.is_empty()) && !page.failed_provider_applied
-    {
-        return Err(CommandError::other("the service is too old for --failed-provider"));
-    }
-    if request.filter.as_ref().is_some_and(|filter| !filter.subject.is_empty()) && !page.subject_applied {
-        return Err(CommandError::other("the service is too old for --subject"));
-    }
-    if request.filter.as_ref().is_some_and(|filter| filter.scheduled != 0) && !page.scheduled_applied {
-        return Err(CommandError::other("the service is too old for --scheduled"));
-    }
-    if request.filter.as_ref().is_some_and(|filter| !filter.results.is_empty()) && !page.results_applied {
-        return Err(CommandError::other("the service is too old for --result"));
-    }
-    request.filter.as_ref().map_or(Ok(()), |filter| ensure_sender_applied(filter, page.sender_applied))
-}
-
 /// Prints why the service thinks that the filter has found nothing. A command may read its list twice.
 pub(super) fn print_hint(page: &ListMessagesResponse) -> Result<(), CommandError> {
     static IS_PRINTED: AtomicBool = AtomicBool::new(false);
     if !page.hint.is_empty() && !IS_PRINTED.swap(true, Ordering::Relaxed) {
         output::print_note(&page.hint)?;
-    }
-    Ok(())
-}
-
-/// Fails if an older service ignored the filter's sender.
-pub(super) fn ensure_sender_applied(filter: &MessageFilter, sender_applied: bool) -> Result<(), CommandError> {
-    if !filter.sender.is_empty() && !sender_applied {
-        return Err(CommandError::other("the service is too old for --sender"));
     }
     Ok(())
 }
@@ -408,8 +402,7 @@ impl SelectedMessages {
             let filter = Some(MessageFilter::clone(filter));
             let request =
                 ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
-            let page = client.list_messages(service.request(request.clone())).await?.into_inner();
-            ensure_filters_applied(&request, &page)?;
+            let page = client.list_messages(service.request(request)).await?.into_inner();
             print_hint(&page)?;
             *page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -463,18 +456,6 @@ mod tests {
         ] {
             let error = parse_statuses(result).unwrap_err().to_string();
             assert!(error.starts_with(filter), "{error}");
-        }
-    }
-
-    #[test]
-    fn a_service_that_ignores_a_condition_is_too_old() {
-        let by_sender = MessageFilter { sender: "shop.example".into(), ..Default::default() };
-        let not_arrived = MessageFilter { delivery: DeliveryFilter::NotArrived.into(), ..Default::default() };
-        let unknown = MessageFilter { results: vec![v1::EmailResult::Unknown.into()], ..Default::default() };
-        for (filter, option) in [(by_sender, "--sender"), (not_arrived, "--delivery"), (unknown, "--result")] {
-            let request = ListMessagesRequest { filter: Some(filter), ..Default::default() };
-            let error = ensure_filters_applied(&request, &ListMessagesResponse::default()).unwrap_err();
-            assert!(format!("{error:?}").contains(option), "{error:?}");
         }
     }
 }

@@ -323,11 +323,14 @@ mod tests {
     #[test]
     fn options_before_the_command_are_moved_behind_it() {
         for (input, expected) in [
-            ("postrider status ID --json", "postrider status ID --json"),
+            ("postrider status ID --output=json", "postrider status ID --output=json"),
             ("postrider --address URL status ID", "postrider status --address URL ID"),
-            ("postrider --profile=a --key-file b list --json", "postrider list --profile=a --key-file b --json"),
+            (
+                "postrider --profile=a --key-file b list --output=json",
+                "postrider list --profile=a --key-file b --output=json",
+            ),
             ("postrider -c FILE serve", "postrider serve -c FILE"),
-            ("postrider --json list", "postrider --json list"),
+            ("postrider --refused list", "postrider --refused list"),
             ("postrider --address URL", "postrider"),
             ("postrider --address", "postrider"),
             ("postrider", "postrider"),

@@ -7,16 +7,14 @@ use std::{
 
 use clap::{Args, ValueEnum};
 use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon};
-use postrider_proto::v1::{
-    DeliveryEventKind, ExportMessagesRequest, ListMessagesRequest, MessageFilter, MessageSummary, RecipientFate,
-};
+use postrider_proto::v1::{ExportMessagesRequest, ListMessagesRequest, MessageFilter, MessageSummary, RecipientFate};
 use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     duration, export,
-    filter::{FilterArgs, ensure_filters_applied, not_blank, print_hint},
+    filter::{FilterArgs, not_blank, print_hint},
     output::{self, Format, FormatArg, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
     status_output::{delivery_json, result_name, unfinished_status},
@@ -81,9 +79,6 @@ pub(super) struct List {
     /// Output format. CSV has one row for each recipient, for a spreadsheet.
     #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
     output: ListFormat,
-    /// Short for `--output json`.
-    #[arg(long, hide = true)]
-    json: bool,
     #[command(flatten)]
     filter: FilterArgs,
     #[command(flatten)]
@@ -101,7 +96,7 @@ enum ListFormat {
 impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let request = self.first_request()?;
-        let mut client = self.service.connect_as_operator().await?;
+        let mut client = self.filter.connect(&self.service).await?;
         let refused =
             RefusedList { service: &self.service, filter: self.filter.read()?, search: request.search.clone() };
         let is_csv = self.output == ListFormat::Csv;
@@ -124,7 +119,7 @@ impl List {
     }
 
     fn format(&self) -> Format {
-        Format { output: FormatArg::Text, json: self.json || self.output == ListFormat::Json }
+        Format { output: if self.output == ListFormat::Json { FormatArg::Json } else { FormatArg::Text } }
     }
 
     async fn export(&self, client: &mut OperatorClient, search: String) -> Result<ExitStatus, CommandError> {
@@ -161,7 +156,6 @@ impl List {
                 output::clear_progress();
             }
             let page = page?.into_inner();
-            ensure_filters_applied(&request, &page)?;
             print_hint(&page)?;
             remaining = remaining.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
@@ -224,17 +218,8 @@ impl List {
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
         self.filter.check_mistakes(&self.service)?;
-        let mut filter = self.filter.read()?;
-        // An older service reads the event kind only from the request's `delivery` field, not from the filter. So if
-        // `--delivery` names an event kind, move it to that field. The other values stay in the filter.
-        let name = enum_name(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
-        let kind = DeliveryEventKind::from_str_name(&format!("{DELIVERY_KIND_PREFIX}{name}"));
-        if kind.is_some() {
-            filter.delivery = 0;
-        }
         Ok(ListMessagesRequest {
-            filter: Some(filter),
-            delivery: kind.unwrap_or_default().into(),
+            filter: Some(self.filter.read()?),
             search: self.search.clone().unwrap_or_default(),
             with_fates: true,
             ..Default::default()
@@ -246,17 +231,13 @@ impl List {
             let lines: String = messages.iter().map(|message| format!("{}\n", summary_json(message))).collect();
             return output::print_part(&lines);
         }
-        // A damaged message has neither a result nor a status.
-        if messages.iter().any(|message| message.status != 0) && messages.iter().all(|message| message.result == 0) {
-            output::print_note("the service is older than this command: RESULT shows only the status, and no bounce")?;
-        }
         output::print_part_colored(&table.format_rows(messages.iter().map(summary_row)))
     }
 }
 
 fn is_filtered(request: &ListMessagesRequest) -> bool {
     let has_filter = request.filter.as_ref().is_some_and(|filter| *filter != MessageFilter::default());
-    has_filter || !request.search.is_empty() || request.delivery != 0
+    has_filter || !request.search.is_empty()
 }
 
 /// The value of `--before` with which a list goes on. It is a millisecond late, because other messages of that
@@ -325,6 +306,7 @@ fn delivery_name(message: &MessageSummary) -> &'static str {
 }
 
 fn summary_row(message: &MessageSummary) -> [String; 11] {
+    // A damaged message has neither a result nor a status.
     let result = if message.result == 0 { status_name(message.status) } else { result_name(message.result()) };
     let index = message.deciding_recipient as usize;
     let shown = message.recipient_fates.get(index);
@@ -361,25 +343,4 @@ fn detail_cell(message: &MessageSummary) -> String {
     }
     parts.retain(|part| !part.is_empty());
     parts.join("; ")
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::{Command, FromArgMatches as _};
-    use postrider_proto::v1::DeliveryFilter;
-
-    use super::*;
-
-    #[test]
-    fn a_kind_of_event_is_sent_in_the_field_that_an_older_service_knows() {
-        for (option, in_request, in_filter) in [
-            ("bounced", DeliveryEventKind::Bounced, DeliveryFilter::Unspecified),
-            ("blocked", DeliveryEventKind::Unspecified, DeliveryFilter::Blocked),
-        ] {
-            let command = List::augment_args(Command::new("list"));
-            let matches = command.try_get_matches_from(["list", "--delivery", option]).unwrap();
-            let request = List::from_arg_matches(&matches).unwrap().first_request().unwrap();
-            assert_eq!((request.delivery(), request.filter.unwrap().delivery()), (in_request, in_filter));
-        }
-    }
 }

@@ -30,9 +30,6 @@ pub(super) struct Format {
     /// Output format.
     #[arg(long, short, global = true, value_enum, default_value_t, value_name = "FORMAT")]
     pub(super) output: FormatArg,
-    /// Short for `--output json`.
-    #[arg(long, global = true, hide = true)]
-    pub(super) json: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -44,7 +41,7 @@ pub(super) enum FormatArg {
 
 impl Format {
     pub(super) fn is_json(&self) -> bool {
-        self.json || self.output == FormatArg::Json
+        self.output == FormatArg::Json
     }
 
     /// Prints a result as JSON on several lines, or as text for people.

@@ -123,13 +123,12 @@ fn problem_json(problem: &Problem) -> Value {
     json
 }
 
-/// The problems that people are shown, each with its label. A server of an earlier version gives every incident the
-/// number 0.
+/// The problems that people are shown, each with its label.
 fn labeled(problems: &[Problem]) -> Vec<(&'static str, &Problem)> {
     let mut problems = Vec::from_iter(problems);
     problems.sort_by_key(|problem| problem.incident);
     let mut shown = Vec::new();
-    for incident in problems.chunk_by(|one, other| one.incident != 0 && one.incident == other.incident) {
+    for incident in problems.chunk_by(|one, other| one.incident == other.incident) {
         let labels = std::iter::once(severity_name(incident[0])).chain(std::iter::repeat(RELATED));
         let causes = incident.iter().filter(|problem| !problem.is_implied);
         shown.extend(labels.zip(causes.copied()));
@@ -137,7 +136,6 @@ fn labeled(problems: &[Problem]) -> Vec<(&'static str, &Problem)> {
     shown
 }
 
-/// The headline is empty if the server is of an earlier version.
 fn problems_text(headline: &str, problems: &[(&str, &Problem)], width: usize) -> String {
     let mut text = wrapped(headline, width, "\n") + "\n";
     if problems.is_empty() {
@@ -147,7 +145,7 @@ fn problems_text(headline: &str, problems: &[(&str, &Problem)], width: usize) ->
         text += if label == RELATED { "" } else { "\n" };
         text += &problem_text(label, problem, width.saturating_sub(INDENT.len()));
     }
-    text.trim_start().to_owned()
+    text
 }
 
 fn problem_text(label: &str, problem: &Problem, width: usize) -> String {

@@ -1,8 +1,7 @@
 //! Formats the totals, the limits, the forecasts and the coverage of `postrider providers`.
 
 use postrider_proto::v1::{
-    BackupCoverage, BackupForecast, BackupGap, LimitPeriod, Provider, ProviderChain, ProviderCounts, ProviderLimit,
-    ProviderTotals,
+    BackupCoverage, BackupForecast, BackupGap, Provider, ProviderChain, ProviderCounts, ProviderLimit, ProviderTotals,
 };
 use serde_json::{Value, json};
 
@@ -31,7 +30,7 @@ pub(super) fn totals_table(providers: &[Provider]) -> Option<String> {
 pub(super) fn limits_table(providers: &[Provider]) -> Option<String> {
     let mut rows = Vec::new();
     for provider in providers {
-        rows.extend(limits(provider).iter().map(|limit| limit_row(provider, limit)));
+        rows.extend(provider.limits.iter().map(|limit| limit_row(provider, limit)));
     }
     (!rows.is_empty()).then(|| table(["PROVIDER", "USED", "LIMIT", "PER", "USE", "RESETS"], rows))
 }
@@ -45,7 +44,7 @@ pub(super) fn totals_json(totals: ProviderTotals) -> Value {
 }
 
 pub(super) fn limits_json(provider: &Provider) -> Value {
-    limits(provider).iter().map(limit_json).collect()
+    provider.limits.iter().map(limit_json).collect()
 }
 
 pub(super) fn forecast_json(forecast: &BackupForecast) -> Value {
@@ -81,19 +80,6 @@ fn gap_json(gap: &BackupGap) -> Value {
         "example_message_id": gap.example_message_id,
         "summary": gap.summary,
     })
-}
-
-/// An older server reports only a daily limit, in fields of its own.
-fn limits(provider: &Provider) -> Vec<ProviderLimit> {
-    if !provider.limits.is_empty() || provider.messages_per_day == 0 {
-        return provider.limits.clone();
-    }
-    vec![ProviderLimit {
-        period: LimitPeriod::Day.into(),
-        limit: provider.messages_per_day,
-        used: provider.messages_today,
-        resets_at: None,
-    }]
 }
 
 fn totals_row(provider: &Provider, period: &str, counts: ProviderCounts) -> [String; 7] {
@@ -150,10 +136,12 @@ fn limit_json(limit: &ProviderLimit) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use postrider_proto::v1::LimitPeriod;
+
     use super::*;
 
     #[test]
-    fn each_limit_has_a_bar_even_if_it_is_exceeded_or_from_an_older_server() {
+    fn each_limit_has_a_bar_even_if_it_is_exceeded() {
         let resets_at = Some(prost_types::Timestamp { seconds: 1_796_083_200, nanos: 0 });
         let limits = vec![
             ProviderLimit { period: LimitPeriod::Hour.into(), limit: 10, used: 25, resets_at },
@@ -162,13 +150,11 @@ mod tests {
         let providers = [
             Provider { name: "primary".into(), ..Provider::default() },
             Provider { name: "backup".into(), limits, ..Provider::default() },
-            Provider { name: "older".into(), messages_per_day: 20, messages_today: 6, ..Provider::default() },
         ];
         let expected = "\
 PROVIDER  USED  LIMIT  PER    USE           RESETS
 backup    25    10     hour   [##########]  2026-12-01T00:00:00Z
 backup    99    100    month  [#########.]  2026-12-01T00:00:00Z
-older     6     20     day    [###.......]  -
 ";
         assert_eq!(limits_table(&providers).unwrap(), expected);
     }

@@ -150,8 +150,6 @@ impl Providers {
                 clear_progress();
                 test.steps.retain(|step| step.name != CheckStep::DELIVERY);
                 add_step(test, delivery);
-            } else if options.full && test.steps.iter().all(|step| step.name != CheckStep::FULL_EMAIL) {
-                add_step(test, failed_step(CheckStep::FULL_EMAIL, "not sent: the server's version has no full test"));
             }
         }
 
@@ -236,23 +234,11 @@ fn circuit_name(provider: &Provider) -> String {
     enum_name(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
 }
 
-/// An older server reports no condition, which shows as "unknown".
 fn condition(provider: &Provider) -> Condition {
     match provider.condition() {
         ProviderCondition::Working => Condition::Working,
         ProviderCondition::Failing => Condition::Failing,
         ProviderCondition::Unknown | ProviderCondition::Unspecified => Condition::Unknown,
-    }
-}
-
-/// An older server names no state, so its mode or its condition stands in.
-fn state(provider: &Provider) -> String {
-    if !provider.state.is_empty() {
-        provider.state.clone()
-    } else if provider.mode() == ProviderMode::On {
-        condition(provider).as_str().to_owned()
-    } else {
-        provider_mode(provider)
     }
 }
 
@@ -369,7 +355,7 @@ fn provider_row(provider: &Provider) -> [String; 5] {
     [
         provider.name.clone(),
         provider.kind.clone(),
-        state(provider),
+        provider.state.clone(),
         cell(&time_to_second(provider.accepted_at)),
         cell(&time_to_second(provider.last_event_at)),
     ]
@@ -416,6 +402,7 @@ mod tests {
             mode: ProviderMode::On.into(),
             circuit: CircuitState::Closed.into(),
             condition: condition.into(),
+            state: enum_name(condition.as_str_name(), "PROVIDER_CONDITION_").to_ascii_lowercase(),
             ..Provider::default()
         }
     }
@@ -448,18 +435,6 @@ CHAIN    WORKING SECOND PROVIDER  KNOWN TO WORK
 default  no                       primary
 ";
         assert_eq!(providers_text(&ListProvidersResponse { providers, chains: vec![chain] }), expected);
-    }
-
-    #[test]
-    fn the_state_is_that_of_the_server_if_it_names_one() {
-        let failing = || provider("primary", ProviderCondition::Failing);
-        for (provider, expected) in [
-            (Provider { state: "refusing a sender".into(), ..failing() }, "refusing a sender"),
-            (failing(), "failing"),
-            (Provider { mode: ProviderMode::Off.into(), ..failing() }, "off"),
-        ] {
-            assert_eq!(state(&provider), expected);
-        }
     }
 
     #[test]

@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
-    filter::ensure_sender_applied,
     output::{self, Format, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     table::Table,
     values::{or_null, time_cell, time_text},
@@ -39,7 +38,6 @@ impl RefusedList<'_> {
         while remaining > 0 {
             let request = ListRefusedEmailsRequest { page_token, ..self.request(remaining) };
             let page = client.list_refused_emails(self.service.request(request)).await?.into_inner();
-            ensure_sender_applied(&self.filter, page.sender_applied)?;
             let printed = if format.is_json() {
                 let lines: Vec<String> = page.emails.iter().map(|email| format!("{}\n", email_json(email))).collect();
                 output::print_part(&lines.concat())?
@@ -56,8 +54,8 @@ impl RefusedList<'_> {
         Ok(ExitStatus::Done)
     }
 
-    /// Tells a user who looks for a certain email that a refused one matches. An error of the call is ignored: an older
-    /// service lacks it, and it refuses filters that only messages can match.
+    /// Tells a user who looks for a certain email that a refused one matches. An error of the call is ignored: it needs
+    /// the scope `inspect`, and it refuses filters that only messages can match.
     pub(super) async fn note_match(&self, client: &mut OperatorClient) -> Result<(), CommandError> {
         let filter = &self.filter;
         if filter.delivery() == DeliveryFilter::NotArrived || filter.results().any(|it| it == EmailResult::NotArrived) {

@@ -109,7 +109,7 @@ impl Resend {
         };
         let needs_confirmation = !self.dry_run && self.confirmation.is_needed();
         let command = ResendMatching { request, needs_confirmation, format: &self.format, service: &self.service };
-        Box::pin(command.run()).await
+        Box::pin(command.run(self.filter.connect(&self.service).await?)).await
     }
 
     async fn resend_one(&self, id: &str) -> Result<ExitStatus, CommandError> {

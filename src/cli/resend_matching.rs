@@ -16,7 +16,7 @@ use super::{
     bulk::run_batches,
     confirmation,
     connection::{ConnectionOptions, OperatorClient},
-    filter::{subject_counts_table, subjects_table},
+    filter::subject_counts_table,
     output::{self, Format},
     values::{enum_name, or_null},
 };
@@ -30,13 +30,7 @@ pub(super) struct ResendMatching<'a> {
 }
 
 impl ResendMatching<'_> {
-    pub(super) async fn run(mut self) -> Result<ExitStatus, CommandError> {
-        let mut client = self.service.connect_as_operator().await?;
-        let filter = self.request.filter.clone().unwrap_or_default();
-        // Listing shows whether the service knows these conditions. If not, it would resend too many.
-        if !filter.subject.is_empty() || !filter.sender.is_empty() || !filter.results.is_empty() {
-            subjects_table(&filter, self.service, &mut client).await?;
-        }
+    pub(super) async fn run(mut self, mut client: OperatorClient) -> Result<ExitStatus, CommandError> {
         if self.needs_confirmation {
             // Exclude messages that arrive while the prompt waits, since they were not counted.
             self.request.filter.get_or_insert_default().accepted_before.get_or_insert(SystemTime::now().into());
@@ -45,7 +39,7 @@ impl ResendMatching<'_> {
             if plan.count == 0 {
                 return self.print(&plan);
             }
-            let subjects = self.copied_subjects(&mut client, &plan).await?;
+            let subjects = copied_subjects(&plan);
             let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
             let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
             confirmation::ask(
@@ -57,27 +51,9 @@ impl ResendMatching<'_> {
         }
         let totals = self.call_all_pages(&mut client, self.request.clone()).await?;
         if self.request.dry_run && !self.format.is_json() {
-            output::prompt(&self.copied_subjects(&mut client, &totals).await?)?;
+            output::prompt(&copied_subjects(&totals))?;
         }
         self.print(&totals)
-    }
-
-    /// A table of the subjects that a dry run would copy. It is empty if the list of recipients names them all.
-    async fn copied_subjects(
-        &self,
-        client: &mut OperatorClient,
-        plan: &ResendMessagesResponse,
-    ) -> Result<String, CommandError> {
-        // An older service returns no subjects.
-        if plan.count > 0 && plan.subjects.is_empty() {
-            return subjects_table(&self.request.filter.clone().unwrap_or_default(), self.service, client).await;
-        }
-        if (1..MAX_LISTED_RECIPIENTS).contains(&plan.resent_recipients.len()) {
-            return Ok(String::new());
-        }
-        let mut counts = SubjectCounts::default();
-        counts.add(plan.subjects.iter().cloned());
-        Ok(subject_counts_table("COPIES", &counts))
     }
 
     /// Calls `ResendMessages` page by page, and returns the totals. `max_count` limits all pages together.
@@ -133,6 +109,16 @@ impl ResendMatching<'_> {
         }
         Ok(ExitStatus::Done)
     }
+}
+
+/// A table of the subjects that a dry run would copy. It is empty if the list of recipients names them all.
+fn copied_subjects(plan: &ResendMessagesResponse) -> String {
+    if (1..MAX_LISTED_RECIPIENTS).contains(&plan.resent_recipients.len()) {
+        return String::new();
+    }
+    let mut counts = SubjectCounts::default();
+    counts.add(plan.subjects.iter().cloned());
+    subject_counts_table("COPIES", &counts)
 }
 
 fn add_page(totals: &mut ResendMessagesResponse, page: &ResendMessagesResponse) {

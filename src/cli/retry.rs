@@ -42,7 +42,7 @@ pub(super) struct Retry {
 impl Retry {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut selected = self.options.select(&self.message_ids, self.all, delivery::Status::is_failed)?;
-        let mut client = self.options.service.connect_as_operator().await?;
+        let mut client = self.options.filter.connect(&self.options.service).await?;
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 Ok(self.call(client, RetryMessagesRequest { dry_run: true, ..self.request(selection) }).await?.count)

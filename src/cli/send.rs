@@ -34,7 +34,7 @@ pub(super) struct Send {
     /// Read the request from a JSON file ("-" for standard input).
     ///
     /// It has the fields of SendEmailRequest. An attachment can have `path` in place of `content`.
-    #[arg(long, alias = "json", value_name = "FILE", conflicts_with = "eml")]
+    #[arg(long, value_name = "FILE", conflicts_with = "eml")]
     request: Option<PathBuf>,
     /// Read the email from an .eml file ("-" for standard input).
     ///
@@ -84,7 +84,7 @@ pub(super) struct Send {
     /// Calls with the same key create one message.
     ///
     /// So it is safe to retry a call that got no answer.
-    #[arg(long, alias = "key", value_name = "KEY")]
+    #[arg(long, value_name = "KEY")]
     idempotency_key: Option<String>,
     /// Your own ID, shown in logs and traces.
     #[arg(long, value_name = "ID")]
@@ -128,9 +128,6 @@ pub(super) struct Send {
     /// JSON output is one line; --wait adds another with the resulting status.
     #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
     output: FormatArg,
-    /// The same as `--output json`.
-    #[arg(long, hide = true)]
-    output_json: bool,
     #[command(flatten)]
     service: ConnectionOptions,
 }
@@ -177,10 +174,8 @@ impl Send {
         }
     }
 
-    /// The output format. Unlike other commands, `send` cannot embed [`Format`], because its `--json` is an alias of
-    /// `--request`.
     fn format(&self) -> Format {
-        Format { output: self.output, json: self.output_json }
+        Format { output: self.output }
     }
 
     fn request(&self) -> Result<v1::SendEmailRequest, CommandError> {

@@ -5,7 +5,7 @@ use std::{env, ffi::OsString, process, thread, time::Duration};
 use clap::Args;
 use postrider_app::{self as app, App, StartError};
 use postrider_config::{self as config, Roles, Settings, SettingsSource, Web};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_server::web;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -44,10 +44,10 @@ impl Serve {
         let telemetry = telemetry::init(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
         config::raise_file_limit();
         for warning in settings.warnings().into_iter().chain(settings.port_warning()).chain(settings.file_warning()) {
-            log::warn!("{warning}");
+            tracing::warn!("{warning}");
         }
         if let Some(note) = settings.memory_note() {
-            log::info!("{note}");
+            tracing::info!("{note}");
         }
         let mut signals = StopSignals::new()?;
         let app = tokio::select! {
@@ -59,17 +59,17 @@ impl Serve {
             }
         };
         let reloader = app.reloader(source, files);
-        log::info!(address = %app.address(), roles = %settings.process.roles, "serving");
+        tracing::info!(address = %app.address(), roles = %settings.process.roles, "serving");
         let has_failed = tokio::select! {
             () = signals.received() => false,
             () = app.failed() => true,
             () = Box::pin(reloader.run(hangups)) => true,
         };
         exit_within(app::stop_limit(&settings), i32::from(has_failed));
-        log::info!("stopping; another signal stops it immediately");
+        tracing::info!("stopping; another signal stops it immediately");
         tokio::select! {
-            () = app.stop() => log::info!("stopped"),
-            () = signals.received() => log::warn!("stopped immediately"),
+            () = app.stop() => tracing::info!("stopped"),
+            () = signals.received() => tracing::warn!("stopped immediately"),
         }
         telemetry.shutdown().await;
         if has_failed {
@@ -93,7 +93,7 @@ const EXIT_MARGIN: Duration = Duration::from_millis(250);
 fn exit_within(limit: Duration, code: i32) {
     thread::spawn(move || {
         thread::sleep(limit.saturating_sub(EXIT_MARGIN));
-        log::warn!("the time limit for stopping has passed; the process exits now");
+        tracing::warn!("the time limit for stopping has passed; the process exits now");
         // The log is written by another thread, which needs a moment.
         thread::sleep(EXIT_MARGIN / 2);
         process::exit(code);
@@ -107,7 +107,7 @@ pub(super) async fn migrate(file: &ConfigFile) -> Result<ExitStatus, CommandErro
     let telemetry = telemetry::init(&settings.telemetry, &Web::default()).map_err(CommandError::usage)?;
     for warning in settings.warnings() {
         if warning.starts_with("database.") {
-            log::warn!("{warning}");
+            tracing::warn!("{warning}");
         }
     }
     let summary = match app::migrate(&settings).await? {
@@ -133,6 +133,7 @@ impl From<StartError> for CommandError {
             | StartError::Certificates(_)
             | StartError::NotMigrated(_) => Self::Usage(error.to_string()),
             StartError::Database(_)
+            | StartError::OldProcess(_)
             | StartError::Listen(..)
             | StartError::Web(..)
             | StartError::Events(..)

@@ -38,7 +38,7 @@ pub(super) struct Show {
     /// Write the email as the bytes that were, or would be, sent.
     ///
     /// For an email that came by SMTP, this is the original. On a terminal, it is shown as text.
-    #[arg(long, conflicts_with_all = ["json", "output"])]
+    #[arg(long, conflicts_with = "output")]
     eml: bool,
     /// Save the attachments into this folder, and print their paths.
     ///

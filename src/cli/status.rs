@@ -6,7 +6,6 @@ use clap::{Args, builder::NonEmptyStringValueParser};
 use postrider_primitives::backoff::Backoff;
 use postrider_proto::v1::{GetStatusRequest, GetStatusResponse};
 use tokio::time::Instant;
-use tonic_types::StatusExt as _;
 
 use super::{
     CommandError, ExitStatus, any_client,
@@ -31,7 +30,7 @@ pub(super) struct ShowStatus {
     #[arg(required_unless_present = "idempotency_key", conflicts_with = "idempotency_key")]
     message_id: Option<String>,
     /// The idempotency key of the message, in place of its ID.
-    #[arg(long, alias = "key", value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
     idempotency_key: Option<String>,
     #[command(flatten)]
     format: Format,
@@ -125,34 +124,11 @@ const SEARCH_ADVICE: &str = "operators search the messages of every client: post
 
 /// Converts the error of a call that names its message by an idempotency key.
 pub(super) fn key_error(status: &tonic::Status) -> CommandError {
-    // An older service ignores the key, and refuses the empty message ID.
-    let violations = status.get_details_bad_request().map(|details| details.field_violations).unwrap_or_default();
-    if violations.iter().any(|violation| violation.field == "message_id") {
-        let text = "the service is too old to find a message by its idempotency key\n  give the message ID instead";
-        return CommandError::Refused(text.to_owned());
-    }
     match CommandError::from_status(status) {
         CommandError::NotFound(text) => CommandError::NotFound(format!("{text}\n  {SEARCH_ADVICE}")),
         CommandError::Refused(text) if output::reason(status) == "SCOPE_MISSING" => {
             CommandError::Refused(format!("{text}\n  {SEARCH_ADVICE}"))
         }
         failure => failure,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tonic::{Code, Status};
-    use tonic_types::ErrorDetails;
-
-    use super::*;
-
-    #[test]
-    fn only_a_refused_message_id_shows_that_the_service_is_too_old_for_a_key() {
-        for (field, is_too_old) in [("message_id", true), ("idempotency_key", false)] {
-            let details = ErrorDetails::with_bad_request_violation(field, "is invalid");
-            let error = key_error(&Status::with_error_details(Code::InvalidArgument, "invalid", details));
-            assert_eq!(error.to_string().contains("too old"), is_too_old, "{error}");
-        }
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn exit_status_of_result(message: &GetStatusResponse) -> ExitStatus {
     }
 }
 
-/// The ID, the result and one reason. A server that is too old to have a result gives only the status.
+/// The ID, the result and one reason. A result that this version does not know gives way to the status.
 fn first_line(response: &GetStatusResponse) -> String {
     let id = &response.message_id;
     let Some(result) = EmailResult::parse(result_name(response.result())) else {
@@ -51,7 +51,7 @@ fn first_line(response: &GetStatusResponse) -> String {
     format!("{id}  {}", Headline { result, reason, address })
 }
 
-/// Empty if the server is too old to have a result.
+/// Empty without a result, as for a damaged message.
 pub(super) fn result_name(result: v1::EmailResult) -> &'static str {
     if result == v1::EmailResult::Unspecified { "" } else { enum_name(result.as_str_name(), "EMAIL_RESULT_") }
 }

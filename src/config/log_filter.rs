@@ -13,8 +13,10 @@ const LEVELS: [&str; 7] = ["off", "error", "warn", "info", "debug", "trace", "wa
 const EXPECTED: &str =
     "expected error, warn, info, debug or trace, or directives such as \"info,postrider::chain=debug\"";
 
-/// Parses a log filter. The error names the wrong word and what is expected.
+/// Parses a log filter, in which `postrider::chain` names the crate `postrider_chain`. The error names the wrong word
+/// and what is expected.
 pub fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
+    let text = text.replace("postrider::", "postrider_");
     let mut directives = Vec::new();
     let (mut has_level, mut unknown) = (false, None);
     for directive in text.split(',').map(str::trim).filter(|directive| !directive.is_empty()) {
@@ -79,7 +81,7 @@ mod tests {
             ("WARN", "warn"),
             ("warning", "warn"),
             ("Warning, sqlx=warning", "sqlx=warn,warn"),
-            ("info,postrider::chain=debug", "postrider::chain=debug,info"),
+            ("info,postrider::chain=debug", "postrider_chain=debug,info"),
             ("postrider", "postrider=trace"),
             ("info,hyper", "hyper=trace,info"),
             ("warn,[dispatch{client=shop}]=debug", "warn,[dispatch{client=shop}]=debug"),

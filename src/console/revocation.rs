@@ -4,7 +4,6 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_config::{Reloadable, Settings};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_store::SessionStore;
 use tokio::time::{sleep, timeout};
@@ -67,7 +66,7 @@ impl Revocations {
 /// Retries until it succeeds.
 async fn end_other_sessions(store: &SessionStore, valid_keys: Vec<KeyId>) {
     while let Err(error) = store.end_sessions_except(&valid_keys).await {
-        log::debug!(%error, "the console sessions of removed keys could not be ended; trying again");
+        tracing::debug!(%error, "the console sessions of removed keys could not be ended; trying again");
         sleep(RETRY_DELAY).await;
     }
 }

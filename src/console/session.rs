@@ -16,7 +16,6 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::HeaderMap;
 use postrider_config::{ClientScope, DEFAULT_CLIENT, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings};
 use postrider_email::message::ClientId;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::sha256;
 use postrider_store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError};
 use ring::hmac;
@@ -141,7 +140,7 @@ impl Sessions {
             .find(|candidate| candidate.user_header.is_some() || (candidate.hash.matches(&hash) && !key.is_empty()));
         let Some(sign_in_key) = sign_in_key else {
             if self.refusal_log_limiter.check().is_ok() {
-                log::warn!("a sign-in to the console was refused");
+                tracing::warn!("a sign-in to the console was refused");
             }
             return Ok(None);
         };
@@ -167,7 +166,7 @@ impl Sessions {
             && !headers::is_live_update(request)
             && let Ok(Err(error)) = timeout(RENEWAL_TIMEOUT, self.store.renew_session(&session.hash())).await
         {
-            log::debug!(%error, "a session of the console could not be renewed");
+            tracing::debug!(%error, "a session of the console could not be renewed");
         }
         Ok(Some(session))
     }
@@ -193,7 +192,7 @@ impl Sessions {
         let actor = session.actor();
         let recorded = self.audit.record(&actor, AuditAction::SignOut, None).await;
         recorded.inspect_err(|error| {
-            log::warn!(client = actor.name_for_logs(), %error, "a sign-out was not recorded in the audit log");
+            tracing::warn!(client = actor.name_for_logs(), %error, "a sign-out was not recorded in the audit log");
         })
     }
 

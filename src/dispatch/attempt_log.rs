@@ -11,7 +11,6 @@ use postrider_email::{
     },
     message::RecipientIndex,
 };
-use postrider_monitoring::telemetry::log;
 use postrider_provider::{CallProgress, SendRequest};
 use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage};
 use postrider_store::AttemptStart;
@@ -217,7 +216,7 @@ impl AttemptLog for LeasedAttemptLog {
             let count = self.sender.outbox.charge_limits(provider, charge).await;
             self.progress.0.lock().is_charged = count.as_ref().is_ok_and(|count| count.granted_at.is_some());
             if let Err(error) = &count {
-                log::warn!(
+                tracing::warn!(
                     message_id = %self.lease.lease.id, %error,
                     "an attempt could not be counted for the plan limits; the round stops"
                 );
@@ -236,7 +235,7 @@ impl AttemptLog for LeasedAttemptLog {
         Box::pin(async move {
             let count = self.sender.outbox.refund_limits(provider, unsent, granted_at).await;
             if let Err(error) = &count {
-                log::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the count of the plan limits");
+                tracing::debug!(provider = provider.as_str(), %error, "unsent recipients stay in the count of the plan limits");
             }
             count.ok()
         })
@@ -272,7 +271,7 @@ impl LeasedAttemptLog {
         let status = match self.sender.outbox.record_attempt_start(&self.lease.lease, &start).await {
             Ok(status) => status,
             Err(error) => {
-                log::warn!(
+                tracing::warn!(
                     message_id = %self.lease.lease.id, %error,
                     "the start of an attempt could not be recorded; the round stops"
                 );

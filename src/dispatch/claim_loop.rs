@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, num::NonZeroUsize, sync::Arc, time::Duration};
 
 use postrider_email::message::Priority;
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::backoff::Backoff;
 use postrider_store::{BackoffPosition, ClaimRequest, ClaimResult, DueWork, LaneId, StoreError, UnblockedLane};
 use time::OffsetDateTime;
@@ -200,7 +200,7 @@ impl<'a> ClaimLoop<'a> {
         self.poll_schedule.scan_within(Duration::ZERO);
         let reasons = self.block_reasons.with_incapable_providers();
         if let Err(error) = self.dispatcher.outbox.end_waits_after_repair(&reasons).await {
-            log::warn!(%error, "waiting messages could not be made due after a reload or repair; they keep their times");
+            tracing::warn!(%error, "waiting messages could not be made due after a reload or repair; they keep their times");
         }
     }
 
@@ -225,7 +225,9 @@ impl<'a> ClaimLoop<'a> {
                     }
                     self.backoff_searches.extend(ended.next.map(|next| (chain, next)));
                 }
-                Err(error) => log::warn!(%error, chain, "backoffs could not be ended; the messages keep their times"),
+                Err(error) => {
+                    tracing::warn!(%error, chain, "backoffs could not be ended; the messages keep their times")
+                }
             }
         }
         has_searched
@@ -457,7 +459,7 @@ impl ClaimLoop<'_> {
         let ahead = self.dispatcher.outbox.clock().correct_from_query(at, sent_at..=self.now());
         if ahead.unsigned_abs() > CLOCK_TOLERANCE {
             let ahead_ms = i64::try_from(ahead.whole_milliseconds()).unwrap_or_default();
-            log::warn!(ahead_ms, "the local clock differed from the database's and was corrected");
+            tracing::warn!(ahead_ms, "the local clock differed from the database's and was corrected");
         }
         if ahead.is_positive() {
             // Messages that were accepted while the clock was ahead have due times up to `ahead` in the future. The

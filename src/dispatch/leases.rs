@@ -13,7 +13,7 @@ use std::{
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use postrider_email::delivery::ProviderName;
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_provider::CallProgress;
 use postrider_store::{Lease, LeaseStatus, Outbox, StoreError};
 use time::OffsetDateTime;
@@ -248,7 +248,7 @@ impl Leases {
         // Measured before the statement, so that we never assume a longer lease than the database granted.
         let until = self.outbox.clock().now() + self.duration;
         let renewed = self.outbox.renew(leases, self.duration).await.inspect_err(|error| {
-            log::warn!(%error, leases = leases.len(), "leases could not be renewed");
+            tracing::warn!(%error, leases = leases.len(), "leases could not be renewed");
         })?;
         let held = self.held.lock();
         for (lease, status) in renewed {

@@ -31,10 +31,7 @@ use std::{sync::Arc, time::Duration};
 use futures_util::FutureExt as _;
 use postrider_config::{self as config, Reloadable};
 use postrider_email::{delivery::RetryPolicy, policy::Policies};
-use postrider_monitoring::{
-    problem::ProblemSources,
-    telemetry::{self, log},
-};
+use postrider_monitoring::{problem::ProblemSources, telemetry};
 use postrider_primitives::boxed;
 use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList};
@@ -155,14 +152,14 @@ impl Dispatcher {
         let ((), stopped_at, _) = tokio::join!(claims.run(&stop_sending), stop_signal, lane_waits);
 
         if let Err(error) = express.await {
-            log::error!(%error, "the express path failed");
+            tracing::error!(%error, "the express path failed");
         }
 
         drain(&tasks, stopped_at + self.settings.drain_limit, &abandon).await;
 
         // The settler keeps writing until every send has dropped its handle.
         if !settler.finish(self.settings.drain_limit.max(MIN_FINAL_WRITE_TIME)).await {
-            log::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
+            tracing::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
         }
         renewal.abort();
     }
@@ -172,7 +169,7 @@ impl Dispatcher {
 async fn drain(tasks: &TaskTracker, deadline: Instant, abandon: &CancellationToken) {
     tasks.close();
     if tokio::time::timeout_at(deadline, tasks.wait()).await.is_err() {
-        log::warn!(sends = tasks.len(), "drain limit reached; sends that await a reply have an unknown outcome");
+        tracing::warn!(sends = tasks.len(), "drain limit reached; sends that await a reply have an unknown outcome");
         abandon.cancel();
     }
 }

@@ -6,7 +6,6 @@ use postrider_email::{
     delivery::{ProviderName, Round},
     message::{MessageId, RecipientIndex, UnknownOutcome},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_store::{ClaimedMessage, PartialReports};
 
 use super::sender::Sender;
@@ -30,7 +29,7 @@ impl Sender {
             Ok(false) => return true,
             Ok(true) => self.settler.release(claimed.lease, claimed.lane).await,
             Err(error) => {
-                log::warn!(message_id = %id, %error, "delivery events not read; the message is released");
+                tracing::warn!(message_id = %id, %error, "delivery events not read; the message is released");
                 self.release_after_error(claimed, &error).await;
             }
         }
@@ -47,7 +46,7 @@ impl Sender {
         match self.outbox.lost_replies(id).await {
             Ok(providers) => Some(providers),
             Err(error) => {
-                log::warn!(message_id = %id, %error, "earlier attempts not read; the message is released");
+                tracing::warn!(message_id = %id, %error, "earlier attempts not read; the message is released");
                 self.release_after_error(claimed, &error).await;
                 None
             }

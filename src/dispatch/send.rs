@@ -7,7 +7,7 @@ use postrider_email::{
     delivery::{self, Attempt, CopyLimit, DeliveryState, Next, ProviderName, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_shared_health::SenderAnswer;
 use postrider_store::{ClaimedMessage, ContentFault, MessageRead, Settlement, StoreError};
 use time::OffsetDateTime;
@@ -126,7 +126,7 @@ impl Sender {
                 }
             }
             Err(error) => {
-                log::warn!(
+                tracing::warn!(
                     %error, messages = ids.len(),
                     "the content of messages could not be read; they are released"
                 );
@@ -142,7 +142,7 @@ impl Sender {
     }
 
     async fn postpone_unread(&self, claimed: &ClaimedMessage, error: &StoreError) {
-        log::warn!(message_id = %claimed.lease.id, %error, "the content of a message could not be read; it is postponed");
+        tracing::warn!(message_id = %claimed.lease.id, %error, "the content of a message could not be read; it is postponed");
         self.postpone_stuck(claimed, error).await;
         self.outbox.trace_unread(claimed.wait.as_deref().as_slice()).await;
     }
@@ -260,7 +260,7 @@ impl Sender {
         match self.outbox.recorded_account(claimed.lease.id).await {
             // Another account does not know the message's idempotency key.
             Ok(Some(account)) if chain.account_hash(&claimed.provider) != Some(account.as_slice()) => {
-                log::warn!(
+                tracing::warn!(
                     message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
                     "the account that may have the message was replaced; the message fails"
                 );
@@ -269,7 +269,7 @@ impl Sender {
             Ok(_) if recipients.rejection.is_some() => self.hold_for_operator(claimed, recipients).await,
             Ok(_) => return Some(window),
             Err(error) => {
-                log::warn!(
+                tracing::warn!(
                     message_id = %claimed.lease.id, %error,
                     "the account of the last attempt could not be read; the message is released"
                 );
@@ -438,12 +438,12 @@ impl Sender {
         let delay = self.retry.base_delay;
         let postponement = match error {
             StoreError::NewerVersion { .. } => {
-                log::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
+                tracing::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
                 Postponement { fault: ContentFault::Other, delay }
             }
             StoreError::ContentMissing(_) => {
                 telemetry::count_content_failure("postponed");
-                log::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
+                tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
                 let has_store = self.outbox.content_store().is_some();
                 let fault = if has_store { ContentFault::Missing } else { ContentFault::Other };
                 Postponement { fault, delay }
@@ -451,11 +451,11 @@ impl Sender {
             // Only at debug level: the store logs its own failures, without a line for each message.
             StoreError::ContentStoreUnavailable(failure) => {
                 telemetry::count_content_failure("postponed");
-                log::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
+                tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
                 Postponement::after_read(failure.failing_for, delay)
             }
             _ => {
-                log::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
+                tracing::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
                 let open = claimed.open.clone().unwrap_or_default();
                 return self.fail(claimed, Status::FailedNotRetryable, open).await;
             }

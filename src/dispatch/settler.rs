@@ -16,7 +16,7 @@ use postrider_email::{
     delivery::{Next, Status},
     message::{MessageId, Priority},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::backoff::Backoff;
 use postrider_store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError};
 use time::OffsetDateTime;
@@ -129,7 +129,7 @@ impl SettlerHandle {
         let renewal = self.leases.hold_while_settling(pending.lease());
         self.unwritten.fetch_add(1, Ordering::SeqCst);
         if self.sender.send((pending, renewal)).await.is_err() {
-            log::error!("outcome lost: the settler has stopped; the message is reclaimed when its lease expires");
+            tracing::error!("outcome lost: the settler has stopped; the message is reclaimed when its lease expires");
         }
     }
 }
@@ -187,7 +187,7 @@ impl Settler {
         match tokio::time::timeout(timeout, &mut task).await {
             Ok(Ok(())) => true,
             Ok(Err(error)) => {
-                log::error!(%error, "the settler failed");
+                tracing::error!(%error, "the settler failed");
                 false
             }
             Err(_) => {
@@ -264,14 +264,14 @@ impl Batch {
         match self {
             Self::Settle(_, contexts) => {
                 let _entered = contexts[0].timing.as_ref().map(|timing| timing.span.enter());
-                log::error!(%message_id, %error, "an outcome cannot be written; its lease will run out");
+                tracing::error!(%message_id, %error, "an outcome cannot be written; its lease will run out");
             }
-            Self::Release(_, None) => log::error!(
+            Self::Release(_, None) => tracing::error!(
                 %error, messages = 1,
                 "messages cannot be released; they are reclaimed when their leases expire"
             ),
             Self::Release(_, Some(_)) => tracing::warn!(
-                target: log::target!("postpone"), %message_id, %error,
+                %message_id, %error,
                 "the message cannot be postponed; it is reclaimed when its lease expires"
             ),
         }
@@ -349,7 +349,7 @@ impl Writer {
             if error.database_fault().is_none() {
                 return single.log_refusal(id, &error);
             }
-            log::warn!(message_id = %id, what = single.operation(), %error, "an outcome is kept until it can be written");
+            tracing::warn!(message_id = %id, what = single.operation(), %error, "an outcome is kept until it can be written");
             self.stuck.record_failed(id, &error, MAX_RETRY_DELAY, self.outbox.clock().now());
             tokio::time::sleep(MAX_RETRY_DELAY).await;
         }
@@ -373,7 +373,7 @@ impl Writer {
                 return Err(error);
             }
             self.outage.report(&error);
-            log::warn!(what = batch.operation(), %error, "outcomes are kept until the database is back");
+            tracing::warn!(what = batch.operation(), %error, "outcomes are kept until the database is back");
             tokio::time::sleep(backoff.next_delay()).await;
         }
     }
@@ -429,12 +429,12 @@ fn log_and_count(settlement: &Settlement, settled: SettleResult, timing: Option<
             if let (Some(timing), Next::Finished(Status::SuccessSent)) = (timing, &settlement.next) {
                 telemetry::count_sent(timing.priority, (now - timing.since).try_into().unwrap_or_default());
             }
-            log::debug!(%message_id, "settled");
+            tracing::debug!(%message_id, "settled");
         }
         SettleResult::Late => {
             telemetry::count_late_outcome();
-            log::warn!(%message_id, "a late outcome was added to the history");
+            tracing::warn!(%message_id, "a late outcome was added to the history");
         }
-        SettleResult::Gone => log::warn!(%message_id, "outcome ignored: the message has been deleted"),
+        SettleResult::Gone => tracing::warn!(%message_id, "outcome ignored: the message has been deleted"),
     }
 }

@@ -8,7 +8,7 @@ use postrider_email::{
     },
     message::{Message, RecipientIndex},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_provider::events::is_unknown_address;
 use postrider_store::{ClaimedMessage, Settlement, StoreError};
 
@@ -67,7 +67,7 @@ impl Sender {
             known
         } else {
             self.suppressions.suppressed(message).await.inspect_err(|error| {
-                log::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
+                tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
             })?
         };
 
@@ -124,7 +124,7 @@ impl Sender {
         if !refused.is_empty()
             && let Err(error) = self.suppressions.suppress(&refused).await
         {
-            log::warn!(%error, "refused addresses were not added to the suppression list");
+            tracing::warn!(%error, "refused addresses were not added to the suppression list");
         }
     }
 }

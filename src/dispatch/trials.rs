@@ -2,7 +2,6 @@
 
 use postrider_config::{Reloadable, Settings};
 use postrider_email::{delivery::ProviderName, message::MessageId};
-use postrider_monitoring::telemetry::log;
 use postrider_shared_health::DemotionScope;
 use postrider_store::Cluster;
 
@@ -31,7 +30,7 @@ impl Trials {
     /// Tries to make this message the trial, and returns whether it is.
     pub(crate) async fn claim(&self, provider: &ProviderName, scope: &DemotionScope, message_id: MessageId) -> bool {
         self.cluster.claim_trial(provider, scope, message_id).await.unwrap_or_else(|error| {
-            log::debug!(provider = provider.as_str(), %error, "a trial was not claimed; a later message tries again");
+            tracing::debug!(provider = provider.as_str(), %error, "a trial was not claimed; a later message tries again");
             false
         })
     }

@@ -10,7 +10,6 @@ use postrider_email::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, Policy, Violations, is_metadata_entry, request::is_correlation_id},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::named_enum;
 use postrider_store::{AcceptResult, Metadata, NewMessage, RefusedRequest, SearchFields, StoreError};
 
@@ -139,7 +138,7 @@ impl Intake {
             let refused = RefusedRequest { id: *id, client, fields, retryable, code: code.as_str(), detail };
             if self.store_refused(refused).await? {
                 if code == RefusalCode::NotStored {
-                    log::error!(message_id = %id, %error, "the database refused to store a message");
+                    tracing::error!(message_id = %id, %error, "the database refused to store a message");
                 }
                 on_refusal(&refused, code);
                 return Ok(None);

@@ -10,7 +10,7 @@ use postrider_email::{
     delivery::{DeliveryState, ProviderName, SuppressedRecipients},
     message::{MessageId, UnknownOutcome},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::backoff::Backoff;
 use postrider_store::{
     AcceptResult, ClaimedMessage, CommitError, FaultKind, LaneId, Lease, NewMessage, NewRow, StoreError,
@@ -163,7 +163,7 @@ impl Shared {
             if !failure.may_succeed_soon || !has_waiting_caller || started_at.elapsed() > retry_for {
                 return Err(CommitError { may_be_stored: is_in_doubt, ..failure });
             }
-            log::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
+            tracing::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
             let delay = backoff.next_delay().mul_f64(rand::random_range(0.5..1.0));
             tokio::time::sleep(delay).await;
         }
@@ -260,7 +260,7 @@ impl Shared {
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await
         {
-            log::warn!(message_id = %lease.id, %error, "message not released; its lease will expire");
+            tracing::warn!(message_id = %lease.id, %error, "message not released; its lease will expire");
         }
     }
 

@@ -8,10 +8,10 @@ use postrider_email::{
     policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
 };
 use postrider_primitives::boxed;
-use postrider_store::{AcceptResult, IdempotencyKey};
+use postrider_store::IdempotencyKey;
 
 use super::{
-    Answer, Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, RequestParser,
+    Answer, Caller, Error, IdOrigin, Intake, ParsedRequest, RequestParser,
     fingerprint::{data_fingerprint, parts_fingerprint, redacted_parts_fingerprint},
     parse_requests,
 };
@@ -33,8 +33,6 @@ struct ParsedMime {
     request: ParsedRequest,
     /// Whether Postrider derived the idempotency key, because the client gave none.
     is_key_derived: bool,
-    /// For an email with Resend's key: the derived key, under which version 0.5 would have stored it.
-    former_key: Option<IdempotencyKey>,
 }
 
 impl Intake {
@@ -47,13 +45,7 @@ impl Intake {
         let size_bytes = request.data.len();
         let parser = self.parser_for_known_client(caller)?;
         let parsed = parse_requests(iter::once_with(move || parser.parse_mime(request)), size_bytes).await?;
-        let ParsedMime { request, is_key_derived, former_key } = parsed.into_iter().next().ok_or(Error::Panicked)?;
-        if let Some(key) = &former_key
-            && let Some(Some(AcceptResult::Duplicate { id, status })) =
-                self.outbox.find_by_key(&client, &[key]).await?.pop()
-        {
-            return Ok(IntakeResult::Duplicate { id, status });
-        }
+        let ParsedMime { request, is_key_derived } = parsed.into_iter().next().ok_or(Error::Panicked)?;
 
         let without_key = if is_key_derived { request.message.as_ref().ok().cloned() } else { None };
         let answer = self.answer_all(&client, vec![request], IdOrigin::Generated).await.pop();
@@ -72,8 +64,6 @@ impl RequestParser {
         let id = MessageId::new_at(self.now);
         let draft = eml::read_mime(&request, id, self.now, &self.policy);
         let key = draft.as_ref().ok().and_then(|draft| idempotency_key(draft, &request.data));
-        let with_resend_key = draft.as_ref().ok().filter(|draft| draft.has_resend_key && draft.has_id_and_date);
-        let former_key = with_resend_key.map(|draft| derive_key(draft, &request.data));
         drop(request);
         let has_client_key = draft.as_ref().is_ok_and(|draft| !draft.request.idempotency_key.is_empty());
         let is_key_derived = key.is_some() && !has_client_key;
@@ -85,7 +75,7 @@ impl RequestParser {
             self.route(draft.request, draft.email, id)
         });
         let request = ParsedRequest { key, message: message.map_err(Error::Invalid), validate_only: false };
-        ParsedMime { request, is_key_derived, former_key }
+        ParsedMime { request, is_key_derived }
     }
 }
 

@@ -8,7 +8,6 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use postrider_config as config;
 use postrider_email::message::ClientId;
-use postrider_monitoring::telemetry::log;
 use postrider_store::{Outbox, QuotaReservation, StoreError};
 use time::OffsetDateTime;
 use tokio::{
@@ -72,7 +71,7 @@ impl ReservedQuota {
     async fn release(&mut self, client: &ClientId, outbox: &Outbox) {
         let Some(reservation) = self.reservation.take().filter(|reservation| reservation.messages > 0) else { return };
         if let Err(error) = outbox.release_quota(client, reservation).await {
-            log::warn!(
+            tracing::warn!(
                 client = client.as_str(),
                 messages = reservation.messages,
                 %error,
@@ -183,7 +182,7 @@ impl Quotas {
             quota.reserved.lock().await.release(&ClientId::new(client), outbox).await;
         });
         if timeout(FINAL_RELEASE_TIMEOUT, join_all(releases)).await.is_err() {
-            log::warn!("unused quota could not be returned in time; the clients lose it for today");
+            tracing::warn!("unused quota could not be returned in time; the clients lose it for today");
         }
     }
 }

@@ -17,10 +17,7 @@ use postrider_email::{
     message::{ClientId, may_hold_address},
     policy::request::is_correlation_id,
 };
-use postrider_monitoring::{
-    problem::Problem,
-    telemetry::{self, log},
-};
+use postrider_monitoring::{problem::Problem, telemetry};
 use postrider_store::{EmailSummary, NewRefusal, Outbox};
 use time::OffsetDateTime;
 use tokio::time::sleep;
@@ -193,7 +190,7 @@ impl Line {
     }
 
     fn write(&self, (client, protocol, reason): &SeriesKey) {
-        log::warn!(
+        tracing::warn!(
             client = client.as_str(),
             protocol = protocol.as_str(),
             reason = *reason,

@@ -6,10 +6,7 @@
 use std::{io, sync::Arc};
 
 use postrider_config::{CertificateError, ServerTls, read_ca_certificates, read_identity};
-use postrider_monitoring::{
-    problem::{Problem, ProblemSource},
-    telemetry::log,
-};
+use postrider_monitoring::problem::{Problem, ProblemSource};
 use postrider_primitives::{
     file_watch::{CHECK_INTERVAL, ChangeDetector},
     sha256,
@@ -93,11 +90,11 @@ impl Tls {
         match configure(&self.settings, self.protocols) {
             Ok(Some(new)) => {
                 self.current.send_replace(new);
-                log::info!("the changed certificates were loaded; new connections use them");
+                tracing::info!("the changed certificates were loaded; new connections use them");
             }
             Ok(None) => {}
             Err(error) => {
-                log::error!(
+                tracing::error!(
                     %error,
                     "the changed certificates are invalid; the previous ones stay in use"
                 );

@@ -17,7 +17,7 @@ pub mod stored {
 }
 
 /// The value of `CancelEmailResponse.may_have_been_sent`, from the status after the cancellation and the result of each
-/// recipient. A server that is too old for results gives only the status.
+/// recipient.
 pub fn may_have_been_sent(status: v1::Status, mut results: impl Iterator<Item = v1::EmailResult>) -> bool {
     !matches!(status, v1::Status::Canceled | v1::Status::Expired)
         || results.any(|result| !matches!(result, v1::EmailResult::NotArrived | v1::EmailResult::Unspecified))

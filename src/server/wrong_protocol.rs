@@ -4,7 +4,6 @@
 use std::{io, net::SocketAddr, time::Duration};
 
 use parking_lot::Mutex;
-use postrider_monitoring::telemetry::log;
 use postrider_net::{certificate_fault, is_plain_text_error};
 use postrider_primitives::named_enum;
 use tokio::time::Instant;
@@ -51,9 +50,9 @@ impl WrongProtocolLog {
         let expected = self.expected;
         let received = received.as_str();
         if takes_turn(&self.protocol_logged_at) {
-            log::info!(%from, expected, received, "a client uses the wrong protocol for its port");
+            tracing::info!(%from, expected, received, "a client uses the wrong protocol for its port");
         } else {
-            log::debug!(%from, expected, received, "a client uses the wrong protocol for its port");
+            tracing::debug!(%from, expected, received, "a client uses the wrong protocol for its port");
         }
     }
 
@@ -61,9 +60,9 @@ impl WrongProtocolLog {
     pub(crate) fn record_certificate(&self, from: SocketAddr, error: &io::Error) {
         let Some(cause) = certificate_fault(error) else { return };
         if takes_turn(&self.certificate_logged_at) {
-            log::info!(%from, cause, "the certificate of a client was refused");
+            tracing::info!(%from, cause, "the certificate of a client was refused");
         } else {
-            log::debug!(%from, cause, "the certificate of a client was refused");
+            tracing::debug!(%from, cause, "the certificate of a client was refused");
         }
     }
 }

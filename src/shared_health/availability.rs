@@ -56,8 +56,6 @@ pub enum RankPurpose<'a> {
         is_urgent: bool,
         /// Whether the email would wait behind calls that may hang: a probe, or calls that hold all slots.
         is_occupied: bool,
-        /// The setting `breaker.open_longest`.
-        max_avoidance: Option<Duration>,
     },
 }
 
@@ -129,9 +127,7 @@ impl Evidence {
         }
         let is_failing = match purpose {
             RankPurpose::Show(health) => self.assess(health, &[], now).condition == Condition::Failing,
-            RankPurpose::Send { is_urgent, is_occupied, max_avoidance } => {
-                is_occupied || self.is_avoided(is_urgent, max_avoidance, now)
-            }
+            RankPurpose::Send { is_urgent, is_occupied } => is_occupied || self.is_avoided(is_urgent, now),
         };
         if is_failing { Rank::Failing } else { Rank::Working }
     }

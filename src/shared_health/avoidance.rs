@@ -81,15 +81,14 @@ impl FinishedCheck<'_> {
 }
 
 impl Evidence {
-    /// Whether an email asks the other providers first. `max_time` shortens the time for which one failure is avoided.
-    pub(super) fn is_avoided(&self, is_urgent: bool, max_time: Option<Duration>, now: OffsetDateTime) -> bool {
+    /// Whether an email asks the other providers first.
+    pub(super) fn is_avoided(&self, is_urgent: bool, now: OffsetDateTime) -> bool {
         let is_refusal = matches!(self.seen.failed_email, Some((FailureKind::Refusal, _)));
         let dropped = self.current_email_failure().filter(|failure| is_refusal && failure.is_costly);
         if self.current_delivery_failure().is_some() || dropped.is_some_and(|email| email.at.date() == now.date()) {
             return true;
         }
-        let max_time = max_time.map_or(MAX_AVOIDANCE, |time| time.min(MAX_AVOIDANCE));
-        let is_recent = |failure: &&Failure| now < failure.at + max_time;
+        let is_recent = |failure: &&Failure| now < failure.at + MAX_AVOIDANCE;
         let failed_check = self.current_check_failure().filter(|check| !self.is_outweighed_by_emails(check));
         if failed_check.filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
             return true;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use postrider_email::message::{ClientId, MessageId};
 use postrider_intake::{self as intake, Intake, Protocol, RefusalCode, RefusedCall};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::boxed;
 use postrider_server::contract::{email_summary, json_request};
 use postrider_store::RefusedRequest;
@@ -53,7 +53,7 @@ impl Acceptor {
             // A UUID of version 7 begins with 48 bits of milliseconds.
             let id_ms = id.as_uuid().as_u128() >> 80;
             if id_ms >= LATEST_ID_MS {
-                log::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
+                tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
                 self.record(RefusalCode::Invalid, "the id is out of range", Some(&json));
                 continue;
             }
@@ -73,7 +73,7 @@ impl Acceptor {
         }
         let report = |refused: &RefusedRequest<'_>, code: RefusalCode| {
             let id = refused.id;
-            log::warn!(source = self.source, message_id = %id, code = code.as_str(), "an SQL request was refused");
+            tracing::warn!(source = self.source, message_id = %id, code = code.as_str(), "an SQL request was refused");
             // A search finds a failed message that has its content.
             let request = chunk.iter().find(|request| request.0 == id).filter(|_| refused.retryable.is_none());
             self.record(code, refused.detail, request.map(|request| &request.1));

@@ -74,7 +74,7 @@ begin
     if current_setting('transaction_read_only')::boolean then
         raise read_only_sql_transaction using message = 'cannot send an email in a read-only transaction';
     end if;
-    -- PHP writes an empty map as an empty list. It is removed here, since older versions of Postrider refuse it.
+    -- PHP writes an empty map as an empty list.
     if request #> '{email,metadata}' = '[]' then
         request := request #- '{email,metadata}';
     end if;

@@ -5,7 +5,6 @@
 //! lock, the function writes requests to a table instead of the log. So they do not pile up behind a part of the log
 //! that cannot be read.
 
-use postrider_monitoring::telemetry::log;
 use sqlx::Row as _;
 use tokio::time::{Duration, Instant};
 
@@ -56,7 +55,7 @@ impl LogLock {
             let lock = format!("select pg_advisory_lock(hashtextextended('postrider_intake', {pid}))");
             connection.transact(&lock).await?;
             self.is_held = true;
-            log::info!(source = connection.source.name, slot = self.slot, "SQL intake: this process reads the log");
+            tracing::info!(source = connection.source.name, slot = self.slot, "SQL intake: this process reads the log");
         }
         Ok(())
     }
@@ -78,7 +77,7 @@ impl LogLock {
         if is_stalled && self.is_held {
             connection.transact("select pg_advisory_unlock_all()").await?;
             self.is_held = false;
-            log::warn!(source = source.name, "SQL intake: the server holds the log back; requests use the table");
+            tracing::warn!(source = source.name, "SQL intake: the server holds the log back; requests use the table");
         }
         let rows = connection.transact(END_OF_LOG).await?;
         let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;

@@ -10,7 +10,7 @@ use std::pin::pin;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::sha256;
 use postrider_store::{IS_DIRECT, IntakePosition};
 use secrecy::{ExposeSecret as _, SecretSlice};
@@ -97,7 +97,7 @@ impl LogReader<'_> {
         // After the source is restored from a backup, the stored position may be beyond the end of the log. Reset it,
         // or skipped requests would go undetected until the log has grown past that position.
         if positions.intake_position(&source.name).await?.is_some_and(|stored| stored.lsn > acquired_slot.end_lsn) {
-            log::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
+            tracing::warn!(source = source.name, "SQL intake: the source was restored; reading continues at its slot");
             positions.remove_intake_position(&source.name).await?;
             store_position(self.context, &position).await?;
         }
@@ -249,7 +249,7 @@ impl LogSession<'_> {
         let count = messages.len() - requests.len();
         if count > 0 {
             telemetry::count_unsigned_requests(source, count as u64);
-            log::warn!(source, count, "SQL intake: ignored messages in the log that send_email has not signed");
+            tracing::warn!(source, count, "SQL intake: ignored messages in the log that send_email has not signed");
         }
         Ok(requests)
     }

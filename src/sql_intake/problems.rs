@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use postrider_intake as intake;
 use postrider_monitoring::{
     problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
-    telemetry::{self, SourceGauges, log},
+    telemetry::{self, SourceGauges},
 };
 use postrider_primitives::named_enum;
 use postrider_store::StoreError;
@@ -181,11 +181,11 @@ impl SourceHealth {
         let mut sources = self.sources.lock();
         let record = sources.entry(source.to_owned()).or_default();
         for SourceFault { reason, detail } in faults.iter().filter(|fault| !record.has(fault.reason)) {
-            log::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
+            tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
         let before = record.faults.insert(reporter, faults.to_vec());
         for SourceFault { reason, .. } in before.into_iter().flatten().filter(|fault| !record.has(fault.reason)) {
-            log::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
+            tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
         let worst = sources.values().flat_map(SourceRecord::reasons).min().map(Reason::describe);
         self.warning.send_if_modified(|warning| std::mem::replace(warning, worst) != worst);

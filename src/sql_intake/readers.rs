@@ -6,10 +6,7 @@ use std::{sync::Arc, time::Duration};
 use postrider_config::{IntakeReader, Settings};
 use postrider_email::message::ClientId;
 use postrider_intake::Intake;
-use postrider_monitoring::{
-    problem::ProblemSource,
-    telemetry::{self, log},
-};
+use postrider_monitoring::{problem::ProblemSource, telemetry};
 use postrider_primitives::boxed;
 use postrider_store::IntakePositions;
 use tokio::{sync::watch, task::JoinSet};
@@ -69,7 +66,7 @@ impl Readers {
             Some(Err(_)) = tasks.join_next() => return,
         }
         if tokio::time::timeout(STOP_TIMEOUT, tasks.join_all()).await.is_err() {
-            log::warn!("SQL intake: a reader was interrupted; its requests will be read again");
+            tracing::warn!("SQL intake: a reader was interrupted; its requests will be read again");
         }
     }
 }

@@ -43,7 +43,7 @@ async fn waiting_messages_are_canceled_and_each_is_reported() {
         let output = program.run(["cancel", &one, &two]).await;
         assert_eq!(output.expect_success(), format!("{one}  CANCELED\n{two}  CANCELED\n"));
     }
-    let output = program.run(["cancel", "--json", &one]).await;
+    let output = program.run(["cancel", "--output=json", &one]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told, json!({"message_id": one, "status": "CANCELED", "may_have_been_sent": false}));
     let output = program.run(["status", &one]).await;
@@ -154,7 +154,7 @@ async fn all_matching_messages_are_canceled_in_one_call() {
     assert_eq!(program.run(["cancel", "--tag", "one"]).await.expect_success(), "2 were canceled\n");
     assert_eq!(program.run(["cancel", "--since", later]).await.expect_success(), "0 were canceled\n");
     assert_eq!(program.run(["cancel", "--status", "success_sent"]).await.expect_success(), "0 were canceled\n");
-    let output = program.run(["cancel", "--all", "--json"]).await;
+    let output = program.run(["cancel", "--all", "--output=json"]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told, json!({"count": 1, "may_have_been_sent": 0, "dry_run": false}));
     program.stop().await;
@@ -165,7 +165,7 @@ async fn watch_shows_each_change_until_the_end() {
     let (gateway, program) = service().await;
     gateway.set_fault(Fault::Status { code: 503, retry_after: None }).expect("a fault");
     let id = send(&program, &[]).await;
-    let watching = program.run(["watch", "--json", &id]);
+    let watching = program.run(["watch", "--output=json", &id]);
     let healing = async {
         while program.database().count("event").await < 2 {
             tokio::task::yield_now().await;

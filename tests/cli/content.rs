@@ -119,7 +119,7 @@ async fn headers_and_media_types_are_normalized() {
         ],
     }});
     program.workspace.write("request.json", request.to_string());
-    let mail = arriving(&gateway, &program, &["--json", "request.json"]).await;
+    let mail = arriving(&gateway, &program, &["--request", "request.json"]).await;
     assert_eq!(mail["from"], json!({ "address": "shop@example.com" }));
     let headers: Vec<_> = mail["headers"].as_array().expect("a list").iter().map(|header| &header["value"]).collect();
     let one_line = references.join(" ");
@@ -137,7 +137,7 @@ async fn a_file_saved_by_another_editor_is_the_same_email() {
     let json = "{\"email\": {\"from\": {\"address\": \"shop@example.com\"}, \"to\": [{\"address\": \"ada@example.org\"}],\n\
                 \"subject\": \"Grüße\", \"text\": \"Köln\\n\"}}\n";
     let eml = "From: shop@example.com\nTo: ada@example.org\nSubject: Grüße\n\nKöln\n";
-    for (option, text) in [("--json", json), ("--eml", eml)] {
+    for (option, text) in [("--request", json), ("--eml", eml)] {
         for saved in [
             text.as_bytes().to_vec(),
             format!("\u{feff}{}", text.replace('\n', "\r\n")).into_bytes(),

@@ -22,7 +22,7 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
     assert!(!output.err.contains("sender"), "{output:?}");
     let output = program.run(["erase", "--dry-run", "billing@shop.example"]).await;
     assert!(output.err.contains("this address is a sender: the count includes 1 email from it"), "{output:?}");
-    let output = program.run(["erase", "--json", "Anna@example.com"]).await;
+    let output = program.run(["erase", "--output=json", "Anna@example.com"]).await;
     assert_eq!(output.code, 10, "one is still to be sent: {output:?}");
     let told: Value = serde_json::from_str(&output.out).expect("JSON");
     let expected = json!({"count": 1, "as_sender": 0, "still_on_their_way": 1, "refused_emails": 0, "dry_run": false});
@@ -34,7 +34,7 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
     let output = program.run(["show", &id]).await;
     assert!(output.expect_success().contains("the content of the message was erased"), "{output:?}");
     assert!(output.out.contains("  SENT\n") && !output.out.contains("Invoice 7"), "{output:?}");
-    let output = program.run(["show", "--json", &id]).await;
+    let output = program.run(["show", "--output=json", &id]).await;
     assert!(serde_json::from_str::<Value>(output.expect_success()).expect("JSON")["request"].is_null());
     let output = program.run(["show", "--eml", &id]).await;
     assert_eq!((output.code, output.out.as_str()), (4, ""), "{output:?}");

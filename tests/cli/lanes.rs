@@ -22,19 +22,19 @@ async fn a_lane_is_paused_and_resumed() {
     assert_eq!(shown[1][..4], ["default", "NORMAL", "shop", "paused"]);
     assert_eq!(shown[0][6..], ["WAITING", "SCHEDULED", "FAILED", "LONGEST", "WAIT"]);
     assert_eq!(shown[1][5..8], ["1", "0", "0"]);
-    let output = program.run(["lanes", "--json"]).await;
+    let output = program.run(["lanes", "--output=json"]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!((&told[0]["mode"], told[0]["next_due_at"].is_string()), (&json!("paused"), true));
     assert_eq!((&told[0]["waiting"], told[0]["longest_wait_seconds"].is_number()), (&json!(1), true));
 
     let output = program.run(["overview"]).await;
     assert!(output.expect_success().contains("NOT_YET_SENT              1\n"), "{output:?}");
-    let output = program.run(["overview", "--json"]).await;
+    let output = program.run(["overview", "--output=json"]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!((&told["messages"]["NOT_YET_SENT"], &told["messages"]["SUCCESS_SENT"]), (&json!(1), &json!(0)));
     assert_eq!(told["oldest_due_seconds"]["NORMAL"], 0.0, "it waits for an operator");
 
-    let output = program.run(["lanes", "resume", "default", "NORMAL", "shop", "--json"]).await;
+    let output = program.run(["lanes", "resume", "default", "NORMAL", "shop", "--output=json"]).await;
     assert_eq!(serde_json::from_str::<Value>(output.expect_success()).expect("JSON")["mode"], "on");
     let inbox = gateway.inbox();
     inbox.wait_until(|inbox| inbox.count() == 1, Duration::from_secs(10)).await.expect("what waited is sent");

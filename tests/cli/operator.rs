@@ -31,7 +31,7 @@ async fn messages_are_listed_shown_and_retried() {
     assert_eq!(shown[0].join(" "), heads);
     assert_eq!((shown[1][0], shown[1][1], shown[1][6]), (sent.as_str(), "SENT", "gateway"));
     assert_eq!((shown[2][0], shown[2][1], shown[2][2]), (refused.as_str(), "NOT_ARRIVED", "FAILED_NOT_RETRYABLE"));
-    let output = program.run(["list", "--json", "--status", "failed"]).await;
+    let output = program.run(["list", "--output=json", "--status", "failed"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["message_id"], &told["finished_at"]), (&refused.as_str().into(), &Value::Null));
     let output = program.run(["list", "--limit", "1"]).await;
@@ -42,7 +42,7 @@ async fn messages_are_listed_shown_and_retried() {
     assert!(output.expect_success().contains("subject     Invoice 7"), "{output:?}");
     let output = program.run(["show", "--eml", &refused]).await;
     assert!(output.expect_success().contains(&format!("Message-ID: <{refused}@shop.example>")), "{output:?}");
-    let output = program.run(["show", "--json", &refused]).await;
+    let output = program.run(["show", "--output=json", &refused]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told["request"]["email"]["subject"], "Invoice 7");
     assert_eq!(told["status"]["status"], "FAILED_NOT_RETRYABLE");
@@ -51,7 +51,7 @@ async fn messages_are_listed_shown_and_retried() {
         let output = program.run([&["retry", "--dry-run"], options].concat()).await;
         assert_eq!(output.expect_success(), "1 would be retried\n");
     }
-    let output = program.run(["retry", "--json", &refused]).await;
+    let output = program.run(["retry", "--output=json", &refused]).await;
     assert_eq!(output.expect_success(), "{\"count\":1,\"dry_run\":false}\n");
     let output = program.run(["watch", &refused]).await;
     assert!(output.expect_success().ends_with(&format!("{refused}  SENT\n")), "{output:?}");
@@ -73,7 +73,7 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     );
     program.database().execute(&bounce).await;
 
-    let output = program.run(["list", "--json", "--search", "Anna invoice #8"]).await;
+    let output = program.run(["list", "--output=json", "--search", "Anna invoice #8"]).await;
     assert_eq!(output.expect_success(), "");
     for text in ["found nothing for \"Anna invoice #8\" in subjects, ", "stored messages back to 20"] {
         assert!(output.err.contains(text), "{output:?}");
@@ -88,7 +88,7 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     let detail = "the receiver objects to the provider's IP address 550 IP listed";
     let end = format!("bob@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
     assert!(shown[1].join(" ").ends_with(&end), "{output:?}");
-    let output = program.run(["list", "--json", "--delivery", "bounced"]).await;
+    let output = program.run(["list", "--output=json", "--delivery", "bounced"]).await;
     let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["subject"], &told["delivery"]), (&subject.into(), &"BOUNCED".into()));
     assert_eq!(told["recipients"], serde_json::json!(["anna@example.com", "bob@example.com"]));

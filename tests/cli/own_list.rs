@@ -24,7 +24,7 @@ async fn a_key_with_the_scope_list_lists_its_own_emails_with_their_tags() {
     }
     let list = async |options: &str| program.run(format!("list --api-key shop {options}").split(' ')).await;
 
-    for options in ["--json", "--json --tag customer-42", "--json --search anna@example.com"] {
+    for options in ["--output=json", "--output=json --tag customer-42", "--output=json --search anna@example.com"] {
         let listed: Value = serde_json::from_str(list(options).await.expect_success()).expect("one line of JSON");
         assert_eq!((&listed["client"], &listed["tags"]), (&json!("shop"), &json!(["customer-42", "shop"])));
     }

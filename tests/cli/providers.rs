@@ -18,7 +18,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
 
     let set = program.run(["providers", "set", "gateway", "off"]).await;
     assert!(set.expect_success().contains("provider gateway is turned off by an operator"), "{set:?}");
-    let shown = program.run(["providers", "--json"]).await;
+    let shown = program.run(["providers", "--output=json"]).await;
     let told: Value = serde_json::from_str(shown.expect_success()).expect("JSON");
     let zeros = json!({ "sent": 0, "taken_over": 0, "failed_attempts": 0, "delivered": 0, "bounced": 0 });
     let expected = json!([{
@@ -35,7 +35,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
     let sent = program.run([&EMAIL[..], &["--wait", "0"]].concat()).await;
     assert_eq!(sent.code, 10, "it waits: {sent:?}");
     assert_eq!(gateway.inbox().count(), 0);
-    let set = program.run(["providers", "set", "gateway", "on", "--json"]).await;
+    let set = program.run(["providers", "set", "gateway", "on", "--output=json"]).await;
     assert_eq!(serde_json::from_str::<Value>(set.expect_success()).expect("JSON")[0]["mode"], "on");
     gateway
         .inbox()

@@ -193,7 +193,8 @@ async fn retry_says_why_it_skips_a_message() {
     }
     assert_eq!(program.run(["retry", "--dry-run", &failed, UNKNOWN]).await.code, 4);
     let told: Value =
-        serde_json::from_str(program.run(["retry", "--json", &failed, &sent]).await.expect_success()).expect("JSON");
+        serde_json::from_str(program.run(["retry", "--output=json", &failed, &sent]).await.expect_success())
+            .expect("JSON");
     assert_eq!((&told["count"], &told["skipped"][0]["status"]), (&1.into(), &"SUCCESS_SENT".into()));
     assert_eq!(program.run(["retry", "--tag", "none"]).await.expect_success(), "0 will be retried\n");
     program.stop().await;

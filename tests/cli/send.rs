@@ -124,7 +124,7 @@ async fn an_email_is_read_from_a_json_file() {
     assert_eq!(arrived(&gateway), expected);
 
     // The same message from standard input, where paths are relative to the working directory.
-    let again = run_with_input(program.postrider(["send", "--json", "-"]), request.to_string().as_bytes()).await;
+    let again = run_with_input(program.postrider(["send", "--request", "-"]), request.to_string().as_bytes()).await;
     assert!(again.expect_success().ends_with("SUCCESS_SENT (accepted before under this key)\n"), "{again:?}");
     program.stop().await;
 }
@@ -141,7 +141,7 @@ async fn the_recipient_option_replaces_those_of_an_eml_file() {
     assert_eq!(mail["to"], json!([{ "address": "me@shop.example" }]));
     assert_eq!((&mail["cc"], &mail["bcc"]), (&json!([]), &json!([])));
 
-    let output = program.run(["send", "--eml", "invoice.eml", "--wait", "--output-json"]).await;
+    let output = program.run(["send", "--eml", "invoice.eml", "--wait", "--output=json"]).await;
     let told: Value = serde_json::from_str(output.expect_success().lines().last().expect("a line")).expect("JSON");
     let addresses: Vec<_> =
         told["recipients"].as_array().expect("a list").iter().map(|r| r["address"].clone()).collect();
@@ -152,7 +152,7 @@ async fn the_recipient_option_replaces_those_of_an_eml_file() {
 #[tokio::test]
 async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
     let (_gateway, program) = service().await;
-    let keyed = |text: &'static str| [&EMAIL[..], &["--key", "invoice-4711", "--subject", text]].concat();
+    let keyed = |text: &'static str| [&EMAIL[..], &["--idempotency-key", "invoice-4711", "--subject", text]].concat();
     let first = program.run(keyed("one")).await;
     let second = program.run(keyed("one")).await;
     assert_eq!(first.expect_success().split(' ').next(), second.expect_success().split(' ').next());
@@ -174,7 +174,7 @@ async fn a_validated_email_is_not_stored() {
         "validate_only": true,
     });
     program.workspace.write("request.json", request.to_string());
-    let output = program.run(["send", "--json", "request.json", "--wait"]).await;
+    let output = program.run(["send", "--request", "request.json", "--wait"]).await;
     assert_eq!(output.expect_success(), "valid; nothing was stored\n");
     assert_eq!((program.stored().await, gateway.inbox().count()), ([0; 4], 0));
     program.stop().await;
@@ -266,7 +266,7 @@ async fn an_error_names_the_wrong_fields() {
 async fn an_email_of_60_mb_is_refused_with_the_limit() {
     let (_gateway, program) = service().await;
     program.workspace.write("large.txt", vec![b'a'; 60 * 1024 * 1024]);
-    let output = program.run([&EMAIL[..], &["--attach", "large.txt", "--key", "large"]].concat()).await;
+    let output = program.run([&EMAIL[..], &["--attach", "large.txt", "--idempotency-key", "large"]].concat()).await;
     assert_eq!(output.code, 5, "{output:?}");
     assert!(output.err.contains("larger than the limit of 41943040 bytes"), "{output:?}");
     assert_eq!(program.stored().await, [0; 4]);
@@ -286,13 +286,13 @@ async fn wrong_arguments_and_files_are_named_and_exit_with_2() {
         .expect("it is written");
     let table: [(&[&str], &str); 14] = [
         (&["send", "--nonsense"], "--nonsense"),
-        (&["send", "--json", "broken.json"], "broken.json: EOF while parsing"),
-        (&["send", "--json", "unknown.json"], "unknown field `emial`"),
-        (&["send", "--json", "word.json"], "\"SOON\" is not one of HIGH, NORMAL, BULK"),
-        (&["send", "--json", "both.json"], "attachment \"a\": either content (base64) or path is needed"),
-        (&["send", "--json", "missing.json"], "cannot read missing.json"),
+        (&["send", "--request", "broken.json"], "broken.json: EOF while parsing"),
+        (&["send", "--request", "unknown.json"], "unknown field `emial`"),
+        (&["send", "--request", "word.json"], "\"SOON\" is not one of HIGH, NORMAL, BULK"),
+        (&["send", "--request", "both.json"], "attachment \"a\": either content (base64) or path is needed"),
+        (&["send", "--request", "missing.json"], "cannot read missing.json"),
         (&["send", "--eml", "missing.eml"], "cannot read missing.eml"),
-        (&["send", "--json", "a", "--eml", "b"], "cannot be used with"),
+        (&["send", "--request", "a", "--eml", "b"], "cannot be used with"),
         (&["send", "--attach", "missing.pdf"], "cannot read missing.pdf"),
         (&["send", "--inline", "logo.png"], "--inline: expected ID=FILE"),
         (&["send", "--header", "X-Order"], "--header: expected \"Name: value\""),

@@ -476,7 +476,7 @@ async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
     let workspace = Workspace::new(NOBODY).await;
     for (name, value) in [
         ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof"),
-        ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof,postrider::dispatcher=debug"),
+        ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof,postrider::dispatch=debug"),
         ("RUST_LOG", "inof"),
     ] {
         for command in ["check-config", "serve"] {

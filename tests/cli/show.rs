@@ -23,7 +23,7 @@ async fn it_says_what_became_of_a_message_and_how_it_was_accepted() {
     assert!(shown.out.contains("  priority      HIGH\n  idempotency   order-7\n"), "{shown:?}");
 
     program.run(["erase", "anna@example.com"]).await.expect_success();
-    let shown: Value = serde_json::from_str(program.run(["show", id, "--json"]).await.expect_success()).unwrap();
+    let shown: Value = serde_json::from_str(program.run(["show", id, "--output=json"]).await.expect_success()).unwrap();
     assert!(shown["summary"].as_str().unwrap().starts_with("Needs manual action: "), "{shown}");
     let fields = ["priority", "idempotency_key", "submitted_by_smtp", "request"].map(|name| shown[name].clone());
     assert_eq!(fields, [json!("HIGH"), json!("order-7"), json!(false), Value::Null]);
@@ -51,7 +51,7 @@ async fn attachments_are_saved_under_safe_names_and_overwrite_nothing() {
     assert_eq!(names.map(|name| fs::read_to_string(folder.join(name)).unwrap()), ["mine", "a", "b", "c", "d"]);
     assert!(!program.workspace.path().join("outside.txt").exists());
 
-    let as_json = program.run(["show", id, "--attachments", "more/files", "--json"]).await;
+    let as_json = program.run(["show", id, "--attachments", "more/files", "--output=json"]).await;
     let first: Value = serde_json::from_str(as_json.expect_success().lines().next().unwrap()).unwrap();
     assert_eq!((&first["path"], &first["filename"]), (&json!("more/files/März.txt"), &json!("März.txt")));
     let refused = program.run(["show", id, "--attachments", "request.json"]).await;

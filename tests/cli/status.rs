@@ -16,7 +16,7 @@ async fn a_message_is_shown_as_text_and_as_json() {
     while program.database().count("event").await == 0 {
         tokio::task::yield_now().await;
     }
-    let waiting = program.run(["status", "--json", &id]).await;
+    let waiting = program.run(["status", "--output=json", &id]).await;
     assert_eq!(waiting.code, 10, "{waiting:?}");
     let told: Value = serde_json::from_str(&waiting.out).expect("JSON");
     assert!(told["waiting_for"].is_string() && told["finished_at"].is_null(), "{told}");
@@ -36,7 +36,7 @@ async fn a_message_is_shown_as_text_and_as_json() {
     while program.database().count("pending").await > 0 {
         tokio::task::yield_now().await;
     }
-    let output = program.run(["status", "--json", &id]).await;
+    let output = program.run(["status", "--output=json", &id]).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!((&told["message_id"], &told["status"]), (&json!(id), &json!("SUCCESS_SENT")));
     assert!(told["finished_at"].is_string() && told["next_attempt_at"].is_null() && told["waiting_for"].is_null());

@@ -50,7 +50,7 @@ async fn colours_and_progress_appear_only_on_a_terminal() {
         let shown = on_a_terminal(&program, "list", &[plain]).await;
         assert!(shown.contains(" SENT ") && !shown.contains('\u{1b}'), "{plain:?}: {shown:?}");
     }
-    assert!(!on_a_terminal(&program, "list --json", &[]).await.contains('\u{1b}'));
+    assert!(!on_a_terminal(&program, "list --output=json", &[]).await.contains('\u{1b}'));
     assert!(!program.run(["list"]).await.expect_success().contains('\u{1b}'));
 
     let shown = on_a_terminal(&program, "erase --yes anna@example.com", &[]).await;
@@ -118,7 +118,7 @@ async fn a_list_fits_the_columns_and_is_whole_in_a_pipe() {
     for columns in ["1000", "0", "wide", ""] {
         assert_eq!(list("list", columns).await, whole.out, "{columns}");
     }
-    assert_eq!(list("list --json", "40").await, program.run(["list", "--json"]).await.out);
+    assert_eq!(list("list --output=json", "40").await, program.run(["list", "--output=json"]).await.out);
     program.stop().await;
 }
 
@@ -148,7 +148,7 @@ async fn problems_fit_the_columns_and_a_cause_stands_for_what_follows_from_it() 
     assert!(shown.out.contains("postrider providers set \\\n"), "{shown:#?}");
     assert!(shown.out.contains("PROVIDER_OFF") && !shown.out.contains("NOTHING_SENT"), "{shown:#?}");
     assert_eq!(shown.err, "postrider: 1 problem needs attention\n");
-    assert!(program.run(["problems", "--json"]).await.out.contains("NOTHING_SENT"));
+    assert!(program.run(["problems", "--output=json"]).await.out.contains("NOTHING_SENT"));
     program.stop().await;
 }
 
@@ -183,7 +183,7 @@ async fn control_characters_in_emails_are_escaped() {
     let plain = program.run(["show", id]).await;
     is_only_shown(plain.expect_success());
     assert!(plain.out.contains(r"a\u202eb\u200f\u2066c"), "{plain:?}");
-    let json = program.run(["show", id, "--json"]).await;
+    let json = program.run(["show", id, "--output=json"]).await;
     is_only_shown(json.expect_success());
     let told: Value = serde_json::from_str(&json.out).expect("JSON");
     assert_eq!(told["request"]["email"]["subject"], subject);

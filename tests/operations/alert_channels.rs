@@ -168,7 +168,7 @@ async fn a_failing_channel_is_listed_with_its_explanation_until_the_test_passes(
     let service = Service::start(broken).await;
     let program = serve(&service.url, "json", "1s").await;
     program.run(["lanes", "pause", "default", "bulk", "shop"]).await.expect_success();
-    let list = || async { program.run(["problems", "--json"]).await.out };
+    let list = || async { program.run(["problems", "--output=json"]).await.out };
     until("it is listed", || async { list().await.contains(FAILING) }).await;
     let (listed, tested) = (list().await, program.run(["problems", "--test"]).await.out);
     for shown in [listed, tested] {
@@ -183,9 +183,9 @@ async fn a_failing_channel_is_listed_with_its_explanation_until_the_test_passes(
     let program = serve(&service.url, "json", "1h").await;
     let failures = "insert into failing_alert_channel (channel, error) values ('webhook', 'HTTP 500'), ('email', 'no')";
     program.database().execute(failures).await;
-    assert_eq!(program.run(["problems", "--json"]).await.out.matches(FAILING).count(), 1);
+    assert_eq!(program.run(["problems", "--output=json"]).await.out.matches(FAILING).count(), 1);
     program.run(["problems", "--test"]).await.expect_success();
-    assert!(!program.run(["problems", "--json"]).await.out.contains(FAILING));
+    assert!(!program.run(["problems", "--output=json"]).await.out.contains(FAILING));
     program.stop().await;
 }
 

@@ -55,7 +55,7 @@ impl System {
 
     /// What `list --refused` finds with these options.
     async fn list(&self, options: &[&str]) -> Vec<Value> {
-        let output = self.run(&[&["list", "--refused", "--json"], options].concat()).await;
+        let output = self.run(&[&["list", "--refused", "--output=json"], options].concat()).await;
         output.expect_success().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
@@ -160,7 +160,7 @@ async fn a_refusal_is_found_by_address_subject_and_id_on_every_way_in() {
     assert_eq!(system.database.columns_containing(BODY).await, Vec::<String>::new());
 
     // Without --refused, only a note mentions it.
-    let output = system.run(&["list", "--json", "--search", "ada@example.org"]).await;
+    let output = system.run(&["list", "--output=json", "--search", "ada@example.org"]).await;
     assert!(output.expect_success().is_empty() && output.err.contains("as INVALID_REQUEST"), "{output:?}");
     assert_eq!(system.run(&["list", "--refused", "--status", "failed"]).await.code, 5);
 

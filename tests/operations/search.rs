@@ -170,7 +170,7 @@ async fn ten_searches_find_their_email_first() {
     let visitor = Visitor::signed_in(&app, "k3y").await;
     for (text, id) in wanted {
         assert_eq!(find_ids(&app, text).await.first(), Some(&id), "{text}");
-        let listed = list(&app, &["--json", "--search", text]).await;
+        let listed = list(&app, &["--output=json", "--search", text]).await;
         assert!(listed.lines().next().unwrap().contains(&id), "{text}: {listed}");
         let body = visitor.get(&search_page(text)).await.body;
         assert_eq!(&body.split_once(r#"href="message?id="#).unwrap().1[..36], id, "{text}");
@@ -215,7 +215,11 @@ async fn the_spellings_of_a_name_find_each_other_and_no_other_words() {
     app.try_send(SendEmailRequest { priority: 77, ..email_to("mueller@example.com") }).await.unwrap_err();
     until("the refusal is stored", || async { app.database.count("refused_email").await == 1 }).await;
     for (text, count) in [("Müller", 1), ("Muller", 1), ("eller", 1), ("Miller", 0)] {
-        assert_eq!(list(&app, &["--refused", "--json", "--search", text]).await.lines().count(), count, "{text}");
+        assert_eq!(
+            list(&app, &["--refused", "--output=json", "--search", text]).await.lines().count(),
+            count,
+            "{text}"
+        );
     }
     app.finish().await;
 }
@@ -228,7 +232,7 @@ async fn a_row_shows_the_name_and_the_value_that_matched_as_text() {
     email.cc = std::mem::replace(&mut email.to, email_to("first@example.de").email.unwrap().to);
     app.send(request).await;
 
-    let found: Value = serde_json::from_str(&list(&app, &["--json", "--search", "mueller 77"]).await).unwrap();
+    let found: Value = serde_json::from_str(&list(&app, &["--output=json", "--search", "mueller 77"]).await).unwrap();
     assert_eq!(found["matched_recipient"], json!({"address": "jm@example.de", "name": "<i>Jürgen Müller"}));
     assert_eq!(found["matched_value"], "order_id: <b>77");
     let table = list(&app, &["--search", "mueller 77"]).await;
@@ -276,7 +280,7 @@ async fn a_whole_word_comes_before_more_than_a_page_of_newer_partial_matches() {
         request.email.as_mut().unwrap().metadata = [("order".to_owned(), order.to_string())].into();
         app.send(request).await;
     }
-    assert!(list(&app, &["--json", "--search", "471"]).await.lines().next().unwrap().contains(&wanted));
+    assert!(list(&app, &["--output=json", "--search", "471"]).await.lines().next().unwrap().contains(&wanted));
 
     let visitor = Visitor::signed_in(&app, "k3y").await;
     let first = visitor.get(&search_page("471")).await.body;
@@ -301,7 +305,7 @@ async fn a_refusal_is_found_by_a_part_of_its_key_and_a_reused_key_is_never_accep
     until("the refusals are stored", || async { app.database.count("refused_email").await == 2 }).await;
     app.send(request(("", "ada@example.com", "Invoice", Nothing))).await;
 
-    let listed = list(&app, &["--refused", "--json", "--search", "5555"]).await;
+    let listed = list(&app, &["--refused", "--output=json", "--search", "5555"]).await;
     assert_eq!(listed.lines().count(), 2);
     for line in listed.lines() {
         assert_eq!(serde_json::from_str::<Value>(line).unwrap()["accepted_as"], Value::Null, "{line}");

@@ -131,7 +131,7 @@ async fn every_way_in_marks_an_email_whose_body_is_sent_and_then_removed() {
 
     for (text, count) in [("reset", 5), (SECRET, 0)] {
         assert_eq!(
-            command(&app, &["list", "--json", "--search", text]).await.expect_success().lines().count(),
+            command(&app, &["list", "--output=json", "--search", text]).await.expect_success().lines().count(),
             count,
             "{text}"
         );
@@ -264,11 +264,11 @@ async fn a_code_in_the_subject_reaches_only_the_recipient() {
     let visitor = Visitor::signed_in(&app, "k3y").await;
     for (id, shown) in [(&code, "**** is your code"), (&invoice, "Invoice 771122")] {
         assert_eq!(get_message(&app, id).await.request.unwrap().email.unwrap().subject, shown);
-        assert!(command(&app, &["list", "--json"]).await.expect_success().contains(shown));
+        assert!(command(&app, &["list", "--output=json"]).await.expect_success().contains(shown));
         visitor.get(&format!("message?id={id}")).await.assert(200, shown);
     }
     for (text, count) in [("482913", 0), ("4829", 0), ("your code", 1), ("771122", 1)] {
-        let found = command(&app, &["list", "--json", "--search", text]).await;
+        let found = command(&app, &["list", "--output=json", "--search", text]).await;
         assert_eq!(found.expect_success().lines().count(), count, "{text}");
     }
     app.finish().await;

@@ -1,23 +1,44 @@
-//! The console and `postrider overview` show it when processes of different versions run.
+//! Processes of different versions are shown, and a migration or a filter is refused beside one that is too old for it.
 
 use postrider_config::KeyHash;
+use postrider_monitoring::telemetry::version::PREVIOUS;
 use postrider_test_support::{
     app::TestApp,
+    postgres::Database,
     problems::problems,
-    program::{postrider, run},
+    program::{CommandOutput, postrider, run},
     setup::Setup,
     visitor::Visitor,
 };
+use secrecy::ExposeSecret as _;
 use serde_json::{Value, json};
 
 const THIS_VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// One process as releases 0.1 and 0.2 register it, and two as 0.3 does. Their heartbeats lie in the future, so that
-/// they do not count as stopped on a slow machine.
-const OLDER_PROCESSES: &str = "
-    insert into dispatcher (id, started_at, seen_at, version, roles, chains, content_version)
-    select gen_random_uuid(), now(), now() + interval '1 hour', '0.1.0', '{api}', '{default}', content_version
-    from (values (null), (4), (4)) as older (content_version)";
+/// Registers a process of that version. Its heartbeat lies in the future, so that it does not count as stopped on a
+/// slow machine.
+async fn join(database: &Database, version: &str) {
+    let sql = format!(
+        "insert into dispatcher (id, started_at, seen_at, version, roles, chains)
+        values (gen_random_uuid(), now(), now() + interval '1 hour', '{version}', '{{api}}', '{{default}}')"
+    );
+    database.execute(&sql).await;
+}
+
+async fn leave(database: &Database, version: &str) {
+    let sql = format!("update dispatcher set seen_at = now() - interval '31 seconds' where version = '{version}'");
+    database.execute(&sql).await;
+}
+
+async fn migrate(database: &Database) -> CommandOutput {
+    let mut command = postrider(["migrate"]);
+    command.env("POSTRIDER_DATABASE__URL", database.url.expose_secret());
+    run(command).await
+}
+
+fn only_api() -> Setup {
+    Setup::new().http("nobody", "http://127.0.0.1:1/").set("process.roles", vec!["api"])
+}
 
 async fn overview(app: &TestApp, format: &str) -> String {
     let arguments = ["overview", "--output", format, "--address", app.url(), "--timeout", "120"];
@@ -26,23 +47,21 @@ async fn overview(app: &TestApp, format: &str) -> String {
 
 #[tokio::test]
 async fn older_processes_are_shown_until_they_stop_and_are_no_problem() {
-    let setup = Setup::new()
-        .http("nobody", "http://127.0.0.1:1/")
-        .set("process.roles", vec!["api"])
-        .set("web.listen", "127.0.0.1:0")
-        .set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
+    let setup =
+        only_api().set("web.listen", "127.0.0.1:0").set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
     let app = TestApp::start(&setup).await;
     let visitor = Visitor::signed_in(&app, "k3y").await;
 
-    app.database.execute(OLDER_PROCESSES).await;
-    let notice = format!("running: 0.1 or 0.2 (1 process), 0.3 (2 processes), {THIS_VERSION} (1 process).");
+    join(&app.database, PREVIOUS).await;
+    join(&app.database, PREVIOUS).await;
+    let notice = format!("running: {PREVIOUS} (2 processes), {THIS_VERSION} (1 process).");
     for text in [visitor.get("").await.text(), overview(&app, "text").await] {
         assert!(text.contains(&notice), "{text}");
     }
     let listed = problems(&app).await;
     assert!(listed.iter().all(|problem| !problem.summary.contains("version")), "{listed:?}");
 
-    app.database.execute("update dispatcher set seen_at = now() - interval '31 seconds' where version = '0.1.0'").await;
+    leave(&app.database, PREVIOUS).await;
     for text in [visitor.get("").await.text(), overview(&app, "text").await] {
         assert!(!text.contains("Different versions"), "{text}");
     }
@@ -53,17 +72,63 @@ async fn older_processes_are_shown_until_they_stop_and_are_no_problem() {
 
 #[tokio::test]
 async fn versions_are_sorted_by_their_numbers() {
-    let setup = Setup::new().http("nobody", "http://127.0.0.1:1/").set("process.roles", vec!["api"]);
-    let app = TestApp::start(&setup).await;
-    let other_processes = "
-        insert into dispatcher (id, started_at, seen_at, version, roles, chains, content_version)
-        select gen_random_uuid(), now(), now() + interval '1 hour', version, '{api}', '{default}', 4
-        from (values ('100.0.0'), ('99.10.0-rc.1'), ('99.9.0'), ('0.8.10'), ('0.8.9')) as other (version)";
-    app.database.execute(other_processes).await;
+    let app = TestApp::start(&only_api()).await;
+    for version in ["100.0.0", "99.10.0-rc.1", "99.9.0", "0.8.10", "0.8.9"] {
+        join(&app.database, version).await;
+    }
 
     let printed: Value = serde_json::from_str(&overview(&app, "json").await).unwrap();
     let sorted = ["0.8.9", "0.8.10", THIS_VERSION, "99.9.0", "99.10.0-rc.1", "100.0.0"];
     let expected = sorted.map(|version| json!({ "version": version, "processes": 1 }));
     assert_eq!(printed["versions"], json!(expected));
     app.finish().await;
+}
+
+#[tokio::test]
+async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
+    let app = TestApp::start(&only_api()).await;
+    let is_refused = async |line: &str| {
+        let output = run(postrider(line.split(' ').chain(["--address", app.url(), "--timeout", "120"]))).await;
+        let is_refused = output.err.contains("upgrade it first");
+        if !is_refused {
+            output.expect_success();
+        }
+        is_refused
+    };
+    let commands = ["list", "list --output csv", "cancel --dry-run", "retry --dry-run", "resend --dry-run"];
+    for (version, refuses_sender, refuses_result) in
+        [("99.0.0", false, false), (PREVIOUS, false, true), ("0.9.0", true, true)]
+    {
+        join(&app.database, version).await;
+        for command in commands {
+            assert_eq!(
+                is_refused(&format!("{command} --sender shop.example")).await,
+                refuses_sender,
+                "{version} {command}"
+            );
+            assert_eq!(
+                is_refused(&format!("{command} --result not-arrived")).await,
+                refuses_result,
+                "{version} {command}"
+            );
+        }
+        assert_eq!(is_refused("erase --dry-run --sender shop.example").await, refuses_result, "{version}");
+        assert!(!is_refused("list").await);
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_migration_waits_until_only_the_previous_release_runs() {
+    let database = Database::new().await;
+    database.execute("delete from _sqlx_migrations where version = 95; drop table page_token_key").await;
+    join(&database, PREVIOUS).await;
+    join(&database, "0.9.0").await;
+    let refused = migrate(&database).await;
+    assert!(refused.code == 1 && refused.err.contains("a process of version 0.9.0 is running"), "{refused:?}");
+    assert_eq!(database.store.database.missing_migrations().await.unwrap(), 1);
+
+    leave(&database, "0.9.0").await;
+    migrate(&database).await.expect_success();
+    assert_eq!(database.store.database.missing_migrations().await.unwrap(), 0);
 }

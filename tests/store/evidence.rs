@@ -89,7 +89,7 @@ async fn the_cause_of_a_check_is_stored_as_the_text_that_earlier_versions_read_a
 }
 
 #[tokio::test]
-async fn an_earlier_version_takes_no_other_finding_for_a_sandbox_and_ends_it_with_a_passed_check() {
+async fn another_finding_is_not_stored_as_a_sandbox() {
     let database = Database::new().await;
     let checks = &database.store.checks;
     let finished =
@@ -97,6 +97,4 @@ async fn an_earlier_version_takes_no_other_finding_for_a_sandbox_and_ends_it_wit
     checks.save_check(&ProviderName::new("main"), finished).await.unwrap();
     assert_eq!(database.count("provider_check where sandbox_at is not null").await, 0);
     assert!(checks.records(&["main"]).await.unwrap()["main"].evidence.finding_for_all().is_some());
-    database.execute("update provider_check set passed_at = checked_at + interval '1 minute'").await;
-    assert!(checks.records(&["main"]).await.unwrap()["main"].evidence.finding_for_all().is_none());
 }

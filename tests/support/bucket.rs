@@ -66,9 +66,7 @@ impl Bucket {
     pub async fn outbox(&self, database: &Database) -> Outbox {
         let settings = self.add_to(Setup::new().http("nobody", "http://127.0.0.1:1/")).settings(database);
         let store = ContentStore::new(&settings.content_store).expect("valid settings").expect("a store");
-        let outbox = database.another_process().await.outbox.with_content_store(store).await.expect("its identity");
-        outbox.set_common_version(4);
-        outbox
+        database.another_process().await.outbox.with_content_store(store).await.expect("its identity")
     }
 
     /// All except the marks.

@@ -113,9 +113,6 @@ func follow(emails postriderv1.EmailServiceClient, messageID string) (postriderv
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		message, err := emails.GetStatus(ctx, &postriderv1.GetStatusRequest{MessageId: messageID})
 		cancel()
-		if err == nil && message.Result == postriderv1.EmailResult_EMAIL_RESULT_UNSPECIFIED {
-			err = errors.New("the answer has no result; upgrade Postrider")
-		}
 		askAgain := message.GetResult() == postriderv1.EmailResult_EMAIL_RESULT_PENDING || isRetryable(err)
 		if !askAgain || time.Now().After(deadline) {
 			return message.GetResult(), err

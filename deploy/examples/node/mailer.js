@@ -83,7 +83,6 @@ export class Mailer {
     for (let delay = 1000; ; delay = Math.min(2 * delay, MAX_POLL_DELAY_MS)) {
       try {
         const { result } = await getStatus({ messageId }, this.#metadata, { deadline: Date.now() + TIMEOUT_MS });
-        if (result === "EMAIL_RESULT_UNSPECIFIED") throw new Error("the answer has no result; upgrade Postrider");
         if (result !== "EMAIL_RESULT_PENDING" || Date.now() >= pollUntil) return result;
       } catch (error) {
         const { code } = /** @type {grpc.ServiceError} */ (error);

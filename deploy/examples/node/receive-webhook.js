@@ -38,7 +38,6 @@ async function getStatus(messageId) {
   if ([429, 502, 503, 504].includes(response.status)) throw new Error(`HTTP ${response.status}: ${body}`);
   if (!response.ok) throw new PermanentError(`HTTP ${response.status}: ${body}`);
   const status = JSON.parse(body);
-  if (!status.result) throw new PermanentError("the answer has no result; upgrade Postrider");
   return status.copyOf ? getStatus(status.copyOf) : status;
 }
 

@@ -7,7 +7,7 @@ import sys
 import time
 
 import grpc
-from postrider.v1.email_pb2 import EMAIL_RESULT_PENDING, EMAIL_RESULT_UNSPECIFIED, EmailResult
+from postrider.v1.email_pb2 import EMAIL_RESULT_PENDING, EmailResult
 from postrider.v1.email_service_pb2 import GetStatusRequest, SendEmailRequest
 from postrider.v1.email_service_pb2_grpc import EmailServiceStub
 
@@ -25,7 +25,6 @@ def main(address: str) -> None:
             break
         time.sleep(delay)
         delay = min(2 * delay, 30)
-    assert result != EMAIL_RESULT_UNSPECIFIED, "the answer has no result; upgrade Postrider"
     print(EmailResult.Name(result))
 
 

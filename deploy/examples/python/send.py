@@ -85,8 +85,6 @@ def follow(emails: EmailServiceStub, message_id: str) -> email_pb2.EmailResult:
             if error.code() not in RETRYABLE_CODES or time.monotonic() >= deadline:
                 raise
         else:
-            if result == email_pb2.EMAIL_RESULT_UNSPECIFIED:
-                raise RuntimeError("the answer has no result; upgrade Postrider")
             if result != email_pb2.EMAIL_RESULT_PENDING or time.monotonic() >= deadline:
                 return result
         time.sleep(delay)

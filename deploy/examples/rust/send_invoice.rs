@@ -92,9 +92,6 @@ async fn follow(emails: &Emails, message_id: String) -> Result<EmailResult, Stat
         let answer = with_retries(&query, |request| async { emails.clone().get_status(request).await }).await;
         let has_time = start.elapsed() < POLL_FOR;
         match answer.map(|message| message.result()) {
-            Ok(EmailResult::Unspecified) => {
-                return Err(Status::unimplemented("the answer has no result; upgrade Postrider"));
-            }
             Ok(EmailResult::Pending) if has_time => {}
             Err(status) if has_time && is_retryable(&status) => {}
             outcome => return outcome,

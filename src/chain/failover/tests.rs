@@ -154,7 +154,7 @@ async fn an_incapable_provider_is_skipped_without_a_time() {
     assert_eq!(summary(&round), "b:ACCEPTED a(message is larger than the 5000 bytes that it takes)");
     assert_eq!(round.skipped[0].until, SkipEnd::Never);
 
-    test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
+    test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(7)) })]);
     assert_eq!(seconds_until(test.send(offer_of(large())).await.ready_at), 7, "only providers that can send it count");
 }
 
@@ -557,7 +557,7 @@ async fn each_circuit_stays_open_as_long_as_its_own_settings_say() {
 #[tokio::test(start_paused = true)]
 async fn the_retry_time_includes_cooldowns_found_in_the_round() {
     let test = TestChain::with_names(["a", "b"]);
-    test.mock("a").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
+    test.mock("a").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(7)) })]);
     test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(3)) })]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:THROTTLED b:THROTTLED");

@@ -278,10 +278,10 @@ impl CircuitBreaker {
         self.enter(State::Open { until: until.max(now) });
     }
 
-    /// By default, the time that a probe has hung counts as open time. A recovery would otherwise be found late.
+    /// The time that a probe has hung counts as open time. A recovery would otherwise be found late.
     fn reopen(&mut self, retry_after: Option<Duration>, probe: BreakerCall, now: Instant) {
         self.reopened = self.reopened.saturating_add(1);
-        self.open(retry_after, if self.settings.open_longest.is_none() { probe.started_at } else { now }, now);
+        self.open(retry_after, probe.started_at, now);
     }
 
     fn record_opening(&mut self, now: Instant) {

@@ -36,9 +36,6 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 /// When to check again while a probe is in progress.
 const PROBE_RECHECK_DELAY: Duration = Duration::from_secs(1);
 
-/// The cooldown if a provider goes on throttling although its calls are paced.
-const THROTTLE_COOLDOWN: Duration = Duration::from_secs(10);
-
 /// If this many senders of a domain are refused, the cooldown holds all of them.
 const MAX_REFUSED_SENDERS: usize = 20;
 
@@ -128,7 +125,7 @@ impl CallReport {
                 let (reason, default) = if is_quota {
                     (UnavailableReason::QuotaUsedUp, settings.account_cooldown())
                 } else {
-                    (UnavailableReason::Throttled, settings.throttle_rest.unwrap_or(THROTTLE_COOLDOWN))
+                    (UnavailableReason::Throttled, settings.throttle_rest)
                 };
                 Self::cooldown(reason, usable_retry_after(retry_after).unwrap_or(default), random)
             }

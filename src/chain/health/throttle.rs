@@ -47,8 +47,6 @@ const TIMER_RESOLUTION: Duration = Duration::from_millis(2);
 
 pub(crate) struct Throttle {
     waits_for_retry_after: bool,
-    /// Whether to search for the provider's rate. If `throttle_rest` is set, a throttle starts that cooldown instead.
-    may_search: bool,
     next_call_at: Instant,
     interval: Option<Duration>,
     /// When the first throttle since the last success came.
@@ -65,7 +63,6 @@ impl Throttle {
     pub(super) fn new(settings: &config::Provider, now: Instant) -> Self {
         Self {
             waits_for_retry_after: settings.when_busy == WhenBusy::Wait,
-            may_search: settings.throttle_rest.is_none(),
             next_call_at: now,
             interval: None,
             throttled_since: None,
@@ -78,8 +75,8 @@ impl Throttle {
     /// Whether the outcome is a brief throttle.
     pub(crate) fn is_brief(&self, outcome: &Outcome, now: Instant) -> bool {
         let ProviderSignal::Cooldown { retry_after } = outcome.signal else { return false };
-        let is_short = usable_retry_after(retry_after)
-            .map_or(self.may_search, |delay| self.waits_for_retry_after && delay <= MAX_DELAY);
+        let is_short =
+            usable_retry_after(retry_after).is_none_or(|delay| self.waits_for_retry_after && delay <= MAX_DELAY);
         let has_lasted = self.throttled_since.is_some_and(|since| now - since >= MAX_WITHOUT_SUCCESS);
         outcome.has_class(OutcomeClass::Throttled) && is_short && !has_lasted
     }

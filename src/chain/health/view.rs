@@ -125,11 +125,9 @@ impl ProviderHealth {
 
     /// Its rank for an email, leaving demotions aside. After a costly failure, one email at a time probes the provider.
     pub(crate) fn rank(&self, is_urgent: bool, now: ClockPair) -> Rank {
-        let max_avoidance = self.settings.breaker.open_longest;
-        let probe_time = max_avoidance.unwrap_or(Duration::MAX).min(self.slow_after());
         let is_occupied = self.evidence.has_costly_outage(now.time)
-            && self.called_at.is_some_and(|at| now.instant - at <= probe_time);
-        self.evidence.rank(RankPurpose::Send { is_urgent, is_occupied, max_avoidance }, None, now.time)
+            && self.called_at.is_some_and(|at| now.instant - at <= self.slow_after());
+        self.evidence.rank(RankPurpose::Send { is_urgent, is_occupied }, None, now.time)
     }
 
     /// When an operator last set it to `on`, or a reload changed it. Its earlier refusals of emails do not count.

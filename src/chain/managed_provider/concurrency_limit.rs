@@ -15,7 +15,6 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::delivery::ProviderName;
-use postrider_monitoring::telemetry::log;
 use postrider_shared_health::LimitShare;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
@@ -192,7 +191,7 @@ impl ConcurrencyLimit {
         if size.limit.is_lowered() && self.slots_in_use(&size) >= size.slots && size.limit.grow(Instant::now()) {
             self.resize(&mut size);
             if !size.limit.is_lowered() {
-                log::info!(
+                tracing::info!(
                     provider = self.0.provider.as_str(),
                     "provider takes the configured number of connections again"
                 );
@@ -250,7 +249,7 @@ impl ConcurrencyPermit {
         size.limit.shrink(share, other_calls, Instant::now());
         self.slots.resize(&mut size);
         if !was_lowered && size.limit.is_lowered() {
-            log::warn!(provider = self.slots.0.provider.as_str(), "provider takes fewer connections than are set");
+            tracing::warn!(provider = self.slots.0.provider.as_str(), "provider takes fewer connections than are set");
         }
         other_calls > 0
     }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{HealthCause, ProviderName};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_shared_health::{CircuitState, UnavailableReason};
 use tokio::time::Instant;
 
@@ -79,7 +79,7 @@ impl Transition {
         let for_ms = after.unavailable.as_ref().and_then(|unavailable| remaining_ms(unavailable, now));
 
         if before.mode != after.mode {
-            log::info!(provider, mode = after.mode.as_str(), "provider mode changed");
+            tracing::info!(provider, mode = after.mode.as_str(), "provider mode changed");
         }
 
         if before.circuit != after.circuit {
@@ -87,15 +87,15 @@ impl Transition {
             match after.circuit {
                 CircuitState::Open => {
                     let cause = causes.get(&UnavailableReason::CircuitOpen).map(HealthCause::as_str);
-                    log::warn!(provider, for_ms, cause, "circuit opened");
+                    tracing::warn!(provider, for_ms, cause, "circuit opened");
                 }
-                CircuitState::HalfOpen => log::info!(provider, "circuit is half-open"),
-                CircuitState::Closed => log::info!(provider, "circuit closed"),
+                CircuitState::HalfOpen => tracing::info!(provider, "circuit is half-open"),
+                CircuitState::Closed => tracing::info!(provider, "circuit closed"),
             }
         } else if before.circuit_cause != after.circuit_cause
             && let Some(cause) = &after.circuit_cause
         {
-            log::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
+            tracing::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
         }
 
         log_account(provider, before, after, for_ms);
@@ -104,10 +104,10 @@ impl Transition {
             Some(cooldown) if before.cooldown() != Some(cooldown) => {
                 let reason = &cooldown.reason;
                 let cause = causes.get(reason).map(HealthCause::as_str);
-                log::warn!(provider, %reason, for_ms, cause, "provider left out");
+                tracing::warn!(provider, %reason, for_ms, cause, "provider left out");
             }
             None if before.is_unavailable() && !after.is_unavailable() => {
-                log::info!(provider, "provider available again")
+                tracing::info!(provider, "provider available again")
             }
             _ => {}
         }
@@ -129,8 +129,8 @@ fn log_account(provider: &str, before: &HealthSummary, after: &HealthSummary, fo
     let reason = UnavailableReason::Misconfigured;
     let cause = after.account_cause.as_ref().map(HealthCause::as_str);
     if after.is_misconfiguration_inherited {
-        log::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
+        tracing::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
     } else {
-        log::error!(provider, %reason, for_ms, cause, "provider left out");
+        tracing::error!(provider, %reason, for_ms, cause, "provider left out");
     }
 }

@@ -11,7 +11,6 @@ use postrider_email::{
     delivery::{Attempt, HealthCause, ProviderName},
     message::{Clock, Message},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_shared_health::{ProviderMode, Rank, registry::ProviderRegistry};
 use tokio::{
     sync::{Notify, watch},
@@ -139,7 +138,7 @@ impl HealthTracker {
         if let Some((domain, cause)) = effects.refused_domain {
             let cause = cause.as_ref().map(HealthCause::as_str);
             let provider = provider.as_str();
-            log::error!(provider, domain, cause, "provider left out for a sender domain: misconfigured");
+            tracing::error!(provider, domain, cause, "provider left out for a sender domain: misconfigured");
         }
         result
     }

@@ -34,7 +34,7 @@ use postrider_email::{
     delivery::{Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
     message::{Clock, RecipientIndex},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_provider::{AdapterPanicked, CallProgress, Provider, SendRequest, guarded_send};
 use tokio::time::{Instant, sleep_until};
 use tower::{Service, ServiceBuilder, util::BoxCloneSyncService};
@@ -225,7 +225,7 @@ async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outc
         Ok(outcome) => with_every_recipient(outcome, &recipients),
         Err(AdapterPanicked) => {
             let provider = provider.name().as_str();
-            log::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
+            tracing::error!(provider, "the adapter panicked; the outcome of the attempt is unknown");
             Outcome::uniform(&recipients, &outcome_unknown("panic"), ProviderSignal::Failing { retry_after: None })
         }
     }

@@ -11,7 +11,6 @@ use postrider_email::{
     eml,
     message::{Email, Message, header_section, may_hold_address},
 };
-use postrider_monitoring::telemetry::log;
 
 const LOG_QUOTA: Quota = Quota::per_hour(NonZeroU32::MIN);
 
@@ -41,7 +40,7 @@ impl ProviderRefusalLog {
         if !self.try_take_log_permit(&verdict.code) {
             return;
         }
-        log::warn!(
+        tracing::warn!(
             provider = provider.as_str(),
             code = verdict.code,
             said = mask_content(&verdict.detail, &message.email),

@@ -231,7 +231,7 @@ async fn an_unmarked_email_waits_out_a_brief_throttle_only_before_a_backup_with_
             (per_day(100), config::WhenBusy::Next, Priority::Normal, "backup"),
             (settings(), config::WhenBusy::Wait, Priority::Normal, "backup"),
         ] {
-            let first = (MockProvider::new("first"), config::Provider { when_busy, throttle_rest: None, ..settings() });
+            let first = (MockProvider::new("first"), config::Provider { when_busy, ..settings() });
             let limited = Limited {
                 test: TestChain::with_settings([first, (MockProvider::new("backup"), backup)]),
                 log: Arc::default(),

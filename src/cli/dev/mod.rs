@@ -20,7 +20,7 @@ use postrider_devtools::sandbox::{
     inbox_server::InboxServer,
     inbox_service::{InboxService, SampleEmail},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use secrecy::SecretString;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};
@@ -77,7 +77,7 @@ impl Dev {
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         config::raise_file_limit();
         for warning in settings.warnings().into_iter().chain(settings.file_warning()) {
-            log::warn!("{warning}");
+            tracing::warn!("{warning}");
         }
         let mut signals = StopSignals::new()?;
         // Check the ports first, since startup takes some seconds.

@@ -83,7 +83,7 @@ impl LocalSystem {
         let limits = InboxLimits { mails: usize::MAX, ..InboxLimits::CONTENT };
         let backends = Backends::start(PostgresOptions::default(), limits, &mut settings).await?;
         for provider in settings.providers.values_mut() {
-            provider.throttle_rest = Some(interval / 4);
+            provider.throttle_rest = interval / 4;
         }
         let spare = add_spare(&mut settings).await?;
         let app = App::start(&settings).await?;

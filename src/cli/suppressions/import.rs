@@ -133,8 +133,8 @@ impl ImportFile {
             )));
         }
         if import.skipped > 0 {
-            let cause = "deliveries, soft bounces, unsubscribes from only some emails, or replies that do not say \
-                         that the address is unknown";
+            let cause = "active contacts, deliveries, soft bounces, unsubscribes from only some emails, or replies that \
+                         do not say that the address is unknown";
             output::print_note(&format!("{name}: {} skipped: {cause}", counted(import.skipped, "row", "rows")))?;
         }
         Ok((import, import_id(&bytes)))

@@ -58,8 +58,8 @@ section! {
         /// How long the circuit stays open the first time. The time doubles after each failed probe (a call made while
         /// the circuit is half-open).
         open_for: Duration = 5 * SECOND => within(millis(10)..=DAY),
-        /// The longest time the circuit stays open, unless the provider asks for a longer wait. By default
-        /// [`PROBE_INTERVAL`], counted from the start of the last probe.
+        /// The longest time the circuit stays open, counted from the start of the last probe, unless the provider asks
+        /// for a longer wait. By default [`PROBE_INTERVAL`], or `open_for` if that is longer.
         open_longest: Option<Duration> => optional_within(millis(10)..=7 * DAY),
         /// How many calls may run concurrently while the circuit is half-open. It closes when that many have succeeded.
         probes: u32 = 2 => within(1..=100),
@@ -79,9 +79,8 @@ pub struct Provider {
     pub rate_per_second: Option<f64>,
     /// The limits of its plan.
     pub limits: PlanLimits,
-    /// The cooldown after the provider throttled us without saying how long to wait. By default the calls are
-    /// paced instead.
-    pub throttle_rest: Option<Duration>,
+    /// The cooldown if the provider goes on throttling although its calls are paced, and does not say how long to wait.
+    pub throttle_rest: Duration,
     /// The cooldown after the quota was used up or the credentials were refused, if the provider did not say how long
     /// to wait. The default depends on what is refused.
     pub account_rest: Option<Duration>,
@@ -124,7 +123,7 @@ impl Provider {
             from: None,
             rate_per_second: None,
             limits: PlanLimits::default(),
-            throttle_rest: None,
+            throttle_rest: 10 * SECOND,
             account_rest: None,
             when_busy: WhenBusy::default(),
             breaker: Breaker::default(),
@@ -226,7 +225,7 @@ impl Section for Provider {
             concurrency: v.within("concurrency", concurrency, 1..=10_000),
             rate_per_second: v.optional_within("rate_per_second", self.rate_per_second, 0.01..=1_000_000.0),
             limits: self.limits.visit(v),
-            throttle_rest: v.optional_within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
+            throttle_rest: v.within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
             account_rest: v.optional_within("account_rest", self.account_rest, millis(10)..=DAY),
             when_busy: v.any("when_busy", self.when_busy),
             breaker: v.section("breaker", self.breaker),

@@ -39,7 +39,7 @@ impl AccountFingerprint {
     /// The fingerprint of the account that these settings use.
     pub fn from_provider(provider: &Provider) -> Self {
         let settings = Fingerprint::from_section(provider.clone());
-        // Version 0.6 knows no logins of a gateway, and must compute the same hash for one that has none.
+        // The hash is stored, so that of a gateway without a login must not change.
         let identity = match &provider.kind {
             ProviderKind::Http(http) if http.username.is_none() && http.oauth.token_url.is_none() => {
                 &["kind", "url"][..]

@@ -13,6 +13,7 @@ use crate::{
     layout::{Page, PageReply},
     parameters::{InvalidField, Parameters},
     request::PageContext,
+    session::random_token,
 };
 
 pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
@@ -58,13 +59,17 @@ fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
             (forms::confirm_buttons("primary", "Test now", "providers"))
         }
     };
-    let hidden = Parameters::from_pairs(&[("provider", name)]);
+    let hidden = Parameters::from_pairs(&[("provider", name), ("key", &random_token())]);
     let title = if name.is_empty() { "Test all providers".to_owned() } else { format!("Test provider {name}") };
     Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
 }
 
 pub(crate) async fn test(context: &PageContext) -> Result<PageReply, PageError> {
-    let [provider, from, to] = ["provider", "from", "to"].map(|name| context.parameters().get(name));
+    let [provider, from, to, key] = ["provider", "from", "to", "key"].map(|name| context.parameters().get(name));
+    // Reloading the result submits the form again.
+    if !key.is_empty() && !context.console.sessions.record_submitted_form(&context.session, key).await? {
+        return Ok(PageReply::flash("providers", Severity::Neutral, "This test has already run. It was not repeated."));
+    }
     match context.operator().test_providers(&context.session.actor(), provider, from, to).await {
         Ok(tests) => {
             let body = html! {

@@ -144,7 +144,7 @@ fn row(context: &PageContext, email: &RefusedEmail) -> Markup {
             }
             td data-label="Client" { (email.client) small { (email.protocol) } }
             td data-label="Refused" { (format::time(email.refused_at)) }
-            td data-label="Reason" { span.code { (email.reason) } " " small.reply title=(detail) { (detail) } }
+            td data-label="Reason" { span.code { (email.reason) } " " small.reply.refusal title=(detail) { (detail) } }
         }
     }
 }

@@ -374,12 +374,17 @@ impl ResendForm<'_> {
         }
     }
 
-    /// Renders a recipient's address, with a badge that says whether the email has reached it.
+    /// Renders a recipient's address, with a badge that says whether the email has reached it. After a correction, the
+    /// badge is about the other address.
     fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
         let mut persons = self.first.recipients.iter().zip(self.copies.result(&self.first).recipients);
-        let person = persons.find(|(address, _)| *address == recipient.address);
-        let badge = person.map(|(_, one)| format::result_badge(one.result, one.reason));
-        html! { (recipient.address.as_str()) " " (badge.unwrap_or_default()) }
+        let person = persons.find(|(address, _)| *address == recipient.address).map(|(_, one)| one);
+        let copy = person.as_ref().and_then(|one| one.copy.as_ref()).filter(|copy| copy.address != *recipient.address);
+        html! {
+            (recipient.address.as_str())
+            @if let Some(copy) = copy { ", sent again to " (copy.address.as_str()) }
+            @if let Some(one) = &person { " " (format::result_badge(one.result, one.reason)) }
+        }
     }
 
     /// The latest copy of each recipient, with the recipients that it was sent for.
@@ -394,16 +399,20 @@ impl ResendForm<'_> {
     }
 
     /// The recipients who may have the email or a copy of it, or are about to get one.
-    fn possibly_reached(&self) -> Vec<&str> {
+    fn possibly_reached(&self) -> Vec<String> {
         let results = self.copies.result(&self.first).recipients;
         let by_first = status::possibly_reached(&self.first);
         let mut addresses = Vec::new();
         for ((address, overall), index) in self.first.recipients.iter().zip(results).zip(0..) {
+            if overall.result != EmailResult::NotArrived {
+                addresses.push(overall.copy.as_ref().map_or(address, |copy| &copy.address).as_str().to_owned());
+            }
             // After a correction, the result leaves out what happened at the first address.
-            if overall.result != EmailResult::NotArrived || by_first.contains(&RecipientIndex(index)) {
-                addresses.push(address.as_str());
+            if by_first.contains(&RecipientIndex(index)) {
+                addresses.push(address.as_str().to_owned());
             }
         }
+        addresses.dedup();
         addresses
     }
 

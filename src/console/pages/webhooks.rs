@@ -77,8 +77,8 @@ fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
             }
             table.rows {
                 thead { tr {
-                    th { "Message" } th { "Last error" } th.number { "Attempts" } th { "Last attempt" }
-                    th { "Next attempt" } th { span.visually-hidden { "Action" } }
+                    th { "Message" } th { "Event" } th { "Recipient" } th { "Last error" } th.number { "Attempts" }
+                    th { "Last attempt" } th { "Next attempt" } th { span.visually-hidden { "Action" } }
                 } }
                 tbody { @for webhook in failed { (row(context, webhook)) } }
             }
@@ -91,6 +91,12 @@ fn row(context: &PageContext, webhook: &FailedWebhook) -> Markup {
     html! {
         tr {
             td data-label="Message" { (format::message_link(&webhook.event_id.message_id.to_string())) }
+            td data-label="Event" { (format::label(&webhook.kind)) }
+            td data-label="Recipient" {
+                @if let [first, others @ ..] = &webhook.recipients[..] {
+                    (first) @if !others.is_empty() { " and " (others.len()) " more" }
+                }
+            }
             td data-label="Last error" { (webhook.last_error) }
             td.number data-label="Attempts" { (webhook.attempts) }
             td data-label="Last attempt" { @if let Some(at) = webhook.last_attempt_at { (format::time(at)) } }

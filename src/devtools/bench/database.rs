@@ -36,8 +36,6 @@ impl Schema {
         let schema = format!("postrider_bench_{:016x}", rand::random::<u64>());
         let settings = config::Database { url: Some(url.clone()), schema, ..config::Database::default() };
         let outbox = Store::connect(&settings, url).await?.outbox;
-        // Allow the newest content format, so that the benchmark compresses content as the service does.
-        outbox.set_common_version(i16::MAX);
         outbox.database().migrate().await?;
         outbox.create_partitions(config::Retention::default().days_ahead).await?;
         // One connection is for a long transaction, the other for everything else.

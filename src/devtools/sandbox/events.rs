@@ -6,7 +6,6 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{backoff::doubled, boxed, rfc3339, webhook_secret::WebhookSecret};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
@@ -136,7 +135,7 @@ async fn post_all(endpoint: EventEndpoint, mut queue: mpsc::Receiver<Value>) {
     let mut events = Vec::new();
     while queue.recv_many(&mut events, MAX_EVENTS_PER_REQUEST).await > 0 {
         if let Err(error) = endpoint.post(json!({ "events": events }).to_string().into()).await {
-            log::warn!(%error, events = events.len(), "a test provider dropped delivery events");
+            tracing::warn!(%error, events = events.len(), "a test provider dropped delivery events");
         }
         events.clear();
         if queue.is_empty() {

@@ -20,7 +20,6 @@ use tokio::runtime::Handle;
 use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
 use super::export_settings::{OtlpProtocol, Signal};
-use crate::telemetry::log;
 
 /// The gRPC endpoint if no variable names one.
 const DEFAULT_ENDPOINT: &str = "http://localhost:4317";
@@ -194,7 +193,7 @@ impl HttpClient for Http {
         if let Err(error) = &response {
             // The exporter reports only "network error", so log the cause here. Log lines with OpenTelemetry's targets
             // are rate-limited (see `log.rs`), so this line uses such a target.
-            log::warn!(error = %root_cause(&**error), "the collector does not answer");
+            tracing::warn!(target: "opentelemetry_http", error = %root_cause(&**error), "the collector does not answer");
         }
         response
     }

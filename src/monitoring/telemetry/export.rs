@@ -21,7 +21,6 @@ use tracing_appender::non_blocking::WorkerGuard;
 use uuid::Uuid;
 
 use super::{collector, export_settings::ExportSettings, metrics};
-use crate::telemetry::log;
 
 /// Whether metrics are exported or kept for scraping.
 static HAS_METRIC_READERS: AtomicBool = AtomicBool::new(false);
@@ -116,7 +115,7 @@ impl Pipeline {
         if let Some(spans) = &self.spans
             && let Err(error) = spans.shutdown_with_timeout(limit)
         {
-            log::warn!(%error, "the last spans were not exported");
+            tracing::warn!(%error, "the last spans were not exported");
         }
         if let Some(metrics) = self.metrics {
             close_metrics(metrics, limit.saturating_sub(started.elapsed()));
@@ -164,7 +163,7 @@ fn close_metrics(metrics: SdkMeterProvider, limit: Duration) {
     let closing = thread::spawn(move || sender.send(metrics.shutdown().is_ok()));
     match receiver.recv_timeout(limit) {
         Ok(true) => drop(closing.join()),
-        Ok(false) | Err(_) => log::debug!("the last metrics were not exported"),
+        Ok(false) | Err(_) => tracing::debug!("the last metrics were not exported"),
     }
 }
 
@@ -217,7 +216,7 @@ impl TelemetryGuard {
         if let Some(pipeline) = self.pipeline.take()
             && let Err(error) = tokio::task::spawn_blocking(move || pipeline.close(limit)).await
         {
-            log::warn!(%error, "the last spans were not exported");
+            tracing::warn!(%error, "the last spans were not exported");
         }
     }
 }

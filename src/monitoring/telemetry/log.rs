@@ -1,4 +1,4 @@
-//! The macros that log, the format of log lines, for people or as JSON, and filters for what libraries log.
+//! The format of log lines, for people or as JSON, and filters for what libraries log.
 //!
 //! Each line carries the context of its span: the trace ID, correlation ID, message ID, client and provider.
 
@@ -28,8 +28,6 @@ use tracing_subscriber::{
 };
 
 use super::{export_settings::PROTOCOL_HINT, printable::printable};
-
-pub use super::log_targets::{Target, debug, error, info, info_span, target, warn};
 
 /// The fields of a span that log lines carry, each with its name in the log.
 const CONTEXT_FIELDS: [(&str, &str); 6] = [
@@ -100,10 +98,12 @@ where
             fields.push(("hint", hint.into()));
         }
         let level = event.metadata().level();
-        let target = log_target.as_deref().unwrap_or(event.metadata().target());
+        // Filters name a crate in the same way: see `read_log_filter`.
+        let target =
+            log_target.as_deref().unwrap_or(event.metadata().target()).replacen("postrider_", "postrider::", 1);
         match self.0 {
-            LogFormat::Human => write_human(writer, level, target, &message, &fields),
-            LogFormat::Json => write_json(writer, level, target, &message, &fields),
+            LogFormat::Human => write_human(writer, level, &target, &message, &fields),
+            LogFormat::Json => write_json(writer, level, &target, &message, &fields),
         }
     }
 }

@@ -8,8 +8,6 @@ use std::{
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 
-use super::log;
-
 /// How many lines may wait to be written. Further lines are dropped.
 const WAITING_LINES: usize = 8192;
 
@@ -37,7 +35,10 @@ impl Write for StandardError {
     fn flush(&mut self) -> io::Result<()> {
         let dropped = self.dropped.get().map_or(0, ErrorCounter::dropped_lines);
         if dropped > self.reported {
-            log::warn!(count = dropped - self.reported, "log lines were dropped, because the log was not read in time");
+            tracing::warn!(
+                count = dropped - self.reported,
+                "log lines were dropped, because the log was not read in time"
+            );
             self.reported = dropped;
         }
         Ok(())

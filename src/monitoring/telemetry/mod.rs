@@ -19,9 +19,8 @@ mod collector;
 mod delivery_spans;
 mod export;
 mod export_settings;
-pub mod log;
+mod log;
 mod log_output;
-mod log_targets;
 mod metrics;
 mod printable;
 mod traces;
@@ -80,8 +79,8 @@ fn log_panics() {
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
         let backtrace = Backtrace::capture();
         match backtrace.status() {
-            BacktraceStatus::Captured => log::error!(%location, %backtrace, "panicked"),
-            _ => log::error!(%location, "panicked"),
+            BacktraceStatus::Captured => tracing::error!(%location, %backtrace, "panicked"),
+            _ => tracing::error!(%location, "panicked"),
         }
     }));
 }
@@ -150,7 +149,7 @@ fn init_with(
     LOG_FILTER.get_or_init(|| level);
     traces::configure(is_exported, export.propagate);
     for warning in &export.warnings {
-        log::warn!("{warning}");
+        tracing::warn!("{warning}");
     }
     Ok(TelemetryGuard::new(pipeline, settings.flush_limit))
 }
@@ -161,13 +160,13 @@ static LOG_FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new
 /// Changes the log level to that of the settings. If the filter is invalid, the previous one stays active.
 pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
     let new_filter = log_filter(settings)?;
-    let log_level = new_filter.to_string();
+    let log_level = new_filter.to_string().replace("postrider_", "postrider::");
     if let Some(level) = LOG_FILTER.get()
         && let Err(error) = level.reload(new_filter)
     {
-        log::warn!(%error, "changing the log level failed; the previous level stays");
+        tracing::warn!(%error, "changing the log level failed; the previous level stays");
     }
-    log::info!(log_level, "log level reloaded");
+    tracing::info!(log_level, "log level reloaded");
     Ok(())
 }
 

@@ -19,8 +19,6 @@ use postrider_primitives::rfc3339;
 use tracing::{Span, field};
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
-use crate::telemetry::log;
-
 /// The longest `tracestate` that is accepted. The W3C standard asks vendors to propagate at least this many characters.
 const MAX_TRACESTATE_BYTES: usize = 512;
 
@@ -147,7 +145,7 @@ fn generate_context() -> TraceContext {
 /// at its end. `rpc.response.status_code` is the former name of that in OpenTelemetry's semantic conventions.
 /// `otel.status_code` and `error.type` are recorded only for server errors.
 pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> Span {
-    let span = log::info_span!(
+    let span = tracing::info_span!(
         "call",
         otel.name = method,
         otel.kind = "server",
@@ -172,7 +170,7 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
 ///
 /// Its empty fields are recorded later, as in a [`server_span`]. The field `code` gets the SMTP reply code.
 pub fn submission_span(client: &ClientId) -> Span {
-    log::info_span!(
+    tracing::info_span!(
         parent: None,
         "submission",
         otel.kind = "server",
@@ -191,7 +189,7 @@ pub fn submission_span(client: &ClientId) -> Span {
 /// accepted the message, and also links to it. That span's context is stored with the message, so rounds belong to the
 /// caller's trace even days later and after a restart.
 pub fn round_span(message: &Message, chain: &str) -> Span {
-    let span = log::info_span!(
+    let span = tracing::info_span!(
         parent: None,
         "dispatch",
         otel.kind = "consumer",
@@ -214,7 +212,7 @@ pub fn round_span(message: &Message, chain: &str) -> Span {
 /// The span of one attempt, a child of its round.
 pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
     let has_no_parent = Span::current().is_none();
-    let span = log::info_span!(
+    let span = tracing::info_span!(
         "attempt",
         otel.kind = "client",
         otel.status_code = field::Empty,

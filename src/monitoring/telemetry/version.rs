@@ -1,9 +1,12 @@
 //! The version text for `--version` and the console: the version number and the commit. Metrics and traces carry only
-//! the number.
+//! the number. It also says which release may run beside this one.
 
 use std::sync::OnceLock;
 
-const NUMBER: &str = env!("CARGO_PKG_VERSION");
+pub const NUMBER: &str = env!("CARGO_PKG_VERSION");
+
+/// The only older release that may run beside this one.
+pub const PREVIOUS: &str = "0.15.0";
 
 /// How much of a commit's hash is shown.
 const COMMIT_DIGITS: usize = 12;
@@ -15,9 +18,14 @@ pub fn set_commit(commit: &str) {
     TEXT.get_or_init(|| describe(commit));
 }
 
-/// The version, with the commit if it is known: `0.4.0 (0123456789ab)`.
+/// The version, with the commit if it is known: `0.16.0 (0123456789ab)`.
 pub fn text() -> &'static str {
     TEXT.get().map_or(NUMBER, String::as_str)
+}
+
+/// The numbers with which a version begins, to compare it by: 0, 10 and 0 for `0.10.0-rc.1`.
+pub fn numbers(version: &str) -> Vec<u64> {
+    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
 }
 
 fn describe(commit: &str) -> String {

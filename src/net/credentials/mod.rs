@@ -18,7 +18,6 @@ use postrider_email::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::RecipientIndex,
 };
-use postrider_monitoring::telemetry::log;
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 
 pub trait Issuer: Send + Sync + 'static {
@@ -191,7 +190,7 @@ impl<I: Issuer> CredentialCache<I> {
                     let left = cached.usable_until - now;
                     cached.renew_at = now + (left / 4).max(Duration::from_secs(1));
                     let (provider, cause) = (&self.provider, &reason.cause);
-                    log::warn!(%provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
+                    tracing::warn!(%provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
                 }
                 *last_failure = Some(FailedRenewal { at: now, reason: reason.clone() });
                 Err(reason)

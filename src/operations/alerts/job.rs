@@ -10,7 +10,6 @@ use postrider_config::{Reloadable, Settings};
 use postrider_monitoring::{
     problem::{Problem, ProblemCode, Severity},
     readiness::DatabaseState,
-    telemetry::log,
 };
 use postrider_primitives::boxed;
 use postrider_store::{NoticeLease, StoreError};
@@ -210,7 +209,7 @@ impl AlertJob {
             return;
         }
         self.tracker.ledger = serde_json::from_str(&stored).unwrap_or_else(|error| {
-            log::warn!(%error, "the record of notices cannot be read; problems may be told again");
+            tracing::warn!(%error, "the record of notices cannot be read; problems may be told again");
             Ledger::default()
         });
         self.saved_json = Some(stored);
@@ -249,7 +248,7 @@ impl AlertJob {
         }
         self.fault.get_or_insert_with(|| unusable_ledger(error));
         if !self.has_logged_failure {
-            log::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
+            tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
             self.has_logged_failure = true;
         }
     }

@@ -90,9 +90,8 @@ struct Description {
     subject: BTreeMap<String, String>,
     summary: String,
     since: i64,
-    /// An older version drops this field.
     sums_up_providers: bool,
-    /// The key of the problem that implies this one. An older version drops this field.
+    /// The key of the problem that implies this one.
     cause: Option<String>,
 }
 
@@ -101,11 +100,11 @@ struct Description {
 struct LastReport {
     at: i64,
     as_critical: bool,
-    /// The lowest [`loss_count`] since the report. An older version drops this field.
+    /// The lowest [`loss_count`] since the report.
     count: Option<u64>,
     /// Whether the count has grown enough to be reported again.
     has_grown: bool,
-    /// The summary that was reported. An older version drops this field.
+    /// The summary that was reported.
     summary: Option<String>,
 }
 

@@ -7,7 +7,6 @@ use postrider_config::{Reloadable, Settings};
 use postrider_monitoring::{
     problem::{Problem, ProblemCode},
     readiness::{DatabaseState, SharedProcessState},
-    telemetry::log,
 };
 use postrider_primitives::boxed;
 use postrider_store::{Store, StoreError};
@@ -44,7 +43,7 @@ impl OutageAlerts {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
         let Some(error) = try_connect(settings, url).await else { return };
-        log::warn!(%error, "the start waits until the database is available");
+        tracing::warn!(%error, "the start waits until the database is available");
         let sender = NoticeSender::without_database(settings);
         let timing = Timing { confirm_after: settings.alerts.after };
         loop {

@@ -208,7 +208,7 @@ fn failed_emails_are_reported_again_when_they_have_become_several_times_as_many(
     for (name, counts, expected) in cases {
         assert_eq!(notice_minutes(counts.iter().map(failed), &[]), expected, "{name}");
     }
-    assert_eq!(notice_minutes([50; 9].iter().map(failed), &["count"]), [3], "an older version drops the count");
+    assert_eq!(notice_minutes([50; 9].iter().map(failed), &["count"]), [3], "a stored entry may lack the count");
 }
 
 #[test]

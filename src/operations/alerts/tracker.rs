@@ -6,10 +6,7 @@
 use std::{collections::BTreeSet, future::pending, time::Duration};
 
 use postrider_email::message::Clock;
-use postrider_monitoring::{
-    problem::{ProblemCode, Situation},
-    telemetry::log,
-};
+use postrider_monitoring::problem::{ProblemCode, Situation};
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{
@@ -62,7 +59,7 @@ impl Tracker {
         let (channel, notice, result) = match joined {
             Ok(ended) => ended,
             Err(error) => {
-                log::error!(%error, "the task that sends a notice has failed");
+                tracing::error!(%error, "the task that sends a notice has failed");
                 self.sends = JoinSet::new();
                 self.busy_channels.clear();
                 return;
@@ -72,11 +69,11 @@ impl Tracker {
         match result {
             Ok(()) => {
                 let (begun, lasting, ended) = (notice.begun.len(), notice.lasting.len(), notice.ended.len());
-                log::info!(channel = channel.as_str(), begun, lasting, ended, "a notice was sent");
+                tracing::info!(channel = channel.as_str(), begun, lasting, ended, "a notice was sent");
                 self.ledger.record_sent(channel, &notice, self.clock.now());
             }
             Err(error) => {
-                log::warn!(channel = channel.as_str(), %error, "a notice could not be sent; it is tried again");
+                tracing::warn!(channel = channel.as_str(), %error, "a notice could not be sent; it is tried again");
                 self.ledger.record_failure(channel, timing, self.clock.now());
             }
         }
@@ -94,7 +91,7 @@ impl Tracker {
             }
         };
         if timeout(limit, record_all).await.is_err() {
-            log::warn!("the process stops while a notice is being sent");
+            tracing::warn!("the process stops while a notice is being sent");
         }
     }
 }

@@ -29,7 +29,6 @@ use postrider_email::{
     delivery::{Check, CheckStep, ProviderName, StepResult, TestEmail, TestEmailKind},
     message::{EmailAddress, MessageId},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_provider::{LoginGate, Provider};
 use postrider_shared_health::{
     FinishedCheck, HashedSender, SenderAnswer, demotion::DeliveryHistory, registry::ProviderRegistry,
@@ -106,7 +105,7 @@ impl Checker {
         let check = steps::check(&**adapter, &self.settings()).await;
         let duration = (self.store.database.clock().now() - began_at).unsigned_abs();
         if is_first && sender_domains::has_unknown_senders(&check) {
-            log::warn!(
+            tracing::warn!(
                 provider = adapter.name().as_str(),
                 "the account's senders cannot all be read; an email from an address that is not validated may be lost"
             );
@@ -116,15 +115,15 @@ impl Checker {
         // Store the number of refused logins first. Once the result is saved, other processes may claim the next check,
         // and they need that number to decide whether they may log in.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
-            log::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
+            tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
         }
         if let Some(bytes) = adapter.take_announced_size()
             && let Err(error) = self.store.checks.save_announced_size(adapter.name(), bytes).await
         {
-            log::debug!(provider = adapter.name().as_str(), %error, "the size limit of a relay was not recorded");
+            tracing::debug!(provider = adapter.name().as_str(), %error, "the size limit of a relay was not recorded");
         }
         if let Err(error) = self.store.checks.save_check(adapter.name(), finished).await {
-            log::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
+            tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
         }
         check
     }
@@ -189,11 +188,11 @@ impl Checker {
                 && record.evidence.has_refused_sender(from.hash)
                 && let Err(error) = self.release_waiting_emails(name).await
             {
-                log::warn!(provider = name.as_str(), %error, "the emails of a repaired sender keep their backoff");
+                tracing::warn!(provider = name.as_str(), %error, "the emails of a repaired sender keep their backoff");
             }
         }
         let Some(mut answer) = answer else {
-            log::warn!(
+            tracing::warn!(
                 provider = name.as_str(),
                 "a test email says nothing about its provider: an address is suppressed, refused or deferred, or a plan \
                  limit is reached"
@@ -210,7 +209,7 @@ impl Checker {
             steps.push(CheckStep::new(CheckStep::DELIVERY, StepResult::Inconclusive, detail));
         }
         if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
-            log::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
+            tracing::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
         }
         Ok(steps)
     }
@@ -219,7 +218,7 @@ impl Checker {
     /// a demotion, which an accepted test email does not disprove.
     async fn release_waiting_emails(&self, name: &ProviderName) -> Result<(), StoreError> {
         if self.store.cluster.put_back_unless_demoted(name).await? {
-            log::info!(provider = name.as_str(), "a test email shows that a refused sender is repaired");
+            tracing::info!(provider = name.as_str(), "a test email shows that a refused sender is repaired");
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use postrider_config::Settings;
 use postrider_email::{delivery::ProviderName, message::Clock};
-use postrider_monitoring::telemetry::{self, CheckGauges, log};
+use postrider_monitoring::telemetry::{self, CheckGauges};
 use postrider_shared_health::{
     Assessment, ChainCondition, Condition, Demotion, ProblemOrigin, RankPurpose,
     registry::{Assessed, ProviderRegistry},
@@ -75,7 +75,7 @@ impl CheckReporter {
     fn log_change(&mut self, provider: &str, assessment: &Assessment) {
         let Some(problem) = &assessment.problem else {
             if self.logged.remove(provider).is_some() {
-                log::info!(provider, condition = assessment.condition.as_str(), "provider no longer fails");
+                tracing::info!(provider, condition = assessment.condition.as_str(), "provider no longer fails");
             }
             return;
         };
@@ -92,9 +92,9 @@ impl CheckReporter {
         }
         self.logged.insert(provider.to_owned(), current);
         if is_from_before_start {
-            log::warn!(provider, cause, "provider did not work before the start");
+            tracing::warn!(provider, cause, "provider did not work before the start");
         } else {
-            log::error!(provider, cause, "provider does not work");
+            tracing::error!(provider, cause, "provider does not work");
         }
     }
 }

@@ -16,7 +16,6 @@ use std::{
 use postrider_chain::ProviderInUse;
 use postrider_config::{self as config, AccountFingerprint, Settings};
 use postrider_email::delivery::{ProviderName, TestAddresses, TestEmail, TestEmailKind};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_provider::{LoginGate, Provider};
 use postrider_shared_health::ProviderMode;
@@ -94,7 +93,7 @@ impl Schedule {
         let mut schedule = Self { checker, progress, accounts, tasks, reporter };
         schedule.record_adapters(&providers);
         if let Err(error) = schedule.read_records(&settings, &providers).await {
-            log::debug!(%error, "the checks of providers could not be read; it is tried again");
+            tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
         }
         schedule
     }
@@ -110,7 +109,7 @@ impl Schedule {
             let has_refusals = providers.iter().any(has_unshared_refusals);
             if self.record_adapters(&providers) || has_refusals || next_read_at <= Instant::now() {
                 if let Err(error) = self.start_what_is_due(&settings, &providers).await {
-                    log::debug!(%error, "the checks of providers could not be read; it is tried again");
+                    tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
                 let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
                 let max_interval = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
@@ -297,7 +296,7 @@ impl Schedule {
             self.tasks.spawn(async move {
                 let email = TestEmail { addresses: TestAddresses { from, to }, kind: TestEmailKind::Plain };
                 if let Err(error) = checker.send_test_email(&*adapter, &email, Instant::now() + TEST_TIMEOUT).await {
-                    log::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
+                    tracing::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
                 }
             });
         }
@@ -311,7 +310,7 @@ impl Schedule {
                 if let Some(steps) = checker.run_request(&provider, &request).await
                     && let Err(error) = checker.store.checks.answer_request(id, steps).await
                 {
-                    log::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");
+                    tracing::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");
                 }
             });
         }

@@ -14,7 +14,6 @@ use postrider_email::{
     message::{ClientId, Message, RecipientIndex},
     policy::{Draft, DraftMailbox, Policy, Violations},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_provider::{CHECK_TIMEOUT, CallProgress, Provider, SendRequest, guarded_check};
 use postrider_shared_health::{Evidence, FailureKind, SenderAnswer};
@@ -141,7 +140,7 @@ pub(super) fn no_time_for_email_step(deadline: Instant) -> Option<CheckStep> {
 }
 
 pub(super) fn database_unavailable_step(error: &StoreError) -> CheckStep {
-    log::debug!(%error, "a test email was not sent");
+    tracing::debug!(%error, "a test email was not sent");
     CheckStep::new(CheckStep::EMAIL, StepResult::Failed, "not sent: the database is not available")
 }
 

@@ -11,7 +11,6 @@ use postrider_email::{
     delivery::{CheckStep, HealthCause, NoticeEmail, ProviderName, ProviderRequest, StepResult},
     message::EmailAddress,
 };
-use postrider_monitoring::telemetry::log;
 use postrider_provider::Provider;
 use postrider_shared_health::{
     Availability, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
@@ -99,11 +98,7 @@ impl NoticeSender {
         let sends_itself = settings.process.roles.has(Role::Dispatch) && candidate.adapter.is_some();
         if let Some((store, notifier)) = self.cluster.as_ref().filter(|_| candidate.is_in_use && !sends_itself) {
             let request = ProviderRequest::Notice(email.clone());
-            // A process of an older version mistakes the request for a provider check, and sends no notice. The result
-            // is a list of named steps, and only the steps of a notice have the name `NOTICE_STEP`.
-            if let Ok(Some(steps)) = ask_another_process(&store.checks, notifier, &candidate.name, &request).await
-                && steps.iter().all(|step| step.name == NOTICE_STEP)
-            {
+            if let Ok(Some(steps)) = ask_another_process(&store.checks, notifier, &candidate.name, &request).await {
                 return steps;
             }
         }
@@ -190,7 +185,10 @@ impl NoticeEmailResult {
         }
         if !self.open.is_empty() {
             let recipients = self.open.len();
-            log::warn!(recipients, "a notice was not accepted for some of alerts.to; see `postrider problems --test`");
+            tracing::warn!(
+                recipients,
+                "a notice was not accepted for some of alerts.to; see `postrider problems --test`"
+            );
         }
         Ok(())
     }

@@ -13,10 +13,7 @@ use std::time::Duration;
 use postrider_chain::ManagedProviders;
 use postrider_config::{Reloadable, Settings};
 use postrider_email::message::Clock;
-use postrider_monitoring::{
-    problem::{Problem, Situation},
-    telemetry::log,
-};
+use postrider_monitoring::problem::{Problem, Situation};
 use postrider_primitives::named_enum;
 use postrider_provider::registry::build;
 use postrider_shared_health::registry::ProviderRegistry;
@@ -144,7 +141,7 @@ impl NoticeSender {
         };
         match &result {
             Ok(_) => self.record(channel, None).await,
-            Err(error) if channel == Channel::Webhook => log::warn!(%error, "a test notice could not be posted"),
+            Err(error) if channel == Channel::Webhook => tracing::warn!(%error, "a test notice could not be posted"),
             // The providers' replies may hold an address.
             Err(_) => {}
         }
@@ -162,7 +159,7 @@ impl NoticeSender {
         let Some((store, _)) = &self.cluster else { return };
         let saved = timeout(DATABASE_TIMEOUT, store.cluster.record_notice_result(channel.as_str(), error)).await;
         if !matches!(saved, Ok(Ok(()))) {
-            log::debug!(channel = channel.as_str(), "the result of a notice could not be stored");
+            tracing::debug!(channel = channel.as_str(), "the result of a notice could not be stored");
         }
     }
 }

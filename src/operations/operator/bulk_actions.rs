@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 
 use postrider_email::{delivery, filter::Scheduled, message::MessageId};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{boxed, plural::counted};
 use postrider_store::{Actor, AuditAction, AuditTarget, CountFor, Filter, ListQuery, PageCursor, RetryOptions};
 
@@ -159,7 +158,7 @@ impl Operator {
             }
         }
         if !dry_run {
-            log::info!(count, include_outcome_unknown, "messages are tried again");
+            tracing::info!(count, include_outcome_unknown, "messages are tried again");
         }
         Ok(BulkCounts { messages: count, skipped, ..BulkCounts::default() })
     }
@@ -200,7 +199,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
         let canceled = self.cancel_selected(selected, dry_run, limit).await;
         if let Ok(total) = &canceled {
-            log::info!(count = total.messages, "messages were canceled");
+            tracing::info!(count = total.messages, "messages were canceled");
         }
         entry.close(canceled, describe_canceled).await
     }

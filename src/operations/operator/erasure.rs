@@ -9,7 +9,6 @@
 use std::collections::BTreeSet;
 
 use postrider_email::message::{EmailAddress, MessageId};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{boxed, sha256};
 use postrider_store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, ListQuery, PageCursor};
 
@@ -185,7 +184,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::EraseMessages, target).await?;
         let erased = erasure.await;
         if let Ok(ErasedPage { count, still_on_their_way, .. }) = erased {
-            log::info!(count, still_on_their_way, "messages were erased");
+            tracing::info!(count, still_on_their_way, "messages were erased");
         }
         // Keep no audit entry for a later page that found nothing. An erasure in a large outbox has thousands of pages,
         // and most of them find nothing.

@@ -3,7 +3,6 @@
 
 use postrider_email::{message::ClientId, policy::Violations};
 use postrider_intake as intake;
-use postrider_monitoring::telemetry::log;
 use postrider_net::MemoryFull;
 use postrider_store::StoreError;
 
@@ -41,7 +40,7 @@ impl Error {
 
     /// The error for a task that has panicked. It leaves out the panic message, which may quote an email.
     pub fn panicked() -> Self {
-        log::error!("a call failed: one of its tasks panicked");
+        tracing::error!("a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
     }
 
@@ -77,26 +76,26 @@ impl From<StoreError> for Error {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Unavailable(_) | StoreError::NotSetUp(_) => {
-                log::debug!(%error, "a call was refused: the database is not available");
+                tracing::debug!(%error, "a call was refused: the database is not available");
                 Self::DatabaseUnavailable
             }
             StoreError::ContentStoreUnavailable(_) => {
-                log::debug!(%error, "a call was refused: the content store is not available");
+                tracing::debug!(%error, "a call was refused: the content store is not available");
                 Self::ContentStoreUnavailable
             }
             StoreError::ContentMissing(_) => {
-                log::warn!(%error, "a call failed: the content of a message was not found");
+                tracing::warn!(%error, "a call failed: the content of a message was not found");
                 Self::Internal(error.to_string())
             }
             StoreError::Unencodable => {
-                log::error!(%error, "a call failed with an internal error");
+                tracing::error!(%error, "a call failed with an internal error");
                 Self::Internal(error.to_string())
             }
             StoreError::Refused(_)
             | StoreError::Unreadable(_)
             | StoreError::Erased
             | StoreError::NewerVersion { .. } => {
-                log::error!(%error, "a call failed with an internal error");
+                tracing::error!(%error, "a call failed with an internal error");
                 Self::Internal(SEE_THE_LOG.to_owned())
             }
         }

@@ -4,7 +4,6 @@ use postrider_email::{
     delivery::ProviderName,
     message::{ClientId, Priority},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditAction, LaneMode};
@@ -39,7 +38,7 @@ impl Operator {
             if mode == ProviderMode::On {
                 self.store.checks.clear_failures(&name).await?;
             }
-            log::info!(provider, mode = mode.as_str(), "a provider's mode was set");
+            tracing::info!(provider, mode = mode.as_str(), "a provider's mode was set");
             self.notifier.provider_modes_changed();
             Ok::<_, Error>(state)
         };
@@ -68,7 +67,13 @@ impl Operator {
             if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
                 return Err(unknown_chain());
             }
-            log::info!(chain, priority = priority.as_str(), client = client.as_str(), paused, "a lane's mode was set");
+            tracing::info!(
+                chain,
+                priority = priority.as_str(),
+                client = client.as_str(),
+                paused,
+                "a lane's mode was set"
+            );
             self.notifier.lanes_changed();
             Ok(())
         };

@@ -43,7 +43,7 @@ impl ProviderTest {
             match steps.iter().find(|step| step.name == CheckStep::FULL_EMAIL) {
                 Some(step) => full_email_id = (step.result == StepResult::Passed).then_some(id),
                 None => {
-                    let detail = "no process has confirmed it; one of an older version sends a plain email instead";
+                    let detail = "no process has confirmed it";
                     steps.push(CheckStep::new(CheckStep::FULL_EMAIL, StepResult::Failed, detail));
                 }
             }

@@ -1,6 +1,5 @@
 //! Releases the messages that are held because the database was restored.
 
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction};
 
@@ -22,7 +21,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::ReleaseRestoredMessages, target).await?;
         let release = async {
             let messages = self.store.outbox.release_restored().await?;
-            log::info!(messages, "the messages of a restored database were released");
+            tracing::info!(messages, "the messages of a restored database were released");
             self.notifier.lanes_changed();
             self.backlog.clear();
             Ok::<_, Error>(messages)

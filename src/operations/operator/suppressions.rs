@@ -7,7 +7,6 @@ use postrider_email::{
     message::{ClientId, EmailAddress},
     policy::Violations,
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{boxed, plural::counted};
 use postrider_provider::{ListSelection, Removal};
 use postrider_store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter};
@@ -123,7 +122,7 @@ impl Operator {
         };
         let added = self.store.suppressions.suppress(&[entry]).await.map(|count| count > 0);
         let added = audit.close(added, |&added| if added { "added" } else { "already listed" }.to_owned()).await?;
-        log::info!(added, reason = reason.as_str(), "an operator suppressed an address");
+        tracing::info!(added, reason = reason.as_str(), "an operator suppressed an address");
         Ok(added)
     }
 
@@ -141,7 +140,7 @@ impl Operator {
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
             let removed = self.store.suppressions.unsuppress(&address, client.as_ref()).await?;
-            log::info!(removed, "an operator removed an address from the suppression list");
+            tracing::info!(removed, "an operator removed an address from the suppression list");
             // The providers' lists apply to all clients, so they keep an address that still has an entry here.
             let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
             let remaining = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
@@ -188,7 +187,7 @@ impl Operator {
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target::suppressions(&filter)).await?;
         let result = self.store.suppressions.remove_entries(&page.entries, &filter).await;
         let removed = audit.close(result, |count| format!("{count} removed")).await?;
-        log::info!(removed, "an operator removed entries from the suppression list");
+        tracing::info!(removed, "an operator removed entries from the suppression list");
         Ok((removed, page))
     }
 
@@ -223,7 +222,7 @@ impl Operator {
             let audit = self.begin_audit(actor, AuditAction::ImportSuppressions, target).await?;
             let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);
             added = audit.close(self.add_all(entries, &import_id).await, describe).await?;
-            log::info!(added, skipped, invalid, "an operator imported suppressions");
+            tracing::info!(added, skipped, invalid, "an operator imported suppressions");
         }
         Ok(ImportResult { file, added, import_id })
     }

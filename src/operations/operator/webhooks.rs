@@ -2,7 +2,6 @@
 
 use postrider_config::is_client_name;
 use postrider_email::message::{ClientId, MessageId};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, EventId, FailedWebhook};
 
@@ -39,7 +38,7 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::RetryWebhooks, target).await?;
         let queued = self.store.webhooks.retry_webhooks(client, event).await;
         let count = entry.close(queued, |count| format!("{count} queued")).await?;
-        log::info!(client = client.as_str(), count, "failed webhooks were queued again");
+        tracing::info!(client = client.as_str(), count, "failed webhooks were queued again");
         Ok(count)
     }
 }

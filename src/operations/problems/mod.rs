@@ -42,7 +42,6 @@ use postrider_config::{ProviderKind, Settings};
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, RELOAD, Situation, without_replaced},
     readiness::{DatabaseState, ProcessState},
-    telemetry::log,
 };
 use postrider_primitives::rfc3339;
 use postrider_store::{BacklogCache, DeliveryFilter, FaultKind, Filter, LastProvider, Store, StoreError};
@@ -176,7 +175,7 @@ impl Default for ReadFailureLog {
 impl ReadFailureLog {
     fn log(&self, error: &str) {
         if self.0.check().is_ok() {
-            log::warn!(error, "the list of problems could not be read completely");
+            tracing::warn!(error, "the list of problems could not be read completely");
         }
     }
 }

@@ -12,7 +12,8 @@ use postrider_provider::events::bounce_of_reply;
 use postrider_store::{HistoryKind, MessageStatus};
 
 use super::{
-    Recipient, has_expired, is_open_after_server_error, is_partly_sent, is_unsent, recipients, was_canceled_after_copy,
+    Recipient, has_expired, is_open_after_server_error, is_partly_sent, is_unsent, recipients, was_canceled,
+    was_canceled_after_copy,
 };
 
 const MAILBOX_FULL: &str = "the mailbox is full";
@@ -107,6 +108,11 @@ pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
             None if status == Status::Expired && is_open_after_server_error(message, RecipientIndex(index)) => {
                 RecipientFate { reason: EXPIRED_IN_DOUBT, ..RecipientFate::unreported(Fate::Expired, recipient) }
             }
+            // A cancellation does not change this status.
+            None if status == Status::FailedOutcomeUnknown && was_canceled(message) => RecipientFate {
+                reason: lost_reply_reason(Fate::Canceled),
+                ..RecipientFate::unreported(Fate::OutcomeUnknown, recipient)
+            },
             None => RecipientFate::unreported(Fate::of_status(status), recipient),
         }
     });

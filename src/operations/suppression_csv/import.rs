@@ -25,6 +25,9 @@ const MAX_LISTED_ERRORS: usize = 20;
 /// The maximum length of a code, and of a provider's name, in characters.
 const MAX_NAME_CHARS: usize = 100;
 
+/// The words for a contact who still gets emails.
+const ACTIVE_WORDS: [&str; 2] = ["active", "subscribed"];
+
 /// The defaults for values that are missing from the file.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
@@ -248,7 +251,8 @@ impl<'a> RowReader<'a> {
     /// Whether the file may be a list of all contacts, and this one still gets emails. In a provider's export, the word is
     /// only a tag or a note.
     fn is_active_contact(&self, row: &Row) -> bool {
-        self.kind == FileKind::Other && row.cells().any(|cell| cell.eq_ignore_ascii_case("active"))
+        self.kind == FileKind::Other
+            && row.cells().any(|cell| ACTIVE_WORDS.iter().any(|word| cell.eq_ignore_ascii_case(word)))
     }
 
     /// The action that the row states with a known word, if it has one.

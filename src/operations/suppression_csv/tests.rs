@@ -68,13 +68,13 @@ fn exports_of_providers_are_read() {
 
 #[test]
 fn a_row_that_says_active_is_never_suppressed() {
-    let file = "email,state\na@x.example,Active\nb@x.example,bounced\n";
+    let file = "email,state\na@x.example,Active\nb@x.example,bounced\nc@x.example,subscribed\n";
     let errors = read(file).row_errors;
     assert!(matches!(&errors[..], [only] if only.starts_with("line 3, column 2: if this column has")), "{errors:?}");
 
     let with_reason = ImportOptions { reason: Some(SuppressionReason::Bounce), ..ImportOptions::default() };
     for import in [<Import>::read(file.as_bytes(), with_reason, NOW).unwrap(), read(file.replace("state", "reason"))] {
-        assert_eq!((import.found, import.skipped, import.entries[0].address.as_str()), (1, 1, "b@x.example"));
+        assert_eq!((import.found, import.skipped, import.entries[0].address.as_str()), (1, 2, "b@x.example"));
     }
 }
 

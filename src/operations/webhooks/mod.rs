@@ -16,7 +16,7 @@ use std::{iter::zip, sync::Arc, time::Duration};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use postrider_config::{Changes, Reloadable, Settings};
 use postrider_email::message::ClientId;
-use postrider_monitoring::telemetry::{self, WebhookGauges, log};
+use postrider_monitoring::telemetry::{self, WebhookGauges};
 use postrider_primitives::boxed;
 use postrider_store::{Outbox, StoreError, WebhookQueue};
 use tokio::time::{sleep, timeout};
@@ -145,7 +145,7 @@ impl Webhooks {
         tokio::select! {
             biased;
             () = self.run_workers(&stop) => {}
-            () = Box::pin(until_cutoff) => log::warn!("webhooks under way were cut off; they will be posted again"),
+            () = Box::pin(until_cutoff) => tracing::warn!("webhooks under way were cut off; they will be posted again"),
         }
     }
 
@@ -234,7 +234,7 @@ impl Webhooks {
         }
         let webhooks = self.queue.remove_orphaned_webhooks().await?;
         if webhooks > 0 {
-            log::warn!(webhooks, "webhooks that were never accepted were removed with their events");
+            tracing::warn!(webhooks, "webhooks that were never accepted were removed with their events");
         }
         Ok(())
     }
@@ -254,7 +254,7 @@ async fn run_periodically<Job: Future<Output = Result<(), StoreError>>>(interval
 fn log_failure(error: &StoreError) {
     match error {
         // A database outage is already logged once by another part of the process.
-        StoreError::Unavailable(_) => log::debug!(%error, "webhooks wait for the database"),
-        _ => log::warn!(%error, "a statement for webhooks failed; it is tried again"),
+        StoreError::Unavailable(_) => tracing::debug!(%error, "webhooks wait for the database"),
+        _ => tracing::warn!(%error, "a statement for webhooks failed; it is tried again"),
     }
 }

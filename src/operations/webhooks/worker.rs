@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use postrider_config::{self as config, EventFormat};
 use postrider_email::message::{ClientId, MessageId};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_store::{
     ClaimedWebhook, ClientEvent, Outbox, StoreError, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection,
 };
@@ -153,17 +153,17 @@ impl Worker {
             Err(failure) => throttle.record_failure(failure.kind, failure.retry_after, Instant::now()),
         }
         if was_failing && !throttle.is_failing() {
-            log::info!(client, "webhook endpoint works again");
+            tracing::info!(client, "webhook endpoint works again");
         }
 
         let Err(PostFailure { error, retry_after, kind }) = result else {
             return WebhookOutcome { lease, error: None, retry_delay: None };
         };
         if throttle.is_failing() && !was_failing {
-            log::warn!(client, error, "webhook endpoint fails");
+            tracing::warn!(client, error, "webhook endpoint fails");
         }
         if throttle.is_refusing() && !was_refusing {
-            log::warn!(client, error, "webhook endpoint refuses several events in a row");
+            tracing::warn!(client, error, "webhook endpoint refuses several events in a row");
         }
 
         let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);

@@ -25,7 +25,6 @@ use postrider_email::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
     message::{EmailAddress, RecipientIndex, Requirement},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_net::{
     credentials::{
         AwsKeys, CredentialError,
@@ -273,7 +272,7 @@ impl Api for Ses {
         let action = text.split(" on resource").next().unwrap_or_default();
         let is_denied = response.status == 403 && action.contains(TRACKING_PERMISSION);
         if is_denied && self.may_turn_off_tracking.swap(false, Ordering::Relaxed) {
-            log::warn!(
+            tracing::warn!(
                 provider = %self.name,
                 permission = TRACKING_PERMISSION,
                 "cannot turn off tracking for sensitive emails; grant the permission and restart"

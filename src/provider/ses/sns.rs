@@ -13,7 +13,6 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use http::HeaderMap;
 use parking_lot::Mutex;
 use postrider_config::{ApiProvider, ProviderEvents};
-use postrider_monitoring::telemetry::log;
 use postrider_net::outbound::{ApiResponse, Client, Request, SettingsError};
 use ring::signature::{self, RsaParameters, UnparsedPublicKey};
 use rustls_pki_types::{
@@ -98,12 +97,12 @@ impl SnsEndpoint {
             let url = url.ok_or(Unauthenticated("SubscribeURL: not at SNS in the topic's region"))?;
             self.get(url).await.ok_or(Unavailable("SubscribeURL: SNS did not accept the confirmation"))?;
             let (provider, topic) = (request.provider, &message.topic_arn);
-            log::info!(%provider, topic, "an SNS subscription was confirmed");
+            tracing::info!(%provider, topic, "an SNS subscription was confirmed");
         }
         // Anyone who has the subscription's ARN can end the subscription. All events then stop, so warn the operator.
         if message.r#type == "UnsubscribeConfirmation" {
             let (provider, topic) = (request.provider, &message.topic_arn);
-            log::warn!(
+            tracing::warn!(
                 %provider,
                 topic,
                 "an SNS subscription was ended; subscribe again to get delivery events"

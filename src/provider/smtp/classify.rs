@@ -345,9 +345,10 @@ fn classify_local_refusal(refusal: &LocalRefusal) -> ClassifiedReply {
     ClassifiedReply { cause, ..ClassifiedReply::new(classification, code, detail) }
 }
 
-/// Declines an envelope whose `recipients` exceed a rate limit by themselves. As a throttle, each of its attempts would
-/// renew the cooldown for all other emails.
-pub(super) fn decline_over_limit(mut outcome: Outcome, recipients: usize) -> Outcome {
+/// Declines the throttled recipients of an envelope if they exceed the rate limit by themselves. As a throttle, each of
+/// their attempts would renew the cooldown for all other emails.
+pub(super) fn decline_over_limit(mut outcome: Outcome) -> Outcome {
+    let recipients = outcome.verdicts.iter().filter(|(_, verdict)| verdict.class == OutcomeClass::Throttled).count();
     for (_, verdict) in &mut outcome.verdicts {
         if verdict.class == OutcomeClass::Throttled && has_too_many_recipients(&verdict.detail, recipients) {
             (verdict.class, verdict.scope, outcome.signal) = DECLINED;

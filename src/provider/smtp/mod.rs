@@ -183,7 +183,7 @@ impl SmtpProvider {
             // The server has finished any earlier envelope, so each one gets the failover timeouts in full.
             let timeouts = self.timeouts.start(request.failover_timeouts, request.deadline, request.progress.clone());
             let transaction = self.deliver_envelope(request, &mut message, &remaining, &timeouts).await;
-            let part = decline_over_limit(transaction.outcome, remaining.len());
+            let part = decline_over_limit(transaction.outcome);
             remaining = transaction.remaining;
             if part.signal != ProviderSignal::Healthy {
                 self.server.dialer.avoid_address_of(&timeouts);

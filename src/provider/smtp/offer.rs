@@ -16,7 +16,6 @@ use postrider_email::{
     delivery::{ProviderSignal, TEST_CLIENT, Verdict},
     message::RecipientIndex,
 };
-use postrider_monitoring::telemetry::log;
 use tokio::time::sleep;
 
 use super::{
@@ -110,7 +109,7 @@ impl EnvelopeOffer<'_> {
         while let Some(session) = self.pooled_session().await {
             let (answer, retry) = self.on_session(session).await;
             let Some(retry) = retry else { return answer };
-            log::debug!(provider = %name, "connection from the pool is unusable; using another one");
+            tracing::debug!(provider = %name, "connection from the pool is unusable; using another one");
             if retry == Retry::OnFreshSession {
                 break;
             }
@@ -143,7 +142,7 @@ impl EnvelopeOffer<'_> {
     /// Tries second connections, until one is answered or another provider could take the email.
     async fn outlast_silence(self) -> Answer {
         loop {
-            log::debug!(provider = %self.provider.name, "the server is silent; opening a second connection");
+            tracing::debug!(provider = %self.provider.name, "the server is silent; opening a second connection");
             self.provider.server.dialer.avoid_address_of(self.timeouts);
             let is_due = async {
                 sleep(SECOND_CONNECTION_TIME).await;

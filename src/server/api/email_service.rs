@@ -9,7 +9,6 @@ use postrider_email::{
     policy::EmailRequest,
 };
 use postrider_intake::{self as intake, Caller, IntakeResult, Protocol, RefusedCall};
-use postrider_monitoring::telemetry::log;
 use postrider_operations::status::{EmailResult, is_scheduled};
 use postrider_proto::{may_have_been_sent, v1 as pb, v1::email_service_server::EmailService};
 use prost::Message as _;
@@ -150,7 +149,7 @@ impl EmailService for EmailApi {
             status = outbox.cancel(&[original], Some(&client)).await.or_status()?.pop().flatten();
         }
         let status = status.ok_or_else(|| self.context.not_found(&client, id))?;
-        log::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
+        tracing::debug!(message_id = %id, status = status.as_str(), "a message was canceled");
         let status = to_proto::status(status);
         let (result, of_recipients) = self.results_of(id, &client).await?;
         let results = of_recipients.into_iter().chain([result]).map(to_proto::email_result);

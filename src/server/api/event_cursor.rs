@@ -13,8 +13,7 @@ use super::errors;
 /// The version byte of a cursor for a stream that has only delivery events: what providers report, such as bounces.
 const DELIVERY_ONLY: u8 = 1;
 
-/// The version byte of a cursor for a stream that also has status events: changes of a message's status. Older releases
-/// of Postrider refuse such a cursor, so they cannot skip those events by mistake.
+/// The version byte of a cursor for a stream that also has status events: changes of a message's status.
 const WITH_STATUS: u8 = 2;
 
 const CHECKSUM_BYTES: usize = 6;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::Response;
 use postrider_config::{self as config, Reloadable};
-use postrider_monitoring::{problem::ProblemSources, telemetry::log};
+use postrider_monitoring::problem::ProblemSources;
 use postrider_net::AnswerMemory;
 use postrider_proto::{
     self as proto,
@@ -165,7 +165,7 @@ impl Api {
         };
         tokio::select! {
             () = drained => {}
-            () = stop_timeout => log::warn!("the time limit for stopping has passed; open calls are cut off"),
+            () = stop_timeout => tracing::warn!("the time limit for stopping has passed; open calls are cut off"),
         }
         Ok(())
     }

@@ -14,7 +14,6 @@ use futures_util::{
 };
 use parking_lot::Mutex;
 use postrider_email::message::ClientId;
-use postrider_monitoring::telemetry::log;
 use postrider_proto::v1 as pb;
 use postrider_store::{ClientEvent, EventBody, EventLog, StoreError, StreamBounds, StreamPosition, StreamSelection};
 use tokio::{
@@ -173,7 +172,7 @@ impl EventStreams {
         let found = match self.events.poll_streams(selections).await {
             Ok(found) => found,
             Err(error) => {
-                log::debug!(%error, "events could not be polled; trying again");
+                tracing::debug!(%error, "events could not be polled; trying again");
                 return MAX_POLL_DELAY;
             }
         };

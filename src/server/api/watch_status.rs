@@ -22,7 +22,6 @@ use postrider_email::{
     delivery::Verdict,
     message::{ClientId, MessageId},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_operations::status::MessageResult;
 use postrider_primitives::{backoff::doubled, byte_budget::ReservedBytes};
 use postrider_proto::v1 as pb;
@@ -330,7 +329,7 @@ impl StatusPoller {
         match self.publish_changes(poll, &versions).await {
             Ok(()) => true,
             Err(error) => {
-                log::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
+                tracing::debug!(%error, watched = versions.len(), "watched messages could not be polled; trying again");
                 self.watched.lock().publish_error(poll, &error);
                 false
             }

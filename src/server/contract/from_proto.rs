@@ -130,8 +130,7 @@ pub fn has_condition(filter: &pb::MessageFilter) -> bool {
         || pb::MessageFilter { scheduled: 0, ..filter.clone() } != pb::MessageFilter::default()
 }
 
-/// Whether the filter selects by recipient domain, delivery event or cause. Older versions of Postrider ignore these
-/// fields, so the response tells the caller that they were applied.
+/// Whether the filter selects by recipient domain, delivery event or cause.
 pub fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
     !filter.recipient_domain.is_empty() || filter.delivery != 0 || filter.cause != 0
 }

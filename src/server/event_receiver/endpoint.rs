@@ -11,7 +11,7 @@ use http::{
 use parking_lot::Mutex;
 use postrider_config::{Changes, Reloadable, Settings};
 use postrider_email::delivery::{DeliveryEventKind, IncomingEvent, ProviderName};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_net::UnauthenticatedConnection;
 use postrider_provider::{
     events::{EventBatch, EventRefusal, EventRequest, EventSource},
@@ -271,7 +271,7 @@ impl ProviderEndpoint {
         let mut warned_at = self.warned_at.lock();
         if warned_at.get(result).is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             warned_at.insert(result, Instant::now());
-            log::warn!(
+            tracing::warn!(
                 provider = %self.name, result, reason,
                 "delivery events were not recorded"
             );

@@ -11,7 +11,6 @@ use std::{io, sync::Arc};
 use axum::{body::Body, response::Response};
 use http::Request;
 use hyper::body::Incoming;
-use postrider_monitoring::telemetry::log;
 use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http};
 use postrider_primitives::boxed;
 use tokio::net::TcpListener;
@@ -41,7 +40,7 @@ impl HttpHandler for EventPort {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        log::warn!(
+        tracing::warn!(
             %error,
             "a connection for delivery events could not be accepted; trying again"
         );

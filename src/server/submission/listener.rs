@@ -5,7 +5,7 @@ use std::{future::pending, io, net::SocketAddr, sync::Arc};
 
 use futures_util::future::BoxFuture;
 use postrider_config::{Role, Settings};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_net::{AcceptedConnection, OpenConnections, Protocol, listen};
 use postrider_primitives::boxed;
 use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
@@ -125,10 +125,10 @@ impl Sessions {
         telemetry::observe_submission_sessions(move || connections.count());
         reply::init_counters();
         if let Some(address) = addresses.plain {
-            log::info!(%address, "emails are accepted by SMTP");
+            tracing::info!(%address, "emails are accepted by SMTP");
         }
         if let Some(address) = addresses.tls {
-            log::info!(%address, "emails are accepted by SMTP over TLS");
+            tracing::info!(%address, "emails are accepted by SMTP over TLS");
         }
     }
 
@@ -157,7 +157,7 @@ impl Sessions {
             self.server.intake.finished().await;
         };
         if timeout(self.server.call_timeout, drained).await.is_err() {
-            log::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
+            tracing::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
             self.stop_timed_out.cancel();
             self.connections.closed().await;
         }
@@ -208,6 +208,6 @@ impl Protocol for SmtpPort<'_> {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        log::warn!(%error, "a connection for SMTP could not be accepted; trying again");
+        tracing::warn!(%error, "a connection for SMTP could not be accepted; trying again");
     }
 }

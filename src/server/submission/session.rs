@@ -6,7 +6,7 @@ use std::{io, mem, net::SocketAddr, sync::Arc, time::Duration};
 use http::HeaderMap;
 use postrider_email::message::MessageId;
 use postrider_intake::{self as intake, Caller, EmailSummary, IntakeResult, Protocol, RefusedCall, with_call_timeout};
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_net::{
     UnauthenticatedConnection,
     smtp::{Command, LineError, SaslCredentials, SmtpStream, Syntax, Verb},
@@ -201,7 +201,7 @@ impl Session {
             // The health probes of load balancers end this way every few seconds, so this is logged only at debug
             // level.
             SessionEnd::Broken(error) => {
-                log::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
+                tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
             }
             SessionEnd::TimedOut(limit) => self.reply_refused(&ErrorReply::timed_out(limit)),
             SessionEnd::Stopping => self.reply_refused(&ErrorReply::stopping()),
@@ -226,9 +226,9 @@ impl Session {
         let from = self.connection.address;
         self.failed_logins += u8::from(refusal.is_failed_login());
         if refusal.is_failed_login() && self.server.login_log_limiter.check().is_ok() {
-            log::warn!(%from, reason = refusal.message, "an SMTP login was refused");
+            tracing::warn!(%from, reason = refusal.message, "an SMTP login was refused");
         } else {
-            log::debug!(%from, code = refusal.code(), reason = refusal.reason.as_str(), "an SMTP client was refused");
+            tracing::debug!(%from, code = refusal.code(), reason = refusal.reason.as_str(), "an SMTP client was refused");
         }
         telemetry::count_submission_reply(refusal.code(), refusal.reason.as_str(), 1);
         if refusal.is_server_error() || refusal.reason == ErrorReason::Overloaded {

@@ -35,7 +35,7 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use postrider_monitoring::{
     readiness::{DatabaseState, ProcessState, Readiness, SharedProcessState},
-    telemetry::{self, log},
+    telemetry,
 };
 use postrider_net::{HttpHandler, HttpLimits, UnauthenticatedConnection, listen, serve_http};
 use postrider_operations::operator::Operator;
@@ -66,7 +66,7 @@ impl WebServer {
     pub fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
         let listener = listen(address)?;
         let address = listener.local_addr()?;
-        log::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
+        tracing::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
         let stop = CancellationToken::new();
         tokio::spawn(serve_http(listener, WebPort(router(lifecycle)), LIMITS, stop.clone()));
         Ok(Self { address, _stop: stop.drop_guard() })
@@ -107,7 +107,7 @@ impl HttpHandler for WebPort {
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        log::warn!(%error, "a connection for metrics and probes could not be accepted; trying again");
+        tracing::warn!(%error, "a connection for metrics and probes could not be accepted; trying again");
     }
 }
 

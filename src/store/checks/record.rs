@@ -212,9 +212,7 @@ impl RecordRow {
         if let Some(at) = self.sandbox_at {
             return Some(AccountFinding { at, cause: HealthCause::SANDBOX });
         }
-        // An older version saves a passed check without clearing the finding.
-        let at = self.finding_at.filter(|at| self.passed_at.is_none_or(|passed_at| passed_at <= *at))?;
-        Some(AccountFinding { at, cause: HealthCause::from_stored(&self.finding_cause)? })
+        Some(AccountFinding { at: self.finding_at?, cause: HealthCause::from_stored(&self.finding_cause)? })
     }
 
     fn failed_email(&self) -> Option<(FailureKind, Failure)> {

@@ -89,13 +89,10 @@ pub(crate) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sqlx::Result<
 /// Replaces the demotions that [`lock_demotions`] has returned.
 pub(crate) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
     let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::new).collect();
-    // Every change advances the row's `version`. The column `causes`, which says why the provider is unavailable, is
-    // valid only while `causes_version` equals `version`. So if they are equal, advance both, to keep `causes` valid.
     let statement = sqlx::query!(
         r#"
         update provider_state
         set demotions = $2,
-            causes_version = case when causes_version = version then version + 1 else causes_version end,
             version = version + 1,
             changed_at = now()
         where provider = $1
@@ -177,7 +174,7 @@ struct StoredDemotion {
     trial_id: Option<String>,
     trial_started_at: Option<StoredTime>,
     trials_passed: u32,
-    // Version 0.4.0 does not write the remaining fields.
+    // A stored demotion may lack the remaining fields.
     #[serde(default)]
     witnesses: Vec<StoredEmail>,
     spared: Option<Vec<String>>,

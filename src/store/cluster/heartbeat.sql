@@ -7,20 +7,17 @@
 --  $7       how long a process counts as running after its last heartbeat
 --  $8       after how long it is deleted
 --  $9, $10  why and when a reload of its settings has failed; null if none has
---  $11      the highest version of content that it reads
+--  $11      the highest version of content that it reads. Without it, a process of 0.15.0 stops packing.
 --  $12      the problems that only it can see; null if there is none
---  $13      the plan limits of its providers, by name. Versions before 0.11 read only `daily_limits`.
+--  $13      the plan limits of its providers, by name
 --
 -- The table `dispatcher` has a row for every process, whatever its roles.
 with registered as (
     insert into dispatcher (
         id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version,
-        problems, plan_limits, daily_limits
+        problems, plan_limits
     )
-    values (
-        $1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11, $12, $13::jsonb,
-        (select jsonb_object_agg(key, value -> 'day') from jsonb_each($13) where value ? 'day')
-    )
+    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11, $12, $13::jsonb)
     on conflict (id) do update
     set seen_at = excluded.seen_at,
         chains = excluded.chains,
@@ -28,8 +25,7 @@ with registered as (
         reload_error = excluded.reload_error,
         reload_failed_at = excluded.reload_failed_at,
         problems = excluded.problems,
-        plan_limits = excluded.plan_limits,
-        daily_limits = excluded.daily_limits
+        plan_limits = excluded.plan_limits
 ),
 deleted as (
     delete from dispatcher
@@ -64,9 +60,7 @@ others as (
 senders as (
     select configured.ordinal, count(others.id) as total, count(others.id) filter (where others.id < $1) as before
     from unnest($5::text[]) with ordinality as configured (provider, ordinal)
-    left join others
-        on others.providers is null
-        or configured.provider = any (others.providers)
+    left join others on configured.provider = any (others.providers)
     group by configured.ordinal
 )
 select
@@ -80,11 +74,5 @@ select
         select coalesce(max((select max(position) from delivery_event where delivery_event.client = clients.client)), 0)
         from (select distinct client from lane) as clients
     ) as "traffic!",
-    (
-        -- Every version can read content version 1.
-        select least(min(coalesce(content_version, 1::smallint)), $11)
-        from dispatcher
-        where seen_at > now() - $7::interval
-    ) as "content_version!",
     (select jsonb_object_agg(provider, usage) from provider_plan_usage) as "limit_usage?"
 from advance_event_sequences()

@@ -13,7 +13,7 @@ use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 
 use postrider_config::{PlanLimits, Role, Roles};
 use postrider_email::{delivery::ProviderName, message::Clock};
-use postrider_monitoring::problem::Problem;
+use postrider_monitoring::{problem::Problem, telemetry::version};
 use postrider_primitives::boxed;
 use postrider_shared_health::{LimitShare, LimitUsage};
 use serde_json::{Map, Value};
@@ -71,8 +71,6 @@ pub struct Membership {
     pub limit_usage: BTreeMap<ProviderName, Vec<LimitUsage>>,
     /// Changes whenever the state of a provider changes: see [`Cluster::provider_states`].
     pub states_version: i64,
-    /// The highest version of the stored content format that every running process can read, including this one.
-    pub content_version: i16,
 }
 
 /// Whether any process is dispatching messages.
@@ -86,16 +84,8 @@ pub enum Dispatchers {
 
 /// A version of Postrider, and how many processes run it.
 pub struct RunningVersion {
-    /// The version as people read it: `0.4.0`, `0.3`, or `0.1 or 0.2`.
     pub version: String,
     pub processes: u64,
-}
-
-impl RunningVersion {
-    /// The numbers with which the version begins: 0, 10 and 0 for `0.10.0-rc.1`.
-    fn numbers(&self) -> Vec<u64> {
-        self.version.split(['.', '-', '+', ' ']).map_while(|part| part.parse().ok()).collect()
-    }
 }
 
 impl Member {
@@ -173,7 +163,7 @@ impl Cluster {
             sqlx::query_file!(
                 "cluster/heartbeat.sql",
                 member.id,
-                env!("CARGO_PKG_VERSION"),
+                version::NUMBER,
                 &member.roles as _,
                 &member.chains,
                 &member.providers,
@@ -207,7 +197,6 @@ impl Cluster {
             shares,
             limit_usage,
             states_version: row.states,
-            content_version: row.content_version,
         })
     }
 
@@ -249,22 +238,13 @@ impl Cluster {
     /// The versions of the running processes, oldest first. Runs one SQL statement.
     #[boxed]
     pub async fn running_versions(&self) -> Result<Vec<RunningVersion>, StoreError> {
-        // Releases 0.1 to 0.3 all register with the version 0.1.0. Of these, only 0.3 fills the column
-        // `content_version`, which tells it apart.
         let statement = || {
             sqlx::query!(
                 r#"
-                select
-                    case
-                        when version <> '0.1.0' then version
-                        when content_version is not null then '0.3'
-                        else '0.1 or 0.2'
-                    end as "version!",
-                    count(*) as "processes!"
+                select version, count(*) as "processes!"
                 from dispatcher
                 where seen_at > now() - $1::interval
-                group by 1
-                order by 1
+                group by version
                 "#,
                 interval(HEARTBEAT_TIMEOUT)
             )
@@ -273,8 +253,7 @@ impl Cluster {
         let rows = self.database.general_pool.with_retries("dispatchers", statement).await?.into_iter();
         let mut versions: Vec<RunningVersion> =
             rows.map(|row| RunningVersion { version: row.version, processes: row.processes.unsigned_abs() }).collect();
-        // The statement sorts them as text, which puts 0.10.0 before 0.9.0.
-        versions.sort_by_key(RunningVersion::numbers);
+        versions.sort_by_key(|running| version::numbers(&running.version));
         Ok(versions)
     }
 

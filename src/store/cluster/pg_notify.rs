@@ -17,8 +17,7 @@ const MAX_LANES: usize = 200;
 const RESCAN: &str = "*";
 
 /// These three ask receivers to read again which processes are running, to read the provider states, and to look for
-/// requests to test a provider. An older release that does not know one of them scans all lanes instead. Do not change
-/// the values: different releases exchange them.
+/// requests to test a provider. Do not change the values: different releases exchange them.
 const MEMBERSHIP: &str = "company";
 const PROVIDERS: &str = "providers";
 const TEST_REQUEST: &str = "test";

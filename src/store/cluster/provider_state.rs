@@ -31,8 +31,7 @@ pub struct ProviderTimes {
 /// set the provider to `on`. `domains` maps each misconfigured sender domain to the time until which it counts as such.
 ///
 /// `causes` maps each reason for being unavailable (such as an open circuit) to the provider error that led to it.
-/// `version` counts the changes of the row. `causes` is valid only while the column `causes_version` equals `version`,
-/// because older releases change the row without updating `causes`.
+/// `version` counts the changes of the row.
 struct ProviderRow {
     provider: String,
     kind: String,
@@ -61,9 +60,7 @@ impl Cluster {
                 r#"
                 select
                     provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until,
-                    domains,
-                    case when causes_version = version then causes else '{}' end as "causes!",
-                    version, put_back_at_version, demotions, put_back_at
+                    domains, causes, version, put_back_at_version, demotions, put_back_at
                 from provider_state
                 where exists (
                     select
@@ -209,8 +206,7 @@ impl Cluster {
                     resting_reason = case when $2 = 'on' then null else resting_reason end,
                     misconfigured_until = case when $2 = 'on' then null else misconfigured_until end,
                     domains = case when $2 = 'on' then '{}' else domains end,
-                    causes = case when $2 = 'on' or causes_version <> version then '{}' else causes end,
-                    causes_version = version + 1,
+                    causes = case when $2 = 'on' then '{}' else causes end,
                     version = version + 1,
                     put_back_at_version = case when $2 = 'on' then version + 1 else put_back_at_version end,
                     changed_at = now()

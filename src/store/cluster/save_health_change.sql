@@ -16,7 +16,6 @@
 --  $13      the version of the state that the process has read; null to save regardless of the version
 --
 -- The columns `resting_*` hold the cooldown, and `put_back_*` record when an operator last set the provider to `on`.
--- `causes` is valid only while `causes_version` equals `version`.
 with updated as (
     update provider_state
     set open_until = case when $2 then $3 else open_until end,
@@ -25,8 +24,7 @@ with updated as (
         resting_reason = case when $5 > coalesce(resting_until, '-infinity') then $6 else resting_reason end,
         misconfigured_until = case when $7 then $8 else misconfigured_until end,
         domains = (domains || $9) - $10::text[],
-        causes = (case when causes_version = version then causes else '{}' end || $11) - $12::text[],
-        causes_version = version + 1,
+        causes = (causes || $11) - $12::text[],
         version = version + 1,
         changed_at = now()
     where provider = $1
@@ -47,8 +45,7 @@ from (
     from updated
     union all
     select
-        provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains,
-        case when causes_version = version then causes else '{}' end as causes,
+        provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains, causes,
         version, put_back_at_version, demotions, put_back_at
     from provider_state
     where provider = $1

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use object_store::path::Path;
 use parking_lot::Mutex;
 use postrider_email::delivery::{CheckStep, StepResult};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use tokio::{
     sync::watch,
@@ -117,16 +116,16 @@ impl ContentStore {
         let steps = self.check().await;
         let is_versioned = steps.iter().any(|step| step.name == "delete" && step.result == StepResult::Inconclusive);
         if is_versioned && !self.checks.has_warned_of_versioning.swap(true, Relaxed) {
-            log::warn!("content store: {VERSIONING_WARNING}");
+            tracing::warn!("content store: {VERSIONING_WARNING}");
         }
 
         let failed_step = steps.into_iter().find(|step| step.result == StepResult::Failed);
         let works = self.is_up();
         let was_up = is_up.send_replace(works);
         if was_up && let Some(step) = failed_step {
-            log::warn!(step = step.name, error = step.detail, "the content store has failed its check");
+            tracing::warn!(step = step.name, error = step.detail, "the content store has failed its check");
         } else if !was_up && works {
-            log::info!("the content store works again");
+            tracing::info!("the content store works again");
         }
     }
 

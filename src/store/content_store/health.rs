@@ -11,7 +11,6 @@ use std::{
 
 use object_store::path::Path;
 use parking_lot::Mutex;
-use postrider_monitoring::telemetry::log;
 use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
@@ -209,7 +208,7 @@ impl ContentStore {
 }
 
 fn log_failure(operation: &'static str, error: &RequestError) {
-    log::warn!(operation, %error, "a request to the content store failed");
+    tracing::warn!(operation, %error, "a request to the content store failed");
 }
 
 #[cfg(test)]

@@ -8,7 +8,6 @@ use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use postrider_config::WhenUnavailable;
-use postrider_monitoring::telemetry::log;
 use time::Date;
 use tokio::{
     sync::{Semaphore, oneshot},
@@ -49,7 +48,7 @@ impl UploadQueue {
         let mut warned_at = self.warned_at.lock();
         if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             *warned_at = Some(Instant::now());
-            log::warn!(%error, "an upload to the content store took longer than its caller can wait");
+            tracing::warn!(%error, "an upload to the content store took longer than its caller can wait");
         }
         error
     }

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use postrider_config::{self as config, Pooling};
 use postrider_email::message::Clock;
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::boxed;
 use secrecy::SecretString;
 use sqlx::{
@@ -110,7 +110,7 @@ impl Database {
         migrated?;
         // The tables can be used with either owner, and maintenance tries again.
         if let Err(error) = self.correct_owners().await {
-            log::warn!(%error, "some tables do not belong to the owner of the schema");
+            tracing::warn!(%error, "some tables do not belong to the owner of the schema");
         }
         Ok(())
     }
@@ -121,7 +121,7 @@ impl Database {
         let mut logged = None;
         while !Box::pin(self.migrate_once(connection, &mut blockers)).await? {
             if tries >= TRIES_BEFORE_WARNING && logged.as_ref() != Some(&blockers.sessions) {
-                log::warn!(
+                tracing::warn!(
                     blocked_by = %blockers.sessions,
                     "migration delayed: another session is migrating or has locked a table; will retry"
                 );
@@ -229,6 +229,13 @@ impl Database {
 
         let applied_versions: Vec<i64> = applied.iter().map(|migration| migration.version).collect();
         Ok(migrator.iter().filter(|migration| !applied_versions.contains(&migration.version)).count())
+    }
+
+    /// Whether any version has created its tables.
+    #[boxed]
+    pub async fn has_tables(&self) -> Result<bool, StoreError> {
+        let statement = sqlx::query_scalar!(r#"select to_regclass('dispatcher') is not null as "is_present!""#);
+        Ok(statement.fetch_one(&self.general_pool).await?)
     }
 
     /// The database's clock, as last measured.

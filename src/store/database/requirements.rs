@@ -1,7 +1,6 @@
 //! Checks that the server and the role have what Postrider needs, and finds out whether a pooler stands in front.
 
 use postrider_email::delivery::{CheckStep, StepResult};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 
@@ -73,14 +72,14 @@ impl ServerFacts {
             if !has_outbox {
                 return Err(StoreError::NotSetUp(DatabaseFault::new(FaultKind::NotSetUp, text)));
             }
-            log::warn!("the database is too old: {text}");
+            tracing::warn!("the database is too old: {text}");
         }
         // `SQL_ASCII` stores the bytes of UTF-8 as they are.
         if matches!(encoding.as_str(), "UTF8" | "SQL_ASCII") {
             return Ok(());
         }
         if *has_outbox && self.takes_statements {
-            log::warn!(encoding, "the database cannot store every text; move the outbox to one in UTF8");
+            tracing::warn!(encoding, "the database cannot store every text; move the outbox to one in UTF8");
             return Ok(());
         }
         let text = format!("its encoding is {encoding}, which cannot store every text; create it with encoding 'UTF8'");

@@ -14,7 +14,6 @@ use std::{
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use postrider_config::{DatabaseUrl, Target, read_secret};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
@@ -173,7 +172,7 @@ impl Servers {
         *self.login_replaced_at.lock() = Some(Instant::now());
         // This wakes the listener.
         self.suspects.mark_suspect();
-        log::info!(servers = %self, "url_file has changed; connections use its login");
+        tracing::info!(servers = %self, "url_file has changed; connections use its login");
         Ok(())
     }
 
@@ -314,7 +313,7 @@ async fn follow_url_file(servers: Weak<Servers>) {
         let Some(servers) = servers.upgrade() else { return };
         let failure = servers.update_login().await.err();
         if let Some(error) = failure.as_ref().filter(|_| failure != last_failure) {
-            log::warn!(%servers, %error, "url_file cannot be used; connections keep their login");
+            tracing::warn!(%servers, %error, "url_file cannot be used; connections keep their login");
         }
         last_failure = failure;
     }

@@ -43,7 +43,6 @@ impl EventLog {
                 set resting_until = $3,
                     resting_reason = 'QUOTA_USED_UP',
                     causes = causes - 'QUOTA_USED_UP',
-                    causes_version = case when causes_version = version then version + 1 else causes_version end,
                     version = version + 1,
                     changed_at = now()
                 where provider = $1
@@ -63,7 +62,7 @@ impl EventLog {
     /// about demotions ends the suspension. Runs one SQL statement.
     #[boxed]
     pub async fn record_reactivation(&self, provider: &ProviderName, at: OffsetDateTime) -> Result<(), StoreError> {
-        // Version 0.5.0 stores a suspension without `account_status_at`.
+        // A stored suspension may lack `account_status_at`.
         let statement = || {
             sqlx::query!(
                 "

@@ -13,7 +13,7 @@ use postrider_email::{
     },
     message::{ClientId, EmailAddress, MessageId, address_key},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::{boxed, sha256};
 use sqlx::AssertSqlSafe;
 use time::OffsetDateTime;
@@ -154,7 +154,7 @@ impl EventLog {
         for incoming in notice_events {
             if let Some(bounce) = incoming.event.bounce {
                 let (provider, reason) = (incoming.event.provider.as_str(), bounce.reason.as_str());
-                log::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
+                tracing::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
             }
         }
         self.count_stored(stored, &messages);

@@ -305,7 +305,7 @@ impl<'a> MessageColumns<'a> {
     }
 }
 
-fn to_count(email: &Email) -> i16 {
+pub(super) fn to_count(email: &Email) -> i16 {
     i16::try_from(email.to.len()).unwrap_or(i16::MAX)
 }
 

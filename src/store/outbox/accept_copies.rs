@@ -10,7 +10,6 @@ use std::collections::HashMap;
 
 use futures_util::future::try_join_all;
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 
 use super::{
@@ -68,7 +67,7 @@ impl Outbox {
         let exclusive = copies.iter().filter(|copy| copy.kind == CopyKind::Exclusive);
         let first_ids: Vec<_> = exclusive.map(|copy| copy.first.as_uuid()).collect();
         if let Err(error) = self.cancel_needless_copies(&first_ids).await {
-            log::warn!(%error, "copies were not compared with the latest delivery events");
+            tracing::warn!(%error, "copies were not compared with the latest delivery events");
         }
 
         let mut results = Vec::new();

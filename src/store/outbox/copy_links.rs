@@ -4,7 +4,6 @@
 use std::collections::{BTreeSet, HashMap};
 
 use postrider_email::message::{MessageId, RecipientIndex};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use sqlx::PgExecutor;
 use uuid::Uuid;
@@ -264,7 +263,7 @@ impl Outbox {
         let ids: Vec<MessageId> = needless.into_iter().filter_map(|id| MessageId::from_uuid(id).ok()).collect();
         if !ids.is_empty() {
             let count = self.cancel_many(&ids).await?.len();
-            log::info!(count, "copies were canceled, because their first emails have arrived");
+            tracing::info!(count, "copies were canceled, because their first emails have arrived");
         }
         Ok(())
     }

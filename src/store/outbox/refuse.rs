@@ -6,7 +6,7 @@ use postrider_email::message::{ClientId, EmailAddress, MessageId, Priority, Unkn
 
 use super::{
     Outbox,
-    accept::join_lines,
+    accept::{join_lines, to_count},
     content::{self, ContentKind, Metadata},
 };
 use crate::{NewMessage, StoreError};
@@ -77,7 +77,8 @@ impl Outbox {
                 key.and_then(|key| key.redacted_fingerprint.as_deref())
                     .filter(|_| retryable.is_some_and(|new| new.message.sensitive)),
                 fields.metadata.clone().encode(),
-                retryable.is_some_and(|new| new.message.is_marked_itself())
+                retryable.is_some_and(|new| new.message.is_marked_itself()),
+                retryable.map(|new| to_count(&new.message.email))
             )
             .execute(&database)
         };

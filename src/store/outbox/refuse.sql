@@ -1,7 +1,7 @@
 -- Stores a refused request as a failed message, unless its id or its idempotency key is taken.
 --
--- The reason is stored as an attempt without a provider, which every version can read. A message without content is
--- marked as canceled, like an erased one, so that no version retries it.
+-- The reason is stored as an attempt without a provider. A message without content is
+-- marked as canceled, like an erased one, so that it is never retried.
 --
 --  $1 … $14   the message
 --  $15, $16   its lane, and when it expires
@@ -12,6 +12,7 @@
 --             body is removed
 --  $22        the metadata
 --  $23        whether its request or a phrase has marked it as sensitive
+--  $24        how many of the recipients are in To; null without content
 with new_key as (
     insert into idempotency (client, key, message_id, fingerprint, redacted_fingerprint)
     select $2::text, $11::text, $1::uuid, $12::bytea, $21::bytea
@@ -23,7 +24,7 @@ stored as (
     insert into message (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
         correlation_id, traceparent, tracestate, idempotency_key, size_bytes, content_version, content, metadata,
-        send_at
+        send_at, to_count
     )
     select
         $1, $2, now(), $3::text,
@@ -35,7 +36,8 @@ stored as (
         $9::text, $10::text, '', '', $11,
         length($14::bytea),
         $13::smallint, $14, $22::bytea,
-        case when $19::timestamptz > now() then $19::timestamptz end
+        case when $19::timestamptz > now() then $19::timestamptz end,
+        $24::smallint
     where $11 is null
         or exists (select from new_key)
     on conflict do nothing

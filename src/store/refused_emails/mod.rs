@@ -11,7 +11,6 @@ use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::message::{ClientId, EmailAddress};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::sync::Notify;
@@ -114,7 +113,7 @@ impl RefusedEmails {
         self.write_queue(&mut unconfirmed).await?;
         *unconfirmed = mem::take(&mut *self.unwritten.queue.lock());
         if unconfirmed.dropped > 0 {
-            log::warn!(count = unconfirmed.dropped, "too many emails were refused to keep a record of each");
+            tracing::warn!(count = unconfirmed.dropped, "too many emails were refused to keep a record of each");
         }
         self.write_queue(&mut unconfirmed).await
     }

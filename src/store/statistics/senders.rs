@@ -13,8 +13,7 @@ use super::{StatisticsStore, counters::Minutes, minute_of};
 /// How many refused senders are kept for each provider. The latest refusals stay.
 pub(super) const KEPT_SENDERS: i64 = 1_000;
 
-/// Takes the place of a hash for the refusal of a sandbox, which an accepted email of any sender ends. An older version
-/// reads it as a sender that nobody uses.
+/// Takes the place of a hash for the refusal of a sandbox, which an accepted email of any sender ends.
 pub(crate) const ANY_SENDER: u32 = 0;
 
 /// When each sender was last accepted or refused, by its hash. The times are in microseconds since 1970.

@@ -5,15 +5,20 @@
 --  $4      the maximum number of webhooks
 select
     client as "client!", position as "position!", attempts as "attempts!", last_attempt_at, due_at,
-    last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!"
+    last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!", kind, status,
+    -- A status event is about all recipients of its message.
+    case
+        when recipient is not null then array[recipient]
+        when status is not null then (select recipients from message where message.id = listed.message_id)
+    end as recipients
 from (
     (
         select
             queue.client, queue.position, queue.attempts, queue.last_attempt_at, queue.due_at, queue.last_error,
-            reported.message_id, reported.fingerprint
+            reported.message_id, reported.fingerprint, reported.kind::text, null::text as status, reported.recipient
         from webhook_queue as queue
         cross join lateral (
-            select message_id, fingerprint
+            select message_id, fingerprint, kind, recipient
             from delivery_event
             where client = queue.client
                 and position = queue.position
@@ -28,15 +33,15 @@ from (
     union all
     select
         known.client, failed.position, failed.attempts, failed.last_attempt_at, failed.due_at, failed.last_error,
-        failed.message_id, failed.ordinal
+        failed.message_id, failed.ordinal, null, failed.status::text, null
     from (select distinct client from status_subscription) as known
     cross join lateral (
         select
             queue.position, queue.attempts, queue.last_attempt_at, queue.due_at, queue.last_error, ended.message_id,
-            ended.ordinal
+            ended.ordinal, ended.status
         from webhook_queue as queue
         cross join lateral (
-            select message_id, ordinal
+            select message_id, ordinal, status
             from status_event
             where client = known.client
                 and position = queue.position

@@ -3,7 +3,10 @@
 //! A client has two event logs: delivery events, and status events, which say that a message has ended. In the queue
 //! rows of status events, the column `client` holds the result of the SQL function `status_log(client)`.
 
-use postrider_email::message::ClientId;
+use postrider_email::{
+    delivery::{Status, StatusEventKind},
+    message::ClientId,
+};
 use postrider_monitoring::telemetry::WebhookBacklog;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
@@ -20,6 +23,10 @@ pub struct FailedWebhook {
     pub position: i64,
     /// The ID of its event.
     pub event_id: EventId,
+    /// The kind of its event, such as `BOUNCED` or `SENT`.
+    pub kind: String,
+    /// The recipients that the event is about; none if they are not known.
+    pub recipients: Vec<String>,
     /// The attempts since it was queued or retried by an operator.
     pub attempts: i32,
     /// When the last attempt ended.
@@ -111,6 +118,8 @@ impl WebhookQueue {
             client: row.client,
             position: row.position,
             event_id: EventId { message_id: row.message_id, fingerprint: row.fingerprint },
+            kind: row.kind.or_else(|| status_kind(row.status.as_deref()?)).unwrap_or_default(),
+            recipients: row.recipients.unwrap_or_default(),
             attempts: row.attempts,
             last_attempt_at: row.last_attempt_at,
             last_error: row.last_error,
@@ -196,4 +205,8 @@ impl WebhookQueue {
         };
         Ok(self.database.slow_query_pool.with_retries("webhook_remove", statement).await?.rows_affected())
     }
+}
+
+fn status_kind(status: &str) -> Option<String> {
+    Some(StatusEventKind::from_status(Status::parse(status)?)?.as_str().to_owned())
 }

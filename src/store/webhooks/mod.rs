@@ -3,7 +3,7 @@
 //!
 //! A status event says that a message has ended; a delivery event is a provider's report. A client's status events have
 //! their own cursor and queue rows, in which the column `client` holds the result of the SQL function
-//! `status_log(client)`. So an older version that does not know status events neither skips nor claims them.
+//! `status_log(client)`.
 //!
 //! The statements that run for each event are SQL functions, so that their plans are kept behind a pooler too. The
 //! migration `0068_webhook_functions.sql` explains them.

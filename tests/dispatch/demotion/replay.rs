@@ -98,6 +98,7 @@ impl Service {
         // The second process learns of each demotion from the first.
         let other = setup.clone().set("process.roles", ["api", "dispatch"]);
         let nodes = [Node::start(&database, &setup).await, Node::start(&database, &other).await];
+        drop(postrider_config::crypto_provider().install_default());
         Self { database, nodes, client: reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap() }
     }
 

@@ -147,6 +147,7 @@ impl Pair {
     }
 
     async fn report(&self, provider: &Provider, sent: &Sent, event: &Event) {
+        drop(postrider_config::crypto_provider().install_default());
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
         let listener = self.processes[1].events_address().await;
         let (status, answer) = provider.report(sent, event).send(&client, listener, &provider.name).await;

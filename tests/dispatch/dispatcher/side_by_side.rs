@@ -20,7 +20,7 @@ async fn two_processes_share_the_work_and_each_message_is_sent_once() {
     let setup = Setup::new().http("gateway", &gateway.url());
     // Low limits, so that neither can do all the work.
     let setup = setup.set("dispatch.concurrency", 8).set("dispatch.claim_size", 4);
-    let setup = setup.set("telemetry.log_level", "info,postrider::dispatcher=debug");
+    let setup = setup.set("telemetry.log_level", "info,postrider::dispatch=debug");
     let (one, other) = tokio::join!(Process::start(&database, &setup), Process::start(&database, &setup));
     let (some, more) = tokio::join!(one.send_all(emails("some", 120)), other.send_all(emails("more", 120)));
 

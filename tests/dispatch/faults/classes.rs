@@ -56,12 +56,14 @@ fn meaning(class: &str) -> (Status, u32) {
 async fn show(setup: &Setup, class: &str, code: &str) {
     // Each case has its own service and database, since provider health is shared.
     let database = Arc::new(Database::new().await);
-    let setup = setup.clone().set("providers.provider.throttle_rest", "1m");
-    let app = TestApp::start_on(database.clone(), &setup).await;
+    let app = TestApp::start_on(database.clone(), setup).await;
     database.postpone_retries().await;
     let id = app.send(email_to(&format!("{class}@example.net"))).await;
     let status = app.wait(&id, |status| !status.events.is_empty() && status.status() != Status::InProcess).await;
-    assert_eq!(history(&status), [format!("1 ATTEMPT provider {class}")]);
+    let mut attempts = history(&status);
+    // A throttle without a time is followed by paced attempts in the same round.
+    attempts.dedup_by(|next, earlier| class == "THROTTLED" && next == earlier);
+    assert_eq!(attempts, [format!("1 ATTEMPT provider {class}")]);
     assert_eq!((status.status(), status.rounds), meaning(class), "{class}");
     let row: (String, String, String) =
         sqlx::query_as("select last_provider, last_outcome::text, last_code from outbox where id = $1::uuid")

@@ -6,7 +6,7 @@ use postrider_devtools::sandbox::{http, smtp};
 use postrider_proto::v1::{ProviderMode, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{at, email_to, emails, history, until},
+    caller::{at, email_to, emails, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
@@ -17,18 +17,18 @@ use super::{gateway, relay};
 async fn a_definite_failure_is_failed_over_in_the_same_round() {
     let (first, second) = (gateway("first").await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
-    let app = TestApp::start(&setup.set("providers.first.throttle_rest", "10ms")).await;
+    let app = TestApp::start(&setup).await;
     // A message that waited for a retry would exceed the time of the test.
     app.database.postpone_retries().await;
     let table = [
         (http::Fault::Refuse, "UNAVAILABLE"),
         (http::Fault::Status { code: 503, retry_after: None }, "UNAVAILABLE"),
         (http::Fault::Status { code: 500, retry_after: None }, "UNAVAILABLE"),
-        (http::Fault::Status { code: 429, retry_after: None }, "THROTTLED"),
         (http::Fault::Status { code: 413, retry_after: None }, "UNFIT_HERE"),
+        // This is last, since the calls after it are paced.
+        (http::Fault::Status { code: 429, retry_after: None }, "THROTTLED"),
     ];
     for (index, (fault, class)) in table.into_iter().enumerate() {
-        until("its cooldown is over", || async { !app.waits("first") }).await;
         first.set_fault(fault.clone()).unwrap();
         let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;

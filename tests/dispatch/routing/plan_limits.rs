@@ -261,9 +261,6 @@ async fn two_processes_pass_an_hour_a_day_and_the_end_of_february_within_all_lim
         until(period, || async { web.metrics().await.value("postrider_provider_limit_used", &labels) == used }).await;
         assert_eq!(web.metrics().await.value("postrider_provider_limit", &labels), limit);
     }
-    let for_older_versions =
-        "provider_daily_usage where provider = 'small' and messages_per_day = 15 and recipients = 2";
-    assert_eq!(database.count(for_older_versions).await, 1);
     one.finish().await;
     other.finish().await;
 }

@@ -37,6 +37,30 @@ async fn in_80_columns(system: &System, command: &str) -> String {
 }
 
 #[tokio::test]
+async fn emails_in_backoff_do_not_count_as_waiting_for_the_rate_limit() {
+    let system = System::start_with(|setup| setup.set("providers.primary.rate_per_second", 0.01)).await;
+    system.app.send_all((0..51).map(|index| about(&format!("Reminder {index}")))).await;
+    let database = &system.app.database;
+    until("the first is sent", || async { database.count("pending").await == 50 }).await;
+    database
+        .execute(
+            "with deferred as (
+                update pending
+                set status = 'REQUIRED_RESEND', due_at = now() + interval '1 hour', attempts = 1, rounds = 1,
+                    last_attempt_at = now(), last_provider = 'primary', last_class = 'DEFERRED'
+                where id in (select id from pending where status = 'NOT_YET_SENT' order by id desc limit 20 for update)
+                returning id
+            )
+            insert into tally (day, status, n)
+            select day, status, n from deferred cross join tally_change(id, 'NOT_YET_SENT', 'REQUIRED_RESEND')",
+        )
+        .await;
+    let sentence = "30 emails wait for the rate limit of primary (0.01 a second). That takes about 50 min.";
+    until("only 30 count", || async { in_80_columns(&system, "postrider lanes").await.contains(sentence) }).await;
+    system.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_long_queue_is_explained_and_its_problem_names_the_limit_and_the_idle_backup() {
     let system = System::start_with(|setup| with_console(setup).set("providers.primary.rate_per_second", 0.01)).await;
     let ids = system.app.send_all((0..31).map(|index| about(&format!("Reminder {index}")))).await;

@@ -56,7 +56,7 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
     let shown = call("operate", &[]).await;
     assert_lines(shown.expect_success(), &["bad smtp failing - -", "bad: the check failed", "default no good"]);
     for (key, sees_reply) in [("operate", true), ("monitor", false)] {
-        let json: Value = serde_json::from_str(call(key, &["--json"]).await.expect_success()).unwrap();
+        let json: Value = serde_json::from_str(call(key, &["--output=json"]).await.expect_success()).unwrap();
         assert_eq!(
             (json[0]["condition"].as_str(), json[0]["problem"]["reply"].is_string()),
             (Some("failing"), sees_reply)

@@ -131,24 +131,6 @@ async fn bad_requests_are_refused_and_send_nothing() {
 }
 
 #[tokio::test]
-async fn the_answer_of_an_older_process_is_not_taken_for_a_full_test() {
-    let (database, gateway) = (Arc::new(Database::new().await), gateway().await);
-    let sender = TestApp::start_on(database.clone(), &Setup::new().http("gateway", &gateway.url())).await;
-    let api = TestApp::start_on(database.clone(), &Setup::new().set("process.roles", vec!["api"])).await;
-    // An older process does not read this column.
-    let forget = "create function forget() returns trigger language plpgsql as
-        $$ begin new.full_email_id := null; return new; end $$";
-    database.execute(forget).await;
-    let trigger = "create trigger forget before insert on provider_test_request for each row execute function forget()";
-    database.execute(trigger).await;
-
-    let tested = full_test(&api, "gateway", FROM, TO).await.unwrap();
-    assert!(tested.failed && details(&tested, "full email").contains("older version"), "{tested:?}");
-    assert!(tested.full_email_id.is_empty() && details(&tested, "email").starts_with("accepted"));
-    tokio::join!(sender.finish(), api.finish());
-}
-
-#[tokio::test]
 async fn the_command_waits_for_the_event_and_says_what_to_look_for() {
     let (gateway, secret) = (gateway().await, random_secret());
     let settings = format!(

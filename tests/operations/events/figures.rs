@@ -55,7 +55,7 @@ async fn printed(app: &TestApp, arguments: &str) -> String {
 }
 
 async fn printed_json(app: &TestApp, name: &str) -> Value {
-    serde_json::from_str(&printed(app, &format!("{name} --json")).await).expect("JSON")
+    serde_json::from_str(&printed(app, &format!("{name} --output=json")).await).expect("JSON")
 }
 
 #[tokio::test]

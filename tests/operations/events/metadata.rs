@@ -134,7 +134,7 @@ async fn they_return_from_every_way_in_even_after_the_content_is_dropped() {
     until("the content is dropped", || async { app.database.count("message where content <> ''").await == 0 }).await;
     record_delays(&app, &ids).await;
     assert_returned(&app, &mut endpoint, "email.delayed", &ids).await;
-    for arguments in ["events --json".to_owned(), format!("status --json {}", ids[0])] {
+    for arguments in ["events --output=json".to_owned(), format!("status --output=json {}", ids[0])] {
         let printed = run(command(app.url(), &arguments)).await;
         let first = serde_json::Deserializer::from_str(printed.expect_success()).into_iter::<Value>().next();
         assert_eq!(labels_of(&first.unwrap().unwrap()), labels(), "{arguments}");

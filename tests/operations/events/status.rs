@@ -130,7 +130,7 @@ async fn each_kind_comes_by_stream_and_webhook_and_names_refused_and_suppressed_
     let sent = "SENT  SUCCESS_SENT  anna@example.net ACCEPTED, bob@bad.example REJECTED 550 5.1.1, gone@example.net \
                 REJECTED SUPPRESSED\n";
     assert!(printed.expect_success().contains(sent) && printed.expect_success().lines().count() == 5, "{printed:?}");
-    let printed = run(command(app.url(), "events --status-events --json")).await;
+    let printed = run(command(app.url(), "events --status-events --output=json")).await;
     let first: Value = serde_json::from_str(printed.expect_success().lines().next().unwrap()).unwrap();
     assert_eq!((&first["kind"], &first["recipients"][2]["code"]), (&json!("SENT"), &json!("SUPPRESSED")));
     queued(&app.database, 0, "true").await;

@@ -88,7 +88,7 @@ struct Reader(Child, Lines<BufReader<ChildStdout>>);
 
 impl Reader {
     fn start(url: &str, cursor: &str) -> Self {
-        let mut command = command(url, &format!("events --follow --json --cursor={cursor}"));
+        let mut command = command(url, &format!("events --follow --output=json --cursor={cursor}"));
         let mut child =
             command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn().expect("it starts");
         let lines = BufReader::new(child.stdout.take().expect("a pipe")).lines();
@@ -269,7 +269,8 @@ async fn callers_that_take_nothing_delay_no_other_stream_and_lose_nothing() {
 async fn a_stream_stays_open_while_the_database_is_down() {
     let server = own_server().await;
     let database = Database::on(&server).await;
-    let service = Process::start(&database, &setup().set("telemetry.log_level", "info,postrider::api=debug")).await;
+    let service =
+        Process::start(&database, &setup().set("telemetry.log_level", "info,postrider::server::api=debug")).await;
     let id = message(service.url(), "default").await;
     let mut stream = follow(service.url(), "default").await.unwrap();
     server.stop(Mode::Immediate).await.unwrap();

@@ -68,7 +68,7 @@ pub(super) async fn queued(database: &Database, count: i64, condition: &str) {
 
 async fn failed(url: &str) -> Vec<Value> {
     let listed: Value =
-        serde_json::from_str(run(command(url, "webhooks --json")).await.expect_success()).expect("JSON");
+        serde_json::from_str(run(command(url, "webhooks --output=json")).await.expect_success()).expect("JSON");
     listed["webhooks"].as_array().expect("a list").clone()
 }
 
@@ -115,7 +115,7 @@ async fn the_chosen_kinds_are_posted_over_tls_as_documented() {
     expected["data"]["event_id"] = json!(id_of(&request));
     expected["data"]["received_at"] = json!(request.json()["data"]["received_at"].as_str().expect("a time"));
     assert_eq!(request.json(), expected);
-    assert!(run(command(app.url(), "events --json")).await.expect_success().contains(&id_of(&request)));
+    assert!(run(command(app.url(), "events --output=json")).await.expect_success().contains(&id_of(&request)));
     queued(&app.database, 0, "true").await;
     assert!(endpoint.is_quiet());
     app.finish().await;

@@ -9,7 +9,7 @@ use postrider_proto::v1::Status;
 use postrider_test_support::events::reports::{event, record};
 use serde_json::{Value, json};
 
-use super::{ARCHIVE, Further, GREYLISTED, Kind, Shop, UNKNOWN_USER, customer, invoice};
+use super::{ARCHIVE, CustomerReply, Further, GREYLISTED, Kind, Shop, UNKNOWN_USER, customer, invoice};
 
 const DEFERRED: &str = "the provider deferred it";
 
@@ -227,8 +227,12 @@ async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
 #[tokio::test]
 async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
-    let cases =
-        [(GREYLISTED, "PENDING: the provider deferred it"), (UNKNOWN_USER, "NOT_ARRIVED: the address was rejected")];
+    let full = CustomerReply { reply: "552 5.2.2 <ADDRESS>: Mailbox full", gateway: None };
+    let cases = [
+        (GREYLISTED, "PENDING: the provider deferred it"),
+        (UNKNOWN_USER, "NOT_ARRIVED: the address was rejected"),
+        (full, "NOT_ARRIVED: the mailbox is full"),
+    ];
     for (number, (refusal, headline)) in cases.into_iter().enumerate() {
         shop.first.set_refusal(Some(refusal));
         let id = shop.app.send(invoice(number, Further::Bcc)).await;

@@ -22,7 +22,7 @@ pub(super) const PREVIEW: &str = "resend-all?delivery=NOT_ARRIVED";
 
 /// Asserts the IDs that `postrider list` prints, newest first.
 pub(super) async fn assert_listed(shop: &Shop, options: &str, expected: &[&str]) {
-    let list = shop.run(&format!("list --json {options}")).await;
+    let list = shop.run(&format!("list --output=json {options}")).await;
     let rows: Vec<Value> = list.expect_success().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let ids: Vec<&str> = rows.iter().map(|row| row["message_id"].as_str().unwrap()).collect();
     assert_eq!(ids, expected, "{options}");
@@ -143,7 +143,7 @@ async fn a_suppressed_recipient_has_a_step_although_another_gets_a_copy() {
     bounce(&shop, &id, ARCHIVE).await;
     shop.suppress(&customer(0)).await;
     let reason = "the recipient is on the suppression list";
-    let result: Value = serde_json::from_str(&shop.run(&format!("{RESEND} --json")).await.out).unwrap();
+    let result: Value = serde_json::from_str(&shop.run(&format!("{RESEND} --output=json")).await.out).unwrap();
     assert_eq!(
         result["resent_recipients"],
         json!([{"message_id": id, "address": ARCHIVE, "subject": null, "not_through": null, "later_message_id": null}])
@@ -294,7 +294,7 @@ async fn the_list_counts_the_refused_emails_that_were_not_accepted_later() {
         assert!(list.err.contains(&format!("not in this list: {count};")), "{list:?}");
     }
     shop.console.get("refused?delivery=NOT_ARRIVED&subject=invoice").await.assert(200, "Invoice für Mai");
-    let refused = shop.run(&format!("list {NOT_ARRIVED} --subject FÜR --refused --json --limit 1")).await;
+    let refused = shop.run(&format!("list {NOT_ARRIVED} --subject FÜR --refused --output=json --limit 1")).await;
     assert_eq!(serde_json::from_str::<Value>(&refused.out).unwrap()["subject"], "Invoice für Mai");
     shop.app.finish().await;
 }

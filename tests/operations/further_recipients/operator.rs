@@ -235,7 +235,7 @@ async fn a_canceled_copy_is_no_remedy() {
         shop.wait_until_idle().await;
     }
     listed(&shop.app, "MESSAGES_FAILED", |problem| problem.summary.contains("partly sent")).await;
-    assert!(shop.run("list --delivery unsent --json").await.out.contains("PARTLY_SENT"));
+    assert!(shop.run("list --delivery unsent --output=json").await.out.contains("PARTLY_SENT"));
     shop.app.finish().await;
 }
 

@@ -140,7 +140,7 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     let lines = format!("{id}  DELIVERED\n  decided by    copy {copy} to {RIGHT}\n");
     assert!(printed.starts_with(&lines), "{printed}");
     assert!(printed.contains(&format!("DELIVERED  sent again to {RIGHT}")), "{printed}");
-    let status: Value = serde_json::from_str(&shop.run(&format!("status {id} --json")).await.out).unwrap();
+    let status: Value = serde_json::from_str(&shop.run(&format!("status {id} --output=json")).await.out).unwrap();
     let deciding = json!({"message_id": copy, "address": RIGHT, "fate": "DELIVERED"});
     assert_eq!((&status["result"], &status["recipients"][0]["deciding_copy"]), (&json!("DELIVERED"), &deciding));
     assert_eq!(status["recipients"][1]["deciding_copy"], Value::Null);
@@ -148,6 +148,9 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     assert!(text.contains("The email has arrived.") && text.contains(RIGHT), "{text}");
     let row = format!("{} and 1 more Address corrected to {RIGHT}", customer(0));
     shop.console.get("messages").await.assert(200, &row);
+    let form = shop.console.get(&format!("resend?id={id}")).await;
+    form.assert(200, &format!("{}, sent again to {RIGHT} Delivered", customer(0)));
+    form.assert(200, &format!("The email may arrive twice: {RIGHT}"));
     let table = shop.run("list").await.out;
     assert!(table.contains(&format!("address corrected to {RIGHT}")), "{table}");
 

@@ -346,7 +346,7 @@ async fn the_command_counts_sends_and_continues_after_the_quota_was_used_up() {
     let started = run_as(&app, "operate", line).await;
     assert_eq!(started.out, "1 will be sent again\n2 skipped: other reasons\n", "{started:?}");
     assert!(started.err.contains("has used up its quota"), "{started:?}");
-    let continued = run_as(&system.app, "operate", &format!("{line} --json")).await;
+    let continued = run_as(&system.app, "operate", &format!("{line} --output=json")).await;
     let counts: Value = serde_json::from_str(&continued.out).unwrap();
     assert_eq!((counts["count"].as_u64(), counts["already_sent"].as_u64()), (Some(2), Some(1)));
 

@@ -31,7 +31,7 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
         format!("{copy}  copy of {first}\n  to            {OTHER}\n  counts for    {ADA}\n  first message canceled\n")
     );
     let retried: Value =
-        serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.expect_success()).unwrap();
+        serde_json::from_str(run_as(&app, "operate", &format!("{line} --output=json")).await.expect_success()).unwrap();
     assert_eq!((&retried["message_id"], &retried["deduplicated"]), (&json!(copy), &json!(true)));
 
     assert!(
@@ -41,7 +41,8 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
             .contains(&format!("{copy}  SENT  copy of {first}\n"))
     );
     let status: Value =
-        serde_json::from_str(run_as(&app, "inspect", &format!("status {copy} --json")).await.expect_success()).unwrap();
+        serde_json::from_str(run_as(&app, "inspect", &format!("status {copy} --output=json")).await.expect_success())
+            .unwrap();
     assert_eq!(status["copy_of"], first);
     let status = run_as(&app, "operate", &format!("status {first}")).await;
     assert!(status.expect_success().contains(&format!("sent again as {copy}")), "{status:?}");

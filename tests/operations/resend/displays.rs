@@ -84,7 +84,7 @@ impl Displays {
     async fn check_lists(&self, correlation_id: &str, emails: &[Told]) -> Result<(), String> {
         let page = self.console.get(&format!("messages?correlation_id={correlation_id}")).await.body;
         let table = self.print(&format!("list --correlation-id {correlation_id}")).await;
-        let json = self.print(&format!("list --correlation-id {correlation_id} --json")).await;
+        let json = self.print(&format!("list --correlation-id {correlation_id} --output=json")).await;
         for told in emails {
             let Told { status, result, .. } = told;
             let id = &status.message_id;

@@ -1,4 +1,4 @@
-"""What `check` and `record` share."""
+"""What `check`, `record` and `beside` share."""
 
 import os
 

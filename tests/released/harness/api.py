@@ -1,6 +1,7 @@
 """Calls over gRPC by the released contract, as programs make them that were written for it."""
 
 import json
+import pathlib
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
@@ -96,6 +97,18 @@ class Contract:
         }
 
 
+def released_folders() -> list[pathlib.Path]:
+    """The folders of all versions, oldest first."""
+    folders = pathlib.Path(__file__).resolve().parents[1].glob("v[0-9]*")
+    return sorted(folders, key=lambda folder: int(folder.name.removeprefix("v")))
+
+
+def contract_for(folder: pathlib.Path) -> Contract:
+    """The contract of a version, or else the oldest that is kept. A later contract has all that an earlier one had."""
+    files = (candidate / "lists/contract.binpb" for candidate in (folder, *released_folders()))
+    return Contract(next(file for file in files if file.exists()))
+
+
 class Caller:
     """Calls the service as any of its clients."""
 
@@ -104,7 +117,9 @@ class Caller:
         self.keys = json.loads((folder / "files/client-keys.json").read_text())
         credentials = grpc.ssl_channel_credentials((folder / "files/ca.crt").read_bytes())
         size = ("grpc.max_receive_message_length", 1 << 28)
-        self.channel = grpc.secure_channel(address, credentials, options=[size])
+        # Older versions of gRPC would send the IP address as the server's name, of which the service warns.
+        name = ("grpc.ssl_target_name_override", "localhost")
+        self.channel = grpc.secure_channel(address, credentials, options=[size, name])
 
     def call(self, client, method, request):
         """Calls a method with protobuf's JSON; returns the answer in the same form. A stream is merged into one."""

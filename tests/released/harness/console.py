@@ -16,9 +16,9 @@ from typing import Any
 
 from .comparison import compare
 from .dates import DateShift
-from .interfaces import parse_settings
 from .messages import StoredMessages
 from .processes import Program, wait_until
+from .settings import parse_settings
 
 Json = dict[str, Any]
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-from .api import Caller, Contract
+from .api import Caller, contract_for
 from .console import Browser, Json
 from .processes import Postgres, Program, stop, wait_until
 from .providers import Providers
@@ -45,7 +45,7 @@ class ConsoleStates:
         stop(brief)
         process = self.program.serve()
         folder = self.program.folder
-        self.states.caller = Caller(Contract(folder / "contract.binpb"), self.program.address, folder)
+        self.states.caller = Caller(contract_for(folder), self.program.address, folder)
         self.send()
         self.use_forms()
         self.use_calls()

@@ -2,6 +2,7 @@
 
 import base64
 import shutil
+import time
 from collections.abc import Iterator
 
 from .console import Browser, rows, visit
@@ -39,6 +40,9 @@ class ContentStates(SupportStates):
 
     def fill(self) -> None:
         super().fill()
+        self.save_objects()
+
+    def save_objects(self) -> None:
         shutil.rmtree(self.program.folder / "objects", ignore_errors=True)
         self.store.save(self.program.folder / "objects")
 
@@ -209,7 +213,8 @@ def restore_store(program: Program, dates: DateShift) -> ObjectStore:
 
 def sweep(stored: StoredMessages, store: ObjectStore, count: int | None = None) -> dict:
     """Makes the restored database the owner of its folder, and ends the retention of its finished messages. Returns the
-    recorded objects that are left before and after that. It waits until only `count` are left, or until any is deleted.
+    recorded objects that are left before and after that. It waits until only `count` are left. Without a count, it
+    waits for a fixed time.
     """
     objects = stored.program.folder / "objects"
     recorded = sorted(str(file.relative_to(objects)) for file in objects.rglob("*") if file.is_file())
@@ -224,6 +229,9 @@ def sweep(stored: StoredMessages, store: ObjectStore, count: int | None = None) 
     stored.postgres.sql("outbox", "update postrider.outbox_identity set owner = null")
     process = stored.program.serve("--roles", "maintain", POSTRIDER_RETENTION__FINISHED="1h")
     # The emails that have failed, or were sent in this run, keep their objects.
-    wait_until(lambda: len(left()) <= (count or len(recorded) - 1) and not has_orphan(), 60)
+    if count is None:
+        time.sleep(15)
+    else:
+        wait_until(lambda: len(left()) <= count and not has_orphan(), 60)
     stop(process)
     return {"as a copy": as_copy, "as the owner": {"objects": left(), "has the orphan": has_orphan()}}

@@ -24,6 +24,8 @@ class DateShift:
     """Moves all times by whole days, so that recorded data is 2 to 26 hours old: retention, expiry and cooldowns are
     then as they were. The day of a message is part of its id, of table names and of the names of objects, which move
     as well. With `extra_days` the data is that much older.
+
+    The heartbeats of the recorded processes are as old, so `migrate` never takes one for a live process.
     """
 
     DATE = re.compile(r"(?<![0-9A-Za-z-])(20\d\d)-(\d\d)-(\d\d)(?![0-9-])")

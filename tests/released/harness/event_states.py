@@ -4,7 +4,7 @@ import base64
 from collections.abc import Iterator
 from datetime import datetime, timezone
 
-from .api import Caller, Contract
+from .api import Caller, contract_for
 from .events import report, send_by_sql
 from .processes import stop, wait_until
 
@@ -21,12 +21,8 @@ class EventStates:
 
     def fill(self):
         self.postgres.sql("postgres", "create database outbox")
-        for command in (["migrate"], ["intake", "install", "shop"]):
-            code, _, errors = self.program.run(
-                *command, "--config", "settings.toml", environment=self.program.environment
-            )
-            if code:
-                raise RuntimeError(errors)
+        self.program.prepare("migrate")
+        self.program.prepare("intake", "install", "shop")
         short_retries = {f"{WEBHOOK}PAUSE": "1s", f"{WEBHOOK}CEILING": "1s", f"{WEBHOOK}RETRY_FOR": "2s"}
         folder = self.program.folder
         for step, arguments, environment in (
@@ -35,7 +31,7 @@ class EventStates:
             (self.accept, ["--roles", "api"], {}),
         ):
             process = self.program.serve(*arguments, **environment)
-            self.states.caller = Caller(Contract(folder / "contract.binpb"), self.program.address, folder)
+            self.states.caller = Caller(contract_for(folder), self.program.address, folder)
             step()
             stop(process)
 

@@ -9,8 +9,10 @@ from .dates import time_in
 from .event_states import SENT, EventStates
 from .events import report
 from .failover_states import NOTES
+from .interfaces import metrics
 from .messages import StoredMessages
 from .problem_states import Json
+from .processes import wait_until
 
 SENDER = {"headers": [{"name": "Sender", "value": "assistant@example.com"}]}
 
@@ -39,10 +41,12 @@ FORBIDDEN: Json = {
 }
 
 
-def report_delivery(stored: StoredMessages, id: str) -> None:
-    """Reports that a stored message has arrived, which gives the metric of the time until delivery a value."""
+def broken_measurement(stored: StoredMessages, id: str) -> Iterator[str]:
+    """Reports that a stored message has arrived. Its time until delivery must be measured."""
     event = {"id": "arrived", "kind": "DELIVERED", "message_id": stored.dates.to_today(id), "occurred_at": time_in()}
     report(stored.program, event)
+    if not wait_until(lambda: "postrider_delivery_duration_seconds" in metrics(stored.program), 30):
+        yield f"{id}: its delivery is not measured"
 
 
 class MappingStates(EventStates):

@@ -9,7 +9,7 @@ from .api import CallFailed
 from .comparison import compare
 from .dates import is_original
 from .processes import wait_until
-from .ways_in import OTHER_WAYS, submit
+from .ways_in import OTHER_WAYS
 
 # A message of v20. Up to 0.15.0 its result was NOT_ARRIVED, although it may have been sent.
 EXPIRED_AFTER_500 = "01a2e279-e5be-7dd5-bc70-1e02f5120673"
@@ -105,6 +105,11 @@ class StoredMessages:
 
     def release(self):
         """Resumes, as an operator, what was paused or turned off, and retries what waits for a person."""
+        # Since 0.16.0, a database notices that it was restored, and holds the emails that waited in it.
+        if "restore_marker" in (self.program.folder / "data.sql").read_text():
+            code, _, errors = self.program.run_as("operations", "release")
+            if code:
+                raise RuntimeError(f"postrider release fails: {errors.strip()}")
         for lane in self.caller.call("operations", "OperatorService/ListLanes", {}).get("lanes", []):
             if lane.get("paused"):
                 request = {name: lane[name] for name in ("chain", "priority", "client")} | {"paused": False}
@@ -195,6 +200,15 @@ def corrected_output(command: dict) -> dict | list:
     return output
 
 
+def corrected_arguments(command: dict) -> list[str]:
+    """The recorded arguments of a command, with the documented options in place of the hidden `--json`."""
+    arguments = list(command["arguments"])
+    if "--json" in arguments:
+        index = arguments.index("--json")
+        arguments[index : index + 1] = ["--request"] if arguments[0] == "send" else ["--output", "json"]
+    return arguments
+
+
 def corrected_exit(command: dict) -> int:
     """The recorded exit code of a command. Up to 0.15.0, that of `status` followed the status, not the result."""
     if command["arguments"][0] != "status" or "output" not in command:
@@ -246,28 +260,3 @@ def broken_sending(stored, stage, expected, clients, since):
             yield from compare(subject, with_corrected_name(one["arrives"]), sent)
         yield from compare(subject, one["ends"], statuses[id])
     yield from (f"{id}, {stage.replace('_', ' ')}: was sent, and is none of the stored messages" for id in accepted)
-
-
-def send_traffic(program, caller):
-    """Gives every metric a value: a message that fails over, a circuit that opens, a call that is refused."""
-
-    def send(subject, reply, **more):
-        email = {
-            "from": {"address": "shop@example.com"},
-            "to": [{"address": "ada@example.com"}],
-            "subject": subject,
-            "text": "Hello",
-            "headers": [{"name": "X-Orders-Now", "value": reply}],
-        }
-        caller.call("shop", "EmailService/SendEmail", {"email": email | more})
-
-    if "POSTRIDER_SUBMISSION__LISTEN" in program.environment:
-        for to in ("ada@example.com", "ada@example.net"):
-            submit(program, "shop", {"to": [to], "mime": "From: shop@example.com\r\nSubject: traffic\r\n\r\nHello\r\n"})
-    send("fails over", "gateway=503")
-    for nth in range(8):
-        send(f"opens a circuit {nth}", "second=503", tags=["post"])
-    try:
-        send("is refused", "", to=[])
-    except CallFailed:
-        pass

@@ -33,6 +33,18 @@ update postrider.pending set skipped = (
 where skipped @? '$[*].refused_at'
 """
 
+# A provider is held back for a time that counts from the possible copies of an email.
+MOVE_POSSIBLE_COPIES = """
+update postrider.pending set possible_copies = (
+    select jsonb_agg(
+        copy || jsonb_build_object('at', (copy ->> 'at')::timestamptz + interval '{days} days')
+        order by nth
+    )
+    from jsonb_array_elements(possible_copies) with ordinality as copies (copy, nth)
+)
+where possible_copies is not null
+"""
+
 
 def wait_until(condition, timeout):
     """Whether the condition comes true in time."""
@@ -67,6 +79,12 @@ class Workspace:
         for clean_up in reversed(self.cleanups):
             clean_up()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def copy_with_keys(self, folder: pathlib.Path) -> pathlib.Path:
+        """A copy of a folder of settings, with keys and certificates made for this run."""
+        copied = pathlib.Path(shutil.copytree(folder, self.folder / folder.name))
+        subprocess.run([copied / "files/make-keys"], check=True)
+        return copied
 
     def port(self):
         """A free port of loopback."""
@@ -116,15 +134,15 @@ class Postgres:
             "max_connections": 60,
         }
         flags = [word for name, value in options.items() for word in ("-c", f"{name}={value}")]
-        log = workspace.folder / "postgres.log"
-        with open(log, "wb") as output:
+        self.log = workspace.folder / "postgres.log"
+        with open(self.log, "wb") as output:
             self.process = subprocess.Popen(
                 [self.bin / "postgres", "-D", data, *flags], stdout=output, stderr=output, cwd=home, **self.user
             )
         workspace.cleanups.append(lambda: stop(self.process, signal.SIGINT))
         wait_until(lambda: self.process.poll() is not None or self.is_ready(), 60)
         if not self.is_ready():
-            raise SystemExit("Postgres does not start:\n" + log.read_text())
+            raise SystemExit("Postgres does not start:\n" + self.log.read_text())
 
     def is_ready(self):
         asked = subprocess.run([self.bin / "pg_isready", "-q", "-h", "127.0.0.1", "-p", str(self.port)])
@@ -156,9 +174,13 @@ class Postgres:
         """Runs statements; returns their rows without headings."""
         return self.run("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", self.url(database), "-f", "-", text=text)
 
-    def restore(self, folder, dates):
-        """Creates the database as the released version left it, in place of that of the folder before."""
+    def create_empty(self) -> None:
+        """Creates the database, in place of that of the folder before."""
         self.sql("postgres", "drop database if exists outbox with (force); create database outbox")
+
+    def restore(self, folder, dates):
+        """Creates the database as the released version left it."""
+        self.create_empty()
         dump = dates.to_today((folder / "data.sql").read_text())
         self.sql("outbox", dates.schedules_to_today(dates.demotions_to_now(dates.rehearsals_to_now(dump))))
         if "finding_at" in dump:
@@ -176,6 +198,9 @@ class Postgres:
             self.sql("outbox", f"update postrider.provider_check set account = null where provider in ({sandboxes})")
         if '"refused_at"' in dump:
             self.sql("outbox", PROLONG_BACKOFFS)
+        if "possible_copies jsonb" in dump:
+            # Into the future, so that providers stay held back. The data is up to 50 hours old.
+            self.sql("outbox", MOVE_POSSIBLE_COPIES.format(days=3))
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
@@ -220,6 +245,8 @@ class Program:
         values = {name: str(port) for name, port in self.ports.items()} | {"database": postgres.url("outbox")}
         pem_files = (file for file in (folder / "files").iterdir() if file.suffix in (".crt", ".key"))
         values |= {file.name.replace(".", "_"): file.read_text() for file in pem_files}
+        # What ${…} stands for in settings.env.
+        self.placeholders = values
         lines = (folder / "settings.env").read_text().splitlines()
         pairs = (line.split("=", 1) for line in lines if line and not line.startswith("#"))
         self.environment = {name: string.Template(value).substitute(values) for name, value in pairs}
@@ -246,6 +273,12 @@ class Program:
             input=text,
         )
         return ended.returncode, ended.stdout, ended.stderr
+
+    def prepare(self, *command: str) -> None:
+        """Runs a command that works on the database, such as `migrate`. It must succeed."""
+        code, _, errors = self.run(*command, "--config", "settings.toml", environment=self.environment)
+        if code:
+            raise RuntimeError(f"postrider {' '.join(command)} fails: {errors.strip()}")
 
     def run_as(self, client, *arguments, text=""):
         """Runs a command that calls the service as that client; without a client the arguments name a profile."""

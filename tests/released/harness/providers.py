@@ -30,6 +30,8 @@ class Providers:
         self.reply_header = reply_header
         self.accepted = []
         self.attempts = {}
+        # The gateways that answer 503 to every email.
+        self.down = set()
         self.webhooks, self.webhook_status = [], 200
         self.chat, self.chat_status = [], 200
         self.notice_emails = []
@@ -109,6 +111,8 @@ class Providers:
                 provider, key = self.path.strip("/"), self.headers["Idempotency-Key"]
                 headers = {header["name"]: header["value"] for header in body["headers"]}
                 reply = providers.reply(provider, key, headers.get(providers.reply_header))
+                if provider in providers.down:
+                    reply = "503"
                 if reply == "late":
                     providers.late.wait()
                 if reply == "hold":

@@ -4,7 +4,7 @@ import base64
 from collections.abc import Iterator
 from typing import Any
 
-from .api import Caller, Contract
+from .api import Caller, contract_for
 from .event_states import SENT
 from .failover_states import NOTES, PLAIN
 from .problem_states import Json
@@ -42,7 +42,7 @@ class RepairStates:
         folder = self.program.folder
         for state, arguments in (("sent", ["--migrate"]), ("new", ["--roles", "api"])):
             process = self.program.serve(*arguments)
-            self.states.caller = Caller(Contract(folder / "contract.binpb"), self.program.address, folder)
+            self.states.caller = Caller(contract_for(folder), self.program.address, folder)
             for what, fields in EMAILS.items():
                 id = self.states.send(f"{state}, with {what}", more=fields, idempotencyKey=f"{state} {what}")
                 if state == "sent":

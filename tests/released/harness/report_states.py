@@ -107,7 +107,7 @@ class ReportStates(OutageStates):
         yield "shop", ["--output", "json", "status", self.ids[DUPLICATE]]
         # The output of `show` is the input of `send`.
         yield "operations", ["show", self.ids[DUPLICATE], "-o", "json"]
-        yield "shop", ["send", "--json", "-", "--dry-run"]
+        yield "shop", ["send", "--request", "-", "--dry-run"]
         for words in (["version"], ["providers", "list"], ["lanes", "list"], ["webhooks", "list"], ["suppressions"]):
             yield "operations", words
 

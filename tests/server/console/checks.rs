@@ -24,7 +24,11 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     visitor.get("test-provider?provider=bakcup").await.assert(400, "is not the name of a provider");
     visitor.post("test-provider", "provider=backup&from=shop@example.com").await.assert(400, "is missing");
     let fields = "provider=backup&from=shop@example.com&to=ops@example.org";
-    visitor.post("test-provider", fields).await.assert(200, "Email: passed");
+    assert!(visitor.get("test-provider").await.body.contains(r#"name="key""#));
+    let fields = format!("{fields}&key=of-this-form");
+    visitor.post("test-provider", &fields).await.assert(200, "Email: passed");
+    assert_eq!(visitor.post("test-provider", &fields).await.status, 303, "a reload");
+    assert_eq!(system.count("audit_log where action = 'TEST_PROVIDER'").await, 1);
 
     system.set_fault("status:banner:554 5.3.2 Closed for good");
     visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: failed");

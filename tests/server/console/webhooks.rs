@@ -76,6 +76,11 @@ async fn failed_webhooks_are_shown_by_scope_and_bad_input_retries_none() {
     monitor.get("webhooks").await.assert(403, "scope inspect");
     let list = reader.get("webhooks").await.text();
     assert!(list.matches("HTTP 500 1 20").count() == 3 && !list.contains("Retry"), "{list}");
+    assert_eq!(
+        ["ada", "bob"].map(|name| list.matches(&format!("Delayed {name}@example.net")).count()),
+        [1, 2],
+        "{list}"
+    );
     reader.get("webhooks?client=shop").await.assert(200, "There is no failed webhook.");
     reader.get("webhooks?client=a+b").await.assert(400, "Client: is not the name of a client");
 

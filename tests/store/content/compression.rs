@@ -1,15 +1,12 @@
 //! Which content is compressed in the database, and when.
 
-use std::cell::Cell;
-
 use postrider_proto::v1::Status;
 use postrider_test_support::{
-    app::TestApp,
-    caller::{email_to, until},
+    caller::email_to,
     invoice::{BODY_WORD, Invoice, SENDER},
 };
 
-use super::{TestBed, first_attachment, incompressible, submit, submit_mime, with_every_way_in};
+use super::{TestBed, first_attachment, incompressible, submit_mime, with_every_way_in};
 
 #[tokio::test]
 async fn emails_of_every_way_in_are_compressed_unless_they_are_small_or_do_not_shrink() {
@@ -55,38 +52,4 @@ async fn a_process_with_compression_turned_off_stores_plain_content_and_reads_co
     }
     Invoice(6).assert_whole(&bed.received(&app, &compressed).await);
     app.finish().await;
-}
-
-/// The heartbeat of a release that reads only plain content. It only accepts and shows emails.
-const OLDER_RELEASE: &str = "insert into dispatcher (id, started_at, seen_at, version, roles, chains)
-    values (gen_random_uuid(), now(), now() + interval '1 hour', 'older', '{api}', '{default}')";
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn nothing_is_compressed_while_an_older_release_runs() {
-    let bed = TestBed::new().await;
-    bed.database.execute(OLDER_RELEASE).await;
-    let app = bed.start(&bed.only_accepting().submission()).await;
-    for (id, version) in [(app.send(Invoice(0).request()).await, 1), (submit(&app, Invoice(1)).await, 2)] {
-        assert_eq!(bed.database.content_row(&id).await.version, version);
-    }
-
-    let number = Cell::new(2);
-    bed.database.execute("update dispatcher set seen_at = now() - interval '1 minute' where version = 'older'").await;
-    comes_to_write(&bed, &app, &number, 3).await;
-    bed.database.execute(OLDER_RELEASE).await;
-    comes_to_write(&bed, &app, &number, 1).await;
-    app.finish().await;
-}
-
-/// Sends invoices until one is stored in that version.
-async fn comes_to_write(bed: &TestBed, app: &TestApp, number: &Cell<usize>, version: i16) {
-    // A process that joins makes the others send a heartbeat immediately.
-    let joined = bed.start(&bed.only_accepting()).await;
-    until("the process has learned what the others read", || async {
-        let id = app.send(Invoice(number.replace(number.get() + 1)).request()).await;
-        bed.database.count(&format!("message where id = '{id}' and content_version = {version}")).await == 1
-    })
-    .await;
-    joined.finish().await;
 }

@@ -71,12 +71,11 @@ async fn text_of(outbox: &Outbox, id: MessageId) -> String {
 
 #[tokio::test]
 #[ignore = "needs weed"]
-async fn the_commit_queue_uploads_into_shared_objects_of_the_right_day_unless_an_older_release_runs() {
+async fn the_commit_queue_uploads_into_shared_objects_of_the_right_day() {
     let (database, bucket) = tokio::join!(Database::new(), Bucket::new());
     let outbox = bucket.outbox(&database).await;
     let queue = CommitQueue::new(outbox.clone(), 64 << 20, None, Notifier::default());
     let uploads = Uploads { database, bucket, outbox, queue };
-    nothing_is_uploaded_while_an_older_release_runs(&uploads).await;
     concurrent_calls_share_objects(&uploads).await;
     a_message_that_gets_an_id_of_another_day_is_uploaded_again(&uploads).await;
 }
@@ -115,11 +114,4 @@ async fn a_message_that_gets_an_id_of_another_day_is_uploaded_again(uploads: &Up
         assert!(bucket.objects().await.contains(&part.object), "{part:?}");
         assert_eq!(text_of(outbox, id).await, Invoice(number).text());
     }
-}
-
-async fn nothing_is_uploaded_while_an_older_release_runs(Uploads { database, bucket, outbox, queue }: &Uploads) {
-    outbox.set_common_version(2);
-    let id = queue.accept(new_message(outbox, Invoice(0))).await.unwrap().id;
-    assert_eq!((database.content_row(&id.to_string()).await.version, bucket.objects().await.len()), (1, 0));
-    outbox.set_common_version(4);
 }

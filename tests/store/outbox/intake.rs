@@ -22,7 +22,8 @@ use time::OffsetDateTime;
 const PLENTY: usize = 64 * 1024 * 1024;
 
 fn intake(db: &Database) -> CommitQueue {
-    CommitQueue::new(db.outbox.clone(), PLENTY, None, Notifier::default())
+    // Large messages must stay large.
+    CommitQueue::new(db.outbox.clone().with_compression(false), PLENTY, None, Notifier::default())
 }
 
 /// Blocks every commit until the returned transaction is dropped.
@@ -218,7 +219,6 @@ async fn large_messages_share_commits_of_two_mebibytes_and_keep_their_own_conten
     let db = Database::new().await;
     let intake = intake(&db);
     let mut messages: Vec<_> = (0..10).map(|_| Draft::default().new_message(&db.outbox)).collect();
-    // They stay large, since an outbox without a heartbeat does not compress.
     for (index, new) in messages.iter_mut().enumerate() {
         Arc::make_mut(&mut new.message).email.text = Some(index.to_string().repeat(400_000));
     }

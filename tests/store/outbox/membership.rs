@@ -128,17 +128,10 @@ async fn an_account_is_shared_by_the_processes_that_send_through_it() {
     let first = db.store.cluster.heartbeat(&both).await.unwrap();
     assert_eq!((share(&first, "a"), share(&first, "b")), (LimitShare::WHOLE, LimitShare::new(0, 1)));
 
-    // An older version does not name its accounts, and may use any of them. A process that does not send has no share.
+    // A process that does not send has no share.
     db.store.cluster.heartbeat(&presence("api", &[])).await.unwrap();
-    db.store.cluster.heartbeat(&presence("dispatch", &["default"])).await.unwrap();
-    db.execute("update dispatcher set providers = null where providers = '{}'").await;
     let first = db.store.cluster.heartbeat(&both).await.unwrap();
-    assert_eq!((share(&first, "a"), share(&first, "b")), (LimitShare::new(0, 1), LimitShare::new(0, 2)));
-
-    db.execute("update dispatcher set seen_at = now() - interval '31 seconds' where providers is null").await;
-    db.store.cluster.leave(&both).await.unwrap();
-    let left = db.store.cluster.heartbeat(&one).await.unwrap();
-    assert_eq!((share(&left, "b"), left.others), (LimitShare::WHOLE, 0), "the share grows when a process leaves");
+    assert_eq!((share(&first, "a"), share(&first, "b")), (LimitShare::WHOLE, LimitShare::new(0, 1)));
 }
 
 #[tokio::test]

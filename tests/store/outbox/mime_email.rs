@@ -24,7 +24,7 @@ async fn only_mime_emails_have_version_2_whether_alone_or_in_a_batch() {
     let [a, b, c, d] = original::REQUIREMENTS.map(|requirement| new_mime_message(&db, original::message(requirement)));
     let batches = [vec![a], vec![with_fields()], vec![with_fields(), b, c, with_fields(), d]];
     for batch in &batches {
-        insert(&db.outbox, batch).await.unwrap();
+        insert(&db.outbox.clone().with_compression(false), batch).await.unwrap();
     }
     for NewMessage { message, .. } in batches.iter().flatten() {
         let version: i16 = db.scalar(&format!("select content_version from message where id = '{}'", message.id)).await;

@@ -165,11 +165,11 @@ async fn a_migration_that_waits_for_a_lock_does_not_block_others() {
 }
 
 #[tokio::test]
-async fn a_small_email_is_compressed_and_stays_in_its_row() {
+async fn without_our_compression_postgres_compresses_a_small_email_and_keeps_it_in_its_row() {
     let db = Database::new().await;
     let mut new = Draft::default().new_message(&db.outbox);
     std::sync::Arc::make_mut(&mut new.message).email.text = Some("Thank you. ".repeat(400));
-    insert(&db.outbox, &[new]).await.unwrap();
+    insert(&db.outbox.clone().with_compression(false), &[new]).await.unwrap();
     assert_eq!(db.count("message where pg_column_compression(content) = 'lz4'").await, 1);
     let movable = "pg_attribute where attrelid = (select tableoid from message) and attstorage not in ('p', 'm')";
     assert_eq!(db.count(movable).await, 0, "a column is missing in KEPT_IN_ROW");

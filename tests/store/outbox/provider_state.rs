@@ -75,7 +75,7 @@ async fn provider_health_written_by_one_process_is_read_by_another() {
 }
 
 #[tokio::test]
-async fn a_cause_is_gone_when_it_is_withdrawn_or_an_older_version_changed_the_row() {
+async fn a_cause_stays_valid_for_the_previous_release_until_it_is_withdrawn() {
     let db = Database::new().await;
     is_there(&db.store.cluster, &["gateway"]).await;
     let out = HealthChange { misconfigured_until: Some(Some(later(30))), ..HealthChange::default() };
@@ -84,20 +84,10 @@ async fn a_cause_is_gone_when_it_is_withdrawn_or_an_older_version_changed_the_ro
     let causes =
         find_out(&db.store.cluster, because(UnavailableReason::Misconfigured, expired.clone())).await.known.causes;
     assert_eq!(causes.get(&UnavailableReason::Misconfigured), expired.as_ref());
+    assert_eq!(db.count("provider_state where version > 0 and causes_version = version").await, 1);
     assert_eq!(
         find_out(&db.store.cluster, because(UnavailableReason::Misconfigured, None)).await.known.causes,
         BTreeMap::new()
-    );
-
-    find_out(&db.store.cluster, because(UnavailableReason::Misconfigured, expired)).await;
-    db.execute("update provider_state set misconfigured_until = now(), version = version + 1").await;
-    assert_eq!(only(&db.store.cluster).await.known.causes, BTreeMap::new());
-    let slow = Some(HealthCause::SLOW);
-    let causes = find_out(&db.store.cluster, because(UnavailableReason::CircuitOpen, slow)).await.known.causes;
-    assert_eq!(
-        causes,
-        BTreeMap::from([(UnavailableReason::CircuitOpen, HealthCause::SLOW)]),
-        "the old cause does not come back"
     );
 }
 

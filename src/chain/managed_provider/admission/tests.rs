@@ -70,15 +70,29 @@ async fn a_dropped_call_returns_its_slot_and_does_not_affect_health() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn throttle_rest_begins_only_when_pacing_has_not_helped() {
+    for retry_after in [None, Some(Duration::ZERO)] {
+        let test = test_chain(|_| ());
+        test.mock("a").will(vec![answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after }); 3]);
+        for pause in [0, 3, 3] {
+            advance(Duration::from_secs(pause)).await;
+            assert!(summary(&test.send(offer(1)).await).starts_with("a:THROTTLED b:ACCEPTED"));
+        }
+        advance(Duration::from_millis(6_999)).await;
+        assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(in cooldown after throttling)");
+        advance(Duration::from_millis(1)).await;
+        assert_eq!(first_ready(&test.chain), Some(ProviderName::new("a")));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
     let throttled = |retry_after| answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after });
     let quota = |retry_after| answer(OutcomeClass::QuotaUsedUp, ProviderSignal::Cooldown { retry_after });
     let failing = |retry_after| answer(OutcomeClass::Unavailable, ProviderSignal::Failing { retry_after });
     let retry_after = Some(Duration::from_secs(33));
     let table = [
-        (throttled(None), 7, "in cooldown after throttling"),
         (throttled(retry_after), 33, "in cooldown after throttling"),
-        (throttled(Some(Duration::ZERO)), 7, "in cooldown after throttling"),
         (quota(None), 300, "quota used up"),
         (quota(retry_after), 33, "quota used up"),
         (quota(Some(Duration::MAX)), 24 * 60 * 60, "quota used up"),
@@ -293,7 +307,7 @@ async fn a_brief_throttle_is_waited_for_unless_it_lasts_or_the_settings_say_next
 
 #[tokio::test(start_paused = true)]
 async fn a_provider_that_throttles_without_a_time_is_paced_and_the_next_takes_the_rest() {
-    let test = test_chain(|a| a.throttle_rest = None);
+    let test = test_chain(|_| ());
     test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
     assert_eq!(summary(&test.send(offer(1)).await), "a:THROTTLED b:ACCEPTED");
     advance(Duration::from_secs(1)).await;
@@ -503,10 +517,10 @@ async fn slow_calls_open_the_circuit_before_they_end_even_if_they_succeed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_probe_is_a_failed_probe() {
-    let test = test_chain(|_| ());
+    let test = test_chain(|a| a.breaker.slow_call = Some(Duration::from_secs(5)));
     test.open_circuit("a").await;
     advance(Duration::from_secs(10)).await;
-    test.mock("a").will([takes(21)]);
+    test.mock("a").will([takes(6)]);
     test.send(offer(1)).await;
     assert_eq!(test.circuit("a"), CircuitState::Open);
 }

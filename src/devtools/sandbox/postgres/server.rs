@@ -12,7 +12,6 @@ use std::{
 };
 
 use parking_lot::{Condvar, Mutex};
-use postrider_monitoring::telemetry::log;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getegid, geteuid, kill_process, waitid};
 
 use super::{
@@ -304,7 +303,7 @@ impl Drop for Server {
     fn drop(&mut self) {
         let mode = if self.folder.temporary { Mode::Immediate } else { Mode::Fast };
         if let Err(error) = self.stop(mode) {
-            log::warn!(%error, "the sandbox's Postgres could not be stopped and may still run");
+            tracing::warn!(%error, "the sandbox's Postgres could not be stopped and may still run");
         }
     }
 }

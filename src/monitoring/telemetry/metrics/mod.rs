@@ -35,8 +35,6 @@ use opentelemetry_sdk::error::OTelSdkError;
 use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
-use crate::telemetry::log;
-
 pub use checks::{CheckGauges, observe_checks};
 pub use content_store::{count_content_failure, observe_content_store, record_content_request};
 pub use delivery::{
@@ -186,7 +184,7 @@ pub fn metrics_text() -> Option<String> {
     settings::drop_removed_providers(&mut families);
     TextEncoder::new()
         .encode_to_string(&families)
-        .inspect_err(|error| log::warn!(%error, "metrics could not be written"))
+        .inspect_err(|error| tracing::warn!(%error, "metrics could not be written"))
         .ok()
 }
 

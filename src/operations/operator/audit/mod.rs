@@ -11,7 +11,6 @@ pub(super) mod target;
 use std::time::Duration;
 
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::log;
 use postrider_store::{Actor, AuditAction, AuditKey, AuditLog, AuditTarget, StoreError};
 
 use super::{Error, Operator};
@@ -98,11 +97,11 @@ async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<O
         Err(_) => "the database did not answer in time".to_owned(),
     };
     let (client, action) = (actor.name_for_logs(), action.as_str());
-    log::warn!(client, action, error, "a reading call was not recorded in the audit log");
+    tracing::warn!(client, action, error, "a reading call was not recorded in the audit log");
 }
 
 fn warn_if_not_recorded(result: Result<(), StoreError>) {
     if let Err(error) = result {
-        log::warn!(%error, "the result of a call was not recorded in the audit log");
+        tracing::warn!(%error, "the result of a call was not recorded in the audit log");
     }
 }

@@ -16,7 +16,6 @@ use postrider_email::{
     delivery::{Bounce, BounceReason, DeliveryEvent, EventCause, ProviderName, Status},
     message::{MessageId, RecipientIndex},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_shared_health::{Demotion, ProviderMode, ProviderStatus, demotion::DeliveryHistory};
 use postrider_store::{BlockedMessage, BlockedRecipients, MessageStatus, ResendingClients, StoreError};
@@ -144,7 +143,7 @@ impl Operator {
             };
             match self.resend_to(&first, &recipients, avoid).await {
                 Ok(Ok(copy)) => {
-                    log::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
+                    tracing::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
                     run.count_copy(message, &recipients);
                     self.store.events.dequeue_blocked(id, &recipients, Some(copy)).await?;
                 }
@@ -162,7 +161,7 @@ impl Operator {
     }
 
     async fn give_up(&self, id: MessageId, recipients: &[RecipientIndex], reason: &str) -> Result<(), StoreError> {
-        log::info!(message_id = %id, reason, "a blocked email is not sent again");
+        tracing::info!(message_id = %id, reason, "a blocked email is not sent again");
         self.store.events.dequeue_blocked(id, recipients, None).await
     }
 }

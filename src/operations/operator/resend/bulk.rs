@@ -10,7 +10,6 @@ use postrider_email::{
     delivery::{DeliveryEventKind, EmailResult, ProviderName, RecipientState, Status},
     message::{MessageId, Priority, RecipientIndex},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
 use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, ListQuery, MessageStatus, PageCursor};
@@ -136,7 +135,7 @@ impl Operator {
                 entry.discard().await;
                 return page;
             }
-            log::info!(count, "an operator sent messages again");
+            tracing::info!(count, "an operator sent messages again");
         }
         entry.close(page, |page| counts(&[(page.counts.sent, "sent again"), (page.counts.skipped(), "skipped")])).await
     }

@@ -18,7 +18,6 @@ use postrider_email::{
     policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
 };
 use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use postrider_store::{
     AcceptResult, Actor, AuditAction, AuditTarget, CopyKind, CopyResult, IdempotencyKey, MessageStatus, NewCopy,
@@ -295,7 +294,7 @@ impl Operator {
             entry.discard().await;
             return Ok(resent);
         }
-        log::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
+        tracing::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
         entry.add_message(copy).await;
         entry.close(Ok::<_, Error>(resent), describe).await
     }
@@ -331,7 +330,7 @@ impl Operator {
     /// already stored, so a failure to cancel only adds a warning.
     async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
         if let Err(error) = self.cancel_replaced_relatives(first).await {
-            log::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+            tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
             plan.warnings.push("earlier copies that have failed could not be canceled".to_owned());
         }
         if !plan.cancels_first {
@@ -344,7 +343,7 @@ impl Operator {
             Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
             Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
             Err(error) => {
-                log::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+                tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
                 "the first message could not be canceled, and a retry sends it too"
             }
         };

@@ -1,6 +1,7 @@
 //! The rules of the result, as tables. `summary::tests::message` explains the words for recipients.
 
 use postrider_email::delivery::{ProviderName, Status, Status::*};
+use postrider_store::{HistoryEntry, HistoryKind};
 
 use super::{EmailResult::*, *};
 use crate::status::{Headline, summary::tests::message};
@@ -37,6 +38,18 @@ fn the_recipients_in_to_decide() {
         let message = MessageStatus { to_count, ..message(status, words) };
         assert_eq!(result_of(&message), expected, "{status:?}, {words}, {to_count} in To");
     }
+}
+
+#[test]
+fn a_cancellation_is_named_although_the_outcome_stays_unknown() {
+    let mut message = message(FailedOutcomeUnknown, "unknown");
+    let attempt = message.events[0].clone();
+    message.events.push(HistoryEntry { kind: HistoryKind::Canceled, class: None, verdicts: Vec::new(), ..attempt });
+    let result = decide(&message, |_| Vec::new());
+    assert_eq!(
+        (result.result, result.reason),
+        (Unknown, "it was canceled after a lost reply, so it may have been sent")
+    );
 }
 
 #[test]

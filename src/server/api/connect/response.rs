@@ -9,7 +9,6 @@ use http::{
     header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
 };
 use http_body::Body as _;
-use postrider_monitoring::telemetry::log;
 use postrider_net::AnswerMemory;
 use postrider_operations::operator;
 use prost::Message as _;
@@ -149,7 +148,7 @@ fn write_json(encoded: Bytes, message: &MessageDescriptor, json: &mut Vec<u8>) -
 
 /// Logs why a response could not be converted to JSON, and returns the error for the caller.
 fn conversion_failed(message: &MessageDescriptor, error: String) -> Status {
-    log::error!(error, response = message.full_name(), "a response could not be written as JSON");
+    tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
     operator::Error::Internal("the response could not be written as JSON".into()).into_status()
 }
 

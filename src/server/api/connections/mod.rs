@@ -20,7 +20,7 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use parking_lot::Mutex;
 use postrider_config::{self as config, CertificateError};
-use postrider_monitoring::{problem::ProblemSources, telemetry::log};
+use postrider_monitoring::problem::ProblemSources;
 use postrider_net::{AcceptedConnection, OpenConnections, Protocol, Tls};
 use tokio::{net::TcpListener, time::timeout};
 use tokio_util::{either::Either, sync::CancellationToken};
@@ -113,27 +113,27 @@ where
                         handshake.wrong_protocol.record(address, received);
                     }
                     handshake.wrong_protocol.record_certificate(address, &error);
-                    log::debug!(%address, %error, "a connection was closed: the handshake failed");
+                    tracing::debug!(%address, %error, "a connection was closed: the handshake failed");
                 }
-                None => log::debug!(%address, "an unauthenticated connection was closed to make room for others"),
+                None => tracing::debug!(%address, "an unauthenticated connection was closed to make room for others"),
             }
         })
     }
 
     fn refuse(&self, AcceptedConnection { address, .. }: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
-        log::debug!(%address, "a connection was closed: server.max_connections is reached");
+        tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
         let mut warned_at = self.warned_at.lock();
         if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
             *warned_at = Some(Instant::now());
             let settings = &self.handshake.settings;
             let cause = settings.file_warning().unwrap_or_else(|| "server.max_connections is reached".to_owned());
-            log::warn!("the API refuses connections: {cause}");
+            tracing::warn!("the API refuses connections: {cause}");
         }
         None
     }
 
     fn log_accept_error(&self, error: &io::Error) {
-        log::warn!(%error, "a connection could not be accepted; trying again");
+        tracing::warn!(%error, "a connection could not be accepted; trying again");
     }
 }
 

@@ -15,7 +15,6 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::{HeaderMap, HeaderValue, Request, header::AUTHORIZATION};
 use http_body::{Frame, SizeHint};
 use postrider_config::{ClientScope, Reloadable, Server};
-use postrider_monitoring::telemetry::log;
 use tokio::sync::OwnedSemaphorePermit;
 use tonic::{Code, Status, body::Body};
 
@@ -130,7 +129,7 @@ impl Auth {
     fn log_refusal<B>(&self, request: &Request<B>, refusal: &Status) {
         if refusal.code() == Code::Unauthenticated && self.log_limiter.check().is_ok() {
             let from = request.extensions().get::<Peer>().map(|peer| tracing::field::display(peer.address));
-            log::warn!(from, reason = refusal.message(), "a call was refused");
+            tracing::warn!(from, reason = refusal.message(), "a call was refused");
         }
     }
 }

@@ -7,7 +7,6 @@ use http::{Extensions, Request, Response};
 use postrider_config::Reloadable;
 use postrider_email::message::ClientId;
 use postrider_intake::{CallResults, Protocol, RefusalLog, RefusedCall};
-use postrider_monitoring::telemetry::log;
 use tonic::{Code, Status, body::Body};
 
 use super::{
@@ -44,7 +43,7 @@ impl Middleware for RecordRefusals {
         if let Some(ResendRoute::Unsupported(name)) = &route
             && let (Some(client), _) = client_of(&request, &self.clients.get())
         {
-            log::warn!(%client, route = name, "a client has called a route of Resend's API that is not supported");
+            tracing::warn!(%client, route = name, "a client has called a route of Resend's API that is not supported");
         }
         let sends_email =
             SENDING_CALLS.contains(&request.uri().path()) || route.is_some_and(|route| route.sends_email());

@@ -372,9 +372,7 @@ pub(super) fn unknown_token() -> Status {
     errors::invalid_field("page_token", "is not a token from an earlier answer")
 }
 
-/// Hashes the query that a page token is bound to. A missing filter equals an empty one. If `search` and `delivery` are
-/// not set, only the filter is hashed, so tokens stay compatible with older releases of Postrider that lack those
-/// fields.
+/// Hashes the query that a page token is bound to. A missing filter equals an empty one.
 fn query_hash(list: &pb::ListMessagesRequest) -> [u8; QUERY_HASH_BYTES] {
     let mut input = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };

@@ -85,8 +85,6 @@ impl OperatorService for OperatorApi {
             failed_provider_applied: query.filter.failed_provider.is_some(),
             subject_applied: query.filter.subject.is_some(),
             sender_applied: query.filter.sender.is_some(),
-            results_applied: !query.filter.results.is_empty(),
-            scheduled_applied: query.filter.scheduled.is_some(),
             retention: self.operator().settings().retention.finished.try_into().ok(),
             hint: hint.unwrap_or_default(),
         };

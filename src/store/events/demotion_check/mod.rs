@@ -8,7 +8,6 @@ mod state;
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{boxed, rfc3339, sha256};
 use postrider_shared_health::demotion::{
     Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
@@ -289,11 +288,11 @@ impl DemotionCheck {
         for demotion in &decision.started {
             let (scope, reason, evidence) = (&demotion.scope, demotion.reason.as_str(), demotion.evidence());
             let since = rfc3339::rounded_up(demotion.since.truncate_to_second());
-            log::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
+            tracing::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
         }
         for (demotion, end) in &decision.ended {
             let (scope, reason) = (&demotion.scope, demotion.reason.as_str());
-            log::info!(provider, %scope, reason, because = end.as_str(), "a provider's demotion has ended");
+            tracing::info!(provider, %scope, reason, because = end.as_str(), "a provider's demotion has ended");
         }
     }
 }

@@ -4,7 +4,6 @@
 use std::collections::HashMap;
 
 use postrider_email::delivery::{RecipientResult, RecordedVerdict, Status, recipient_results};
-use postrider_monitoring::telemetry::log;
 use uuid::Uuid;
 
 use crate::{
@@ -52,7 +51,7 @@ impl EventLog {
             match read_results(history, event.status) {
                 Ok(results) => event.recipients = results,
                 // Only log it: returning the error would hold back all later events of the client.
-                Err(error) => log::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
+                Err(error) => tracing::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
             }
         }
         Ok(())

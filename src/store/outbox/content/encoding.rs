@@ -14,7 +14,7 @@ use time::OffsetDateTime;
 use super::{ContentKind, NEWEST_VERSION};
 use crate::{StoreError, error::unreadable};
 
-/// Stands for `Email::has_invalid_pdf` among the stored repairs. Older versions write and show it, so it must not change.
+/// Stands for `Email::has_invalid_pdf` among the stored repairs. Rows store it, so it must not change.
 const INVALID_PDF: &str = "an attached PDF is not a PDF file";
 
 /// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of
@@ -84,8 +84,8 @@ pub(super) fn into_blanket_mark(mark: stored::BlanketMark) -> Option<BlanketMark
     }
 }
 
-/// Strips the body from a sensitive email, and returns the format version and the content. The content is not packed,
-/// so that older releases can also search and erase it. Unreadable content is removed completely.
+/// Strips the body from a sensitive email, and returns the format version and the content. The content is not packed.
+/// Unreadable content is removed completely.
 pub(in crate::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
     let Some(plain) = encode_without_body(version, content) else { return (version, Vec::new()) };
     (plain.kind.plain_version(), plain.bytes)
@@ -279,15 +279,13 @@ fn into_mailboxes(mailboxes: Vec<stored::Mailbox>) -> Result<Vec<Mailbox>, Store
 }
 
 fn from_attachment(attachment: &Attachment) -> stored::Attachment {
-    let is_email = attachment.content_type.starts_with(EMAIL_TYPE);
     stored::Attachment {
         filename: attachment.filename.clone(),
-        // Older releases do not know attachments that are forwarded emails, and ignore `is_email`. With the type
-        // `application/octet-stream`, they send such an attachment as an ordinary file.
-        content_type: if is_email { "application/octet-stream".to_owned() } else { attachment.content_type.clone() },
+        content_type: attachment.content_type.clone(),
         content: attachment.content.clone(),
         content_id: attachment.content_id.clone(),
-        is_email,
+        // Only stored rows have this mark.
+        is_email: false,
     }
 }
 

@@ -3,18 +3,10 @@
 //! There are no compression dictionaries, and attachments are not shared by hash. A dictionary holds pieces of real
 //! emails, which erasure would miss. Sharing helps only with identical files, and needs reference counts.
 
-use std::{
-    cell::RefCell,
-    sync::{
-        Arc,
-        atomic::{AtomicI16, Ordering},
-    },
-    time::Duration,
-};
+use std::{cell::RefCell, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::{blocking, boxed};
 use postrider_proto::stored;
 use prost::Message as _;
@@ -23,10 +15,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 use zstd::bulk::{Compressor, Decompressor};
 
-use super::{
-    MAX_MAILBOX_BYTES, MAX_OTHER_MAILBOXES, NEWEST_VERSION,
-    encoding::{PlainContent, with_head_length},
-};
+use super::encoding::{PlainContent, with_head_length};
 use crate::{
     Outbox, StoreError,
     content_store::{ContentStore, Location, RequestError, SealedPart},
@@ -44,11 +33,6 @@ const MIN_GAIN_DIVISOR: usize = 50;
 
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
 const MAX_INLINE_BYTES: usize = 1024 * 1024;
-
-/// When it erases the messages of an address, a release that predates packing searches only this many bytes of packed
-/// content for the address. Content with a longer head is not packed, so that no address is missed after a rollback to
-/// that release.
-const MAX_HEAD_BYTES: usize = ((1 + MAX_OTHER_MAILBOXES) * MAX_MAILBOX_BYTES) as usize;
 
 thread_local! {
     // The contexts are reused, because creating one takes longer than compressing a short email.
@@ -76,13 +60,10 @@ pub fn max_wait_for_memory() -> Duration {
     time_left.map_or(MAX_WAIT, |time_left| MAX_WAIT.min(time_left / 2))
 }
 
-/// How an outbox stores content. Clones share `common_version`.
+/// How an outbox stores content.
 #[derive(Clone, Default)]
 pub(in crate::outbox) struct Packing {
     is_compression_off: bool,
-    /// The highest content version that every running process reads; 0 until this process has learned it from its first
-    /// heartbeat.
-    common_version: Arc<AtomicI16>,
     store: Option<Arc<ContentStore>>,
 }
 
@@ -148,34 +129,13 @@ impl Outbox {
         self.packing.store.as_ref()
     }
 
-    /// Sets the highest content version that every running process can read. Content is packed only if that is the
-    /// newest version.
-    pub fn set_common_version(&self, version: i16) {
-        let previous = self.packing.common_version.swap(version, Ordering::Relaxed);
-        if self.packing.is_compression_off {
-            return;
-        }
-
-        let was_unknown = previous == 0;
-        let was_newest = previous >= NEWEST_VERSION;
-        let was_older = (1..NEWEST_VERSION).contains(&previous);
-        if version < NEWEST_VERSION && (was_unknown || was_newest) {
-            log::info!("an older version of Postrider is running; content is not compressed or uploaded");
-        } else if version >= NEWEST_VERSION && was_older {
-            log::info!("all running processes read compressed content");
-        }
-    }
-
     /// Prepares content for the row of message `id`. Uploads the body if it belongs in the content store. If the upload
     /// fails and the settings allow it, the body stays in the row.
     #[boxed]
     pub async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
-        let Packing { is_compression_off, common_version, store } = &self.packing;
+        let Packing { is_compression_off, store } = &self.packing;
         let size_bytes = plain.bytes.len();
-        if *is_compression_off
-            || common_version.load(Ordering::Relaxed) < NEWEST_VERSION
-            || plain.head.end > MAX_HEAD_BYTES
-        {
+        if *is_compression_off {
             return Ok(plain.into());
         }
         if let Some(store) = store.as_ref().filter(|store| store.should_store(size_bytes)) {

@@ -109,15 +109,18 @@ fn a_mime_email_is_read_back_and_says_where_its_original_begins() {
 }
 
 #[test]
-fn a_forwarded_email_is_a_file_that_older_versions_can_send() {
+fn a_forwarded_email_is_read_in_both_stored_forms() {
     let content = Bytes::from_static(b"Subject: a\r\n\r\nb");
     let mut forwarding = email();
     forwarding.attachments[0] =
         Attachment { filename: "a.eml".into(), content_type: EMAIL_TYPE.into(), content, content_id: None };
     let bytes = encode(&forwarding);
-    let stored = stored::Content::decode(&bytes[..]).unwrap();
-    assert_eq!(stored.attachments[0].content_type, "application/octet-stream");
-    assert!(decode(Bytes::from(bytes), Some("INVOICE".into())).unwrap() == forwarding);
+    let mut marked = stored::Content::decode(&bytes[..]).unwrap();
+    marked.attachments[0].content_type = "application/octet-stream".into();
+    marked.attachments[0].is_email = true;
+    for bytes in [bytes, marked.encode_to_vec()] {
+        assert!(decode(Bytes::from(bytes), Some("INVOICE".into())).unwrap() == forwarding);
+    }
 }
 
 #[tokio::test]

@@ -33,7 +33,7 @@ struct StoredBlockReason {
     /// The number of recipients, and whether the messages are `BULK`, for a plan limit of any period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     daily_demand: Option<(u64, bool)>,
-    /// The rest of that demand. Older versions do not know this key, and leave its messages alone until they are due.
+    /// The rest of that demand.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_awaited: bool,
 }
@@ -53,7 +53,7 @@ struct StoredDemotionWait {
 
 named_enum! {
     /// Why the content of a message could not be read. It is stored in the same column as a block reason, so sending,
-    /// releasing or retrying the message clears it. Older versions ignore these values.
+    /// releasing or retrying the message clears it.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum ContentFault {
         /// Reads from the content store are suspended. The message is unblocked when they work.

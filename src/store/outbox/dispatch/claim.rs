@@ -10,7 +10,7 @@ use postrider_email::{
     delivery::{self, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
     message::{MessageId, TraceContext, UnknownOutcome},
 };
-use postrider_monitoring::telemetry::{self, log};
+use postrider_monitoring::telemetry;
 use postrider_primitives::boxed;
 use sqlx::types::Json;
 use time::OffsetDateTime;
@@ -145,7 +145,7 @@ impl Outbox {
                 Ok(reclaimed) => messages.extend(reclaimed),
                 Err(error) if messages.is_empty() => return Err(error),
                 // The claimed messages are committed, and have to be sent.
-                Err(error) => log::warn!(%error, "reclaiming messages failed; will retry"),
+                Err(error) => tracing::warn!(%error, "reclaiming messages failed; will retry"),
             }
         }
         Ok(ClaimResult { messages, lanes, at, was_retried: tries > 1 })
@@ -299,7 +299,7 @@ impl Outbox {
             match row.into_claimed(id, token, request) {
                 Ok(message) => claimed.push(message),
                 Err(error) => {
-                    log::error!(
+                    tracing::error!(
                         message_id = %id, %error,
                         "claimed message cannot be read; marking it as failed"
                     );
@@ -311,7 +311,7 @@ impl Outbox {
         if !ids.is_empty()
             && let Err(error) = self.fail_unreadable(&ids, &tokens).await
         {
-            log::error!(
+            tracing::error!(
                 %error,
                 messages = ids.len(),
                 "unreadable messages not marked as failed; they stay until their leases expire"

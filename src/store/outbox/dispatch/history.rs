@@ -14,8 +14,7 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use super::records::Timestamp;
 use crate::{StoreError, error::unreadable};
 
-/// The provider name stored for an attempt that called no provider. Earlier versions and the table constraints require
-/// a non-null name.
+/// The provider name stored for an attempt that called no provider. The column cannot be null.
 pub(crate) const NO_PROVIDER: &str = "";
 
 /// The provider that a stored attempt called, if any.
@@ -124,7 +123,7 @@ pub(super) struct StoredSkip {
     /// Whether `until` is the end of a wait for a better provider.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     after_wait: bool,
-    /// If the provider is set aside, when it refused the message, in RFC 3339 format. Older versions ignore this.
+    /// If the provider is set aside, when it refused the message, in RFC 3339 format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     refused_at: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -105,7 +105,7 @@ impl Outbox {
     }
 
     /// Returns the account hash that [`record_attempt_start`](Self::record_attempt_start) last recorded for an
-    /// unfinished message. Older versions record no hash. Runs one SQL statement.
+    /// unfinished message. A stored row may have none. Runs one SQL statement.
     #[boxed]
     pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {

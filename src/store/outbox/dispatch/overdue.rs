@@ -4,7 +4,6 @@
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use postrider_monitoring::telemetry::log;
 
 const LOG_DELAY: Duration = Duration::from_secs(5);
 
@@ -41,13 +40,13 @@ impl OverdueLog {
     pub(crate) fn log_counts(&self) {
         let Counts { never_tried, given_up } = std::mem::take(&mut *self.0.lock());
         if never_tried > 0 {
-            log::warn!(
+            tracing::warn!(
                 messages = never_tried,
                 "messages that were never tried have waited longer than retry.longest_wait; they get a try now"
             );
         }
         if given_up > 0 {
-            log::warn!(messages = given_up, "messages were given up after retry.longest_wait");
+            tracing::warn!(messages = given_up, "messages were given up after retry.longest_wait");
         }
     }
 }

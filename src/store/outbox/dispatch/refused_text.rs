@@ -2,7 +2,6 @@
 //! would be sent again each time its lease expires.
 
 use postrider_email::delivery::{Attempt, Next, Skip, SkipReason};
-use postrider_monitoring::telemetry::log;
 
 use crate::{Lease, Settlement, StoreError};
 
@@ -25,7 +24,7 @@ where
 {
     for fallback in [TextFallback::Ascii, TextFallback::Nothing] {
         let Some(error) = result.as_ref().err().filter(|error| error.is_refusal()) else { break };
-        log::warn!(
+        tracing::warn!(
             message_id = %lease.id, %error, kept = ?fallback,
             "an outcome is written with less of its text"
         );

@@ -13,7 +13,6 @@ use postrider_email::{
     },
     message::{MessageId, RecipientIndex},
 };
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -69,7 +68,7 @@ impl Outbox {
         let mut has_changed = false;
         for (lease, result) in results {
             if result == SettleResult::Late {
-                log::info!(message_id = %lease.id, "a delivery event has settled an unknown outcome");
+                tracing::info!(message_id = %lease.id, "a delivery event has settled an unknown outcome");
                 has_changed = true;
             }
         }
@@ -80,7 +79,7 @@ impl Outbox {
     /// duplicate follows from that, since the dispatcher looks again before it sends.
     pub(super) async fn try_settle_reported(&self, ids: &[Uuid]) {
         if let Err(error) = self.settle_reported(ids, PartialReports::Ignore).await {
-            log::warn!(%error, messages = ids.len(), "unknown outcomes were not compared with delivery events");
+            tracing::warn!(%error, messages = ids.len(), "unknown outcomes were not compared with delivery events");
         }
     }
 

@@ -163,7 +163,6 @@ updated as (
         provider = next_state.provider,
         ask_first = next_state.ask_first,
         deferred_by = next_state.deferred_by,
-        deferrals = case when next_state.deferred_by is not null then 1 end, -- Older versions need it.
         unknown_since = next_state.unknown_since,
         possible_copies = next_state.possible_copies,
         skipped = next_state.skipped,

@@ -6,7 +6,6 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -124,7 +123,7 @@ impl Outbox {
             return Ok(0);
         }
         let released = self.release(&leases).await?;
-        log::info!(messages = released, "released messages that were claimed by a statement whose answer was lost");
+        tracing::info!(messages = released, "released messages that were claimed by a statement whose answer was lost");
         Ok(released)
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     LaneId, Outbox, StoreError,
     cluster::CHAIN_GRACE_PERIOD,
     database::{LONG_TIMEOUT, Runner},
+    day::first_id_at,
     error::{interval, read_priority},
     outbox::lanes::find_or_create,
 };
@@ -25,6 +26,9 @@ const MAX_READ_PER_STATEMENT: i64 = 1000;
 
 /// An operator cannot shorten a backoff to less than this, so a repeated command does not use up a message's rounds.
 const MIN_BACKOFF: Duration = Duration::from_mins(3);
+
+/// The clock counts as set back if a round lies this far in the future. A smaller step does no harm.
+const MIN_CLOCK_STEP: Duration = Duration::from_mins(1);
 
 impl Outbox {
     /// Moves messages of chains that no sending process has in its settings to the default chain, with the same
@@ -172,6 +176,23 @@ impl Outbox {
         let rows = self.database.general_pool.with_retries("retry", statement).await?;
         self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), u64::try_from(row.count).unwrap_or(0))).collect())
+    }
+
+    /// Brings forward the retries that were planned while the database's clock was ahead, and returns the number of
+    /// messages among them. Runs one SQL statement, and one more for every 5,000 messages.
+    #[boxed]
+    pub async fn correct_retry_times(&self) -> Result<u64, StoreError> {
+        let pool = &self.database.slow_query_pool;
+        let first_id = first_id_at(self.clock().now() + MIN_CLOCK_STEP);
+        let statement =
+            || sqlx::query_file!("outbox/manage/clock_step.sql", interval(MIN_CLOCK_STEP), first_id).execute(pool);
+        let mut total = 0;
+        loop {
+            match pool.with_retries("query", statement).await?.rows_affected() {
+                0 => return Ok(total),
+                count => total += count,
+            }
+        }
     }
 
     /// Makes up to `limit` messages of a chain due that wait for their backoff, if an operator has set the provider of

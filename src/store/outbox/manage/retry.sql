@@ -72,7 +72,6 @@ retried as (
             when cardinality(pending.open_recipients) > 0 then pending.open_recipients
         end,
         deferred_by = null,
-        deferrals = null,
         obstacle = null,
         skipped = null
     from locked

@@ -40,7 +40,7 @@ select
             ))
         else false
     end as "lacks_dispatcher!",
-    -- An older version records only until when it has postponed a message.
+    -- A stored row may say only until when its message is postponed.
     coalesce(pending.obstacle, case when pending.postponed_until = pending.due_at then 'CONTENT_NOT_READ' end)
         as "obstacle?",
     pending.provider as "provider?", message.correlation_id as "correlation_id!",

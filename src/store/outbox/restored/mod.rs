@@ -7,13 +7,12 @@
 //!
 //! A held message waits like a blocked one: it has the obstacle `RESTORED`, and is not due before it expires.
 
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use time::{OffsetDateTime, macros::datetime};
 
 use crate::{Outbox, StoreError, database::Tx, error::interval};
 
-/// The value of `pending.obstacle` for a held message. Older versions ignore it.
+/// The value of `pending.obstacle` for a held message. Version 0.15.0 ignores it.
 pub(super) const RESTORED: &str = "RESTORED";
 
 /// The due time of a held message without `expire_at`. Only a failed message can have none.
@@ -39,7 +38,7 @@ impl Outbox {
             // On a database that takes no writes, the process can still answer queries.
             Origin::Unmarked => {
                 if let Err(error) = self.mark().await {
-                    log::warn!(%error, "the database was not marked; a restore stays unnoticed until the next start");
+                    tracing::warn!(%error, "the database was not marked; a restore stays unnoticed until the next start");
                 }
             }
         }
@@ -110,7 +109,7 @@ impl Outbox {
     async fn hold_restored(&self, markers: &[String]) -> Result<(), StoreError> {
         let held = self.database.slow_query_pool.with_retries("restored", || self.try_hold(markers)).await?;
         if let Some(messages) = held {
-            log::warn!(
+            tracing::warn!(
                 messages,
                 "the database was restored; the emails that waited are held until `postrider release`"
             );

@@ -1,7 +1,6 @@
 //! Removes the messages of days past retention: empties their partitions, puts back what has to be kept, and drops
 //! partitions that are empty. If too much has to be kept, it deletes rows instead.
 
-use postrider_monitoring::telemetry::log;
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Postgres, Row as _, postgres::PgRow};
 
 use crate::{
@@ -83,7 +82,7 @@ async fn detach_and_drop(
     // Check again after detaching, when no more rows can arrive: since the first check, a request by SQL may have been
     // stored here. It brings its own id, which can be of an old day.
     if !is_empty(connection, &day.table("message")).await? {
-        log::warn!(table = day.table("message"), "partition kept: messages were added while it was being detached");
+        tracing::warn!(table = day.table("message"), "partition kept: messages were added while it was being detached");
         return execute(connection, TABLES.map(|(parent, _)| day.attach_statement(parent)).join(";")).await;
     }
     for (parent, _) in TABLES {

@@ -14,7 +14,6 @@ use std::{
 
 use postrider_config as config;
 use postrider_email::message::MessageId;
-use postrider_monitoring::telemetry::log;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
@@ -145,7 +144,7 @@ impl RetentionJob {
         let removed = self.outbox.remove_failed(self.settings.unresolved, self.settings.batch).await?;
         self.outbox.statistics.record_status_changes(removed as usize);
         if removed > 0 {
-            log::warn!(messages = removed, "removed failed messages older than retention.unresolved");
+            tracing::warn!(messages = removed, "removed failed messages older than retention.unresolved");
         }
         Ok(removed)
     }
@@ -177,14 +176,14 @@ impl RetentionJob {
         if result != ExpiryResult::LockTimedOut {
             self.locked.remove(&day);
         } else if self.locked.insert(day) {
-            log::warn!(table, "partition kept: other sessions are using it; will retry");
+            tracing::warn!(table, "partition kept: other sessions are using it; will retry");
         }
         let ExpiryResult::Postponed { kept, total, .. } = result else {
             self.postponed.remove(&day);
             return;
         };
         if self.postponed.insert(day) {
-            log::info!(
+            tracing::info!(
                 table,
                 staying = kept,
                 all = total,

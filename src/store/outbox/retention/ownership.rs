@@ -9,7 +9,6 @@
 
 use std::time::Duration;
 
-use postrider_monitoring::telemetry::log;
 use uuid::Uuid;
 
 use super::RetentionJob;
@@ -66,7 +65,7 @@ impl RetentionJob {
 
     fn warn_of_clone(&mut self, warning: &'static str) {
         if self.clone_warning.replace(warning).is_none() {
-            log::warn!("{warning}");
+            tracing::warn!("{warning}");
         }
     }
 }

@@ -67,7 +67,10 @@ async fn a_file_of_several_calls_is_imported_and_exported() {
     command(&app, "suppressions import - --skip-invalid --dry-run", &file).await.expect_success();
     let imported = command(&app, "suppressions import - --skip-invalid", &file).await;
     assert_eq!(imported.expect_success(), "2100 found, 2100 added, 1 skipped, 1 invalid\n");
-    assert_eq!(command(&app, "suppressions list --json --limit 1500", "").await.expect_success().lines().count(), 1500);
+    assert_eq!(
+        command(&app, "suppressions list --output=json --limit 1500", "").await.expect_success().lines().count(),
+        1500
+    );
 
     let export = command(&app, "suppressions export", "").await;
     assert_eq!(export.expect_success().lines().count(), 2101);

@@ -68,7 +68,7 @@ async fn get_message_and_show_have_the_original_and_its_fields() {
     assert!(shown.contains("invoice.pdf  application/pdf") && shown.contains("X-Order: order-4711"), "{shown}");
 
     let signed = system.submit(&original::signed(SevenBit), Status::SuccessSent).await.message_id;
-    let shown: Value = serde_json::from_str(&show(&system, &[&signed, "--json"]).await).unwrap();
+    let shown: Value = serde_json::from_str(&show(&system, &[&signed, "--output=json"]).await).unwrap();
     assert!(shown["request"]["email"]["text"].as_str().unwrap().starts_with("Regards"), "{shown}");
     system.app.finish().await;
 }

@@ -34,7 +34,7 @@ async fn replies_are_counted_and_only_refused_logins_are_logged_above_debug() {
     client.say("RCPT", "501").await;
     service.wrote("\"code\":\"501\"").await;
     let log = service.log();
-    let is_loud = |line: &&str| line.contains("postrider::submission::session") && !line.contains("\"DEBUG\"");
+    let is_loud = |line: &&str| line.contains("postrider::server::submission::session") && !line.contains("\"DEBUG\"");
     let [refusal] = log.lines().filter(is_loud).collect::<Vec<_>>()[..] else { panic!("{log}") };
     assert!(refusal.contains("an SMTP login was refused") && refusal.contains("\"from\":\"127.0.0.1:"), "{refusal}");
     assert_eq!(log.matches("an SMTP session ended without QUIT").count(), 2, "{log}");

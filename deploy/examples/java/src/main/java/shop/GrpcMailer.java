@@ -17,7 +17,6 @@ import org.slf4j.LoggerFactory;
 import org.springframework.stereotype.Service;
 import postrider.v1.Attachment;
 import postrider.v1.Email;
-import postrider.v1.EmailResult;
 import postrider.v1.EmailServiceGrpc.EmailServiceBlockingStub;
 import postrider.v1.GetStatusRequest;
 import postrider.v1.GetStatusResponse;
@@ -67,12 +66,8 @@ public class GrpcMailer {
 
     GetStatusResponse status(String messageId, String traceparent) {
         // The flags 00 mean "not sampled", so Postrider records no span for a poll.
-        GetStatusResponse message = stub(traceparent.replaceFirst("..$", "00"))
+        return stub(traceparent.replaceFirst("..$", "00"))
                 .getStatus(GetStatusRequest.newBuilder().setMessageId(messageId).build());
-        if (message.getResult() == EmailResult.EMAIL_RESULT_UNSPECIFIED) {
-            throw Status.UNIMPLEMENTED.withDescription("the answer has no result; upgrade Postrider").asRuntimeException();
-        }
-        return message;
     }
 
     private EmailServiceBlockingStub stub(String traceparent) {
