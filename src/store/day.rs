@@ -26,9 +26,10 @@ impl Day {
         self.0.with_time(Time::MIDNIGHT).assume_utc()
     }
 
-    /// The lower bound of the day's ids.
+    /// The lower bound of the day's ids: its first millisecond, followed by zeros.
     pub(super) fn first_id(self) -> Uuid {
-        first_id_at(self.start())
+        let ms = u128::try_from(self.start().unix_timestamp_nanos() / 1_000_000).unwrap_or(0);
+        Uuid::from_u128(ms << 80)
     }
 
     /// The half-open range of the day's IDs: its first ID, and the first ID of the next day.
@@ -57,12 +58,6 @@ impl Day {
         let day = table.strip_prefix(parent)?.strip_prefix('_')?;
         Date::parse(day, format_description!("[year][month][day]")).ok().map(Self)
     }
-}
-
-/// The lower bound of the ids of that time: its millisecond, followed by zeros.
-pub(super) fn first_id_at(time: OffsetDateTime) -> Uuid {
-    let ms = u128::try_from(time.unix_timestamp_nanos() / 1_000_000).unwrap_or(0);
-    Uuid::from_u128(ms << 80)
 }
 
 impl From<Date> for Day {

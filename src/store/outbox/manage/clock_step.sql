@@ -6,7 +6,6 @@
 -- The skipped providers are dropped, since their times are as wrong. The next round finds them again.
 --
 --  $1  how far in the future a wait must have begun
---  $2  the lowest ID of that time
 with webhooks as (
     update webhook_queue
     set due_at = due_at - (last_attempt_at - now()),
@@ -22,8 +21,10 @@ waiting as (
         and case
             -- For a request that the SQL intake has refused, `not_before` is its `send_at`.
             when not_before is not null then last_provider is distinct from ''
-            -- It was never claimed. Unlike a scheduled message, it was due when it was accepted.
-            when id >= $2 then due_at <= (select accepted_at from message where message.id = pending.id) + $1::interval
+            -- It was never claimed. Unlike a scheduled message, it was due when it was accepted. The first 48 bits of
+            -- its ID are that time, in milliseconds.
+            else due_at - $1::interval
+                <= to_timestamp(('x' || left(replace(id::text, '-', ''), 12))::bit(48)::bigint / 1000)
         end
     limit 5000
     for update skip locked

@@ -13,7 +13,6 @@ use crate::{
     LaneId, Outbox, StoreError,
     cluster::CHAIN_GRACE_PERIOD,
     database::{LONG_TIMEOUT, Runner},
-    day::first_id_at,
     error::{interval, read_priority},
     outbox::lanes::find_or_create,
 };
@@ -183,9 +182,7 @@ impl Outbox {
     #[boxed]
     pub async fn correct_retry_times(&self) -> Result<u64, StoreError> {
         let pool = &self.database.slow_query_pool;
-        let first_id = first_id_at(self.clock().now() + MIN_CLOCK_STEP);
-        let statement =
-            || sqlx::query_file!("outbox/manage/clock_step.sql", interval(MIN_CLOCK_STEP), first_id).execute(pool);
+        let statement = || sqlx::query_file!("outbox/manage/clock_step.sql", interval(MIN_CLOCK_STEP)).execute(pool);
         let mut total = 0;
         loop {
             match pool.with_retries("query", statement).await?.rows_affected() {
