@@ -234,10 +234,8 @@ pub async fn a_slow_backup_is_not_blamed_on_the_first_provider(code: &str) {
 
 pub async fn emails_that_failed_over_are_listed(code: &str) {
     let system = System::start().await;
-    // A minute in which every attempt has failed would count as an outage that is over.
-    system.send("earlier", 1, Status::SuccessSent).await;
-    set_fault(&system.primary, OUTAGE);
-    // One at a time: in a burst, a failure can take so long that later emails avoid the provider.
+    // An outage that is over would not count, so the provider declines the emails.
+    set_fault(&system.primary, "status:dot:552 5.3.4 too big");
     let mut ids = Vec::new();
     for index in 0..20 {
         ids.extend(system.send(&format!("failed-over-{index}"), 1, Status::SuccessSent).await);
@@ -250,7 +248,7 @@ pub async fn emails_that_failed_over_are_listed(code: &str) {
     system.run(&end_warning).await.expect_success();
     let [list] = commands(&listed(&system.app, code, |problem| !problem.detail.starts_with("A backup")).await);
     system.assert_lists(&list, &ids).await;
-    assert!(system.run(&format!("postrider show {}", ids[0])).await.out.contains("mail system full"));
+    assert!(system.run(&format!("postrider show {}", ids[0])).await.out.contains("too big"));
 
     // The condition holds for changes too.
     set_fault(&system.primary, "reject:*");
