@@ -4,7 +4,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.5.16</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>example</groupId>
@@ -12,10 +12,11 @@
   <version>1.0</version>
 
   <properties>
-    <java.version>17</java.version>
-    <!-- Under these names, they also replace the older versions that Spring Boot 4.1 selects. -->
-    <grpc-java.version>1.85.1</grpc-java.version>
-    <protobuf-java.version>4.36.2</protobuf-java.version>
+    <java.version>25</java.version>
+    <oldest-maven.version>3.10</oldest-maven.version>
+    <!-- Under these names, they also replace the versions that Spring Boot selects. -->
+    <grpc-java.version>1.86.0</grpc-java.version>
+    <protobuf-java.version>4.37.1</protobuf-java.version>
     <!-- The folder that `postrider proto proto` writes. -->
     <postrider.proto>${project.basedir}/proto</postrider.proto>
   </properties>
@@ -23,7 +24,7 @@
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -66,6 +67,10 @@
       <artifactId>spring-boot-starter-actuator</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-micrometer-tracing-opentelemetry</artifactId>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-tracing-bridge-otel</artifactId>
     </dependency>
@@ -99,33 +104,35 @@
         <artifactId>spring-boot-maven-plugin</artifactId>
       </plugin>
       <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireMavenVersion>
+                  <version>${oldest-maven.version}</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- Spring Boot's parent makes it run protoc with the generator for gRPC. -->
+      <plugin>
         <groupId>io.github.ascopes</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
-        <!-- Version 5 needs Maven 3.9, and Debian 12 has 3.8. -->
-        <version>3.10.3</version>
+        <version>5.1.14</version>
         <configuration>
-          <protocVersion>${protobuf-java.version}</protocVersion>
           <sourceDirectories>
             <sourceDirectory>${postrider.proto}</sourceDirectory>
           </sourceDirectories>
           <includes>
             <include>postrider/v1/email*.proto</include>
           </includes>
-          <binaryMavenPlugins>
-            <binaryMavenPlugin>
-              <groupId>io.grpc</groupId>
-              <artifactId>protoc-gen-grpc-java</artifactId>
-              <version>${grpc-java.version}</version>
-            </binaryMavenPlugin>
-          </binaryMavenPlugins>
         </configuration>
-        <executions>
-          <execution>
-            <goals>
-              <goal>generate</goal>
-            </goals>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>

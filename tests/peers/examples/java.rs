@@ -371,8 +371,8 @@ impl System {
             "--spring.datasource.hikari.maximum-pool-size=1",
             "--spring.datasource.hikari.connection-timeout=15000",
         ]);
-        java.env("MANAGEMENT_OTLP_TRACING_ENDPOINT", format!("http://{}", self.collector));
-        java.env("MANAGEMENT_OTLP_TRACING_TRANSPORT", "grpc");
+        java.env("MANAGEMENT_OPENTELEMETRY_TRACING_EXPORT_OTLP_ENDPOINT", format!("http://{}", self.collector));
+        java.env("MANAGEMENT_OPENTELEMETRY_TRACING_EXPORT_OTLP_TRANSPORT", "grpc");
         java
     }
 

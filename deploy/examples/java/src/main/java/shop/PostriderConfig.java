@@ -55,7 +55,7 @@ public class PostriderConfig {
     /** Spring would start a trace for each run of the job, once a second. Your other jobs keep theirs. */
     @Bean
     ObservationPredicate skipEmailJob() {
-        return (name, context) -> !(context instanceof ScheduledTaskObservationContext job
+        return (_, context) -> !(context instanceof ScheduledTaskObservationContext job
                 && job.getTargetClass() == InvoiceEmails.class);
     }
 

@@ -1,10 +1,10 @@
 package shop;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.List;
 import java.util.Map;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.stereotype.Service;
+import tools.jackson.databind.ObjectMapper;
 
 /** Makes an email part of the current transaction. Postrider need not be running: it reads the request later. */
 @Service

@@ -63,7 +63,7 @@ class InvoiceEmailTest {
 
         List<Integer> numbers = await().atMost(Duration.ofMinutes(1)).until(
                 () -> JsonPath.read(get("inbox?recipient=ada@example.org"), "$[*].number"), found -> !found.isEmpty());
-        String email = get("inbox/" + numbers.get(0));
+        String email = get("inbox/" + numbers.getFirst());
         assertThat(JsonPath.<String>read(email, "$.subject")).isEqualTo("Your invoice 1001");
         assertThat(JsonPath.<String>read(email, "$.attachments[0].content")).isEqualTo("JVBERi0xLjcK");
     }
