@@ -2,8 +2,15 @@
 
 import os
 
-EMAIL_HOST = "postrider.example.com"
-EMAIL_PORT = 587
-EMAIL_USE_TLS = True
-EMAIL_HOST_USER = "shop"
-EMAIL_HOST_PASSWORD = os.environ["POSTRIDER_API_KEY"]
+MAILERS = {
+    "default": {
+        "BACKEND": "django.core.mail.backends.smtp.EmailBackend",
+        "OPTIONS": {
+            "host": "postrider.example.com",
+            "port": 587,
+            "use_tls": True,
+            "username": "shop",
+            "password": os.environ["POSTRIDER_API_KEY"],
+        },
+    },
+}

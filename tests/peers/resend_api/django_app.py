@@ -1,16 +1,16 @@
 """A Django application on Anymail's backend for Resend."""
 
 import os
-from email.mime.image import MIMEImage
+from email.message import MIMEPart
 from unittest import TestCase
 
 from anymail.exceptions import AnymailAPIError
 from anymail.message import AnymailMessage
 from django.conf import settings
-from django.core.mail import get_connection
+from django.core.mail import mailers
 
 settings.configure(
-    EMAIL_BACKEND="anymail.backends.resend.EmailBackend",
+    MAILERS={"default": {"BACKEND": "anymail.backends.resend.EmailBackend"}},
     ANYMAIL={name: os.environ[name] for name in ["RESEND_API_URL", "RESEND_API_KEY"]},
 )
 check = TestCase()
@@ -18,7 +18,7 @@ check = TestCase()
 
 def send(message: AnymailMessage, key: str) -> dict[str, str]:
     """Returns the ID for each recipient. Anymail has no option for a key, so it is a header of the session."""
-    with get_connection() as connection:
+    with mailers.default as connection:
         connection.session.headers["Idempotency-Key"] = key
         connection.send_messages([message])
     return {address: status.message_id for address, status in message.anymail_status.recipients.items()}
@@ -28,9 +28,8 @@ invoice = AnymailMessage("Your invoice", "Hello", '"Müller, Shop" <shop@example
 invoice.metadata = {"order": 4711}
 invoice.attach_alternative('<img src="cid:logo">', "text/html")
 invoice.attach("invoice.pdf", b"%PDF-1.7\n" + b"\xfb" * 200_000, "application/pdf")
-logo = MIMEImage(b"GIF89a\x01\0\x01\0", "gif")
-logo["Content-Disposition"] = "inline"
-logo["Content-ID"] = "<logo>"
+logo = MIMEPart()
+logo.set_content(b"GIF89a\x01\0\x01\0", "image", "gif", disposition="inline", cid="<logo>")
 invoice.attach(logo)
 check.assertEqual(send(invoice, "invoice-4711"), send(invoice, "invoice-4711"))
 

@@ -4,18 +4,18 @@ import base64
 import json
 import sys
 from email.headerregistry import Address
-from email.mime.image import MIMEImage
+from email.message import MIMEPart
 
 from anymail.message import AnymailMessage
 from django.conf import settings
-from django.core.mail import get_connection
+from django.core.mail import mailers
 
 provider = sys.argv[1]
 job = json.load(sys.stdin)
 email, url, key = job["email"], job["url"], job["key"]
 
 settings.configure(
-    EMAIL_BACKEND=f"anymail.backends.{provider}.EmailBackend",
+    MAILERS={"default": {"BACKEND": f"anymail.backends.{provider}.EmailBackend"}},
     ANYMAIL={
         "MAILJET_API_URL": f"{url}/v3.1",
         "MAILJET_API_KEY": "YOUR_API_KEY",
@@ -51,8 +51,8 @@ message.attach_alternative(email["html"], "text/html")
 for file in email["files"]:
     content = base64.b64decode(file["content"])
     if file["cid"]:
-        part = MIMEImage(content, file["type"].removeprefix("image/"))
-        part.add_header("Content-Disposition", "inline", filename=file["name"])
+        part = MIMEPart()
+        part.set_content(content, *file["type"].split("/"), disposition="inline", filename=file["name"])
         part["Content-ID"] = f"<{file['cid']}>"
         message.attach(part)
     else:
@@ -65,7 +65,7 @@ elif provider == "mandrill":
     message.metadata = {"postrider_id": job["id"]}
     message.esp_extra = {"message": {"preserve_recipients": True, "merge": False}}
 
-with get_connection() as connection:
+with mailers.default as connection:
     # Anymail sends its JSON to Mandrill without a type.
     connection.session.headers["Content-Type"] = "application/json"
     connection.send_messages([message])

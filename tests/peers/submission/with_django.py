@@ -6,14 +6,13 @@ import django_settings
 from django.conf import settings
 from django.core.mail import EmailMultiAlternatives
 
-documented = {name: value for name, value in vars(django_settings).items() if name.isupper()}
-here = {
-    "EMAIL_HOST": "127.0.0.1",
-    "EMAIL_PORT": int(os.environ["PORT"]),
-    "EMAIL_USE_TLS": os.environ["SECURITY"] == "starttls",
-    "EMAIL_USE_SSL": os.environ["SECURITY"] == "implicit",
+django_settings.MAILERS["default"]["OPTIONS"] |= {
+    "host": "127.0.0.1",
+    "port": int(os.environ["PORT"]),
+    "use_tls": os.environ["SECURITY"] == "starttls",
+    "use_ssl": os.environ["SECURITY"] == "implicit",
 }
-settings.configure(**documented | here)
+settings.configure(MAILERS=django_settings.MAILERS)
 
 message = EmailMultiAlternatives(
     os.environ["SUBJECT"],

@@ -22,10 +22,17 @@ settings.configure(
     ROOT_URLCONF="django.contrib.auth.urls",
     LANGUAGE_CODE=os.environ["SITE_LANGUAGE"],
     DEFAULT_FROM_EMAIL="shop@shop.example",
-    EMAIL_HOST="127.0.0.1",
-    EMAIL_PORT=int(os.environ["PORT"]),
-    EMAIL_HOST_USER="shop",
-    EMAIL_HOST_PASSWORD=os.environ["POSTRIDER_API_KEY"],
+    MAILERS={
+        "default": {
+            "BACKEND": "django.core.mail.backends.smtp.EmailBackend",
+            "OPTIONS": {
+                "host": "127.0.0.1",
+                "port": int(os.environ["PORT"]),
+                "username": "shop",
+                "password": os.environ["POSTRIDER_API_KEY"],
+            },
+        },
+    },
 )
 django.setup()
 call_command("migrate", verbosity=0)

@@ -7,10 +7,17 @@ from django.conf import settings
 from django.core.mail import EmailMessage
 
 settings.configure(
-    EMAIL_HOST="127.0.0.1",
-    EMAIL_PORT=int(os.environ["PORT"]),
-    EMAIL_HOST_USER="shop",
-    EMAIL_HOST_PASSWORD=os.environ["POSTRIDER_API_KEY"],
+    MAILERS={
+        "default": {
+            "BACKEND": "django.core.mail.backends.smtp.EmailBackend",
+            "OPTIONS": {
+                "host": "127.0.0.1",
+                "port": int(os.environ["PORT"]),
+                "username": "shop",
+                "password": os.environ["POSTRIDER_API_KEY"],
+            },
+        },
+    },
 )
 
 for sender in sys.argv[1:]:

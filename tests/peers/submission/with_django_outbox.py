@@ -7,10 +7,17 @@ from django.conf import settings
 from django_outbox import send_row
 
 settings.configure(
-    EMAIL_HOST="127.0.0.1",
-    EMAIL_PORT=int(os.environ["PORT"]),
-    EMAIL_HOST_USER="shop",
-    EMAIL_HOST_PASSWORD=os.environ["POSTRIDER_API_KEY"],
+    MAILERS={
+        "default": {
+            "BACKEND": "django.core.mail.backends.smtp.EmailBackend",
+            "OPTIONS": {
+                "host": "127.0.0.1",
+                "port": int(os.environ["PORT"]),
+                "username": "shop",
+                "password": os.environ["POSTRIDER_API_KEY"],
+            },
+        },
+    },
 )
 
 invoice = SimpleNamespace(filename="invoice.pdf", content=b"%PDF-1.7\n")
