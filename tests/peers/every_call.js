@@ -10,6 +10,7 @@ const path = require("node:path");
 const grpc = require("@grpc/grpc-js");
 const loader = require("@grpc/proto-loader");
 const protobuf = require("protobufjs");
+require("./tls_to_ip_address.js");
 
 const [address, caFile, key] = process.argv.slice(2);
 const contract = { includeDirs: [path.join(__dirname, "../../proto")], keepCase: true, enums: String, longs: Number };

@@ -7,9 +7,7 @@ const { join } = require("node:path");
 const { createInterface } = require("node:readline");
 const grpc = require("@grpc/grpc-js");
 const { loadSync } = require("@grpc/proto-loader");
-
-// grpc-js sends the IP address as the name of the server, and Node.js warns of that.
-process.noDeprecation = true;
+require("./tls_to_ip_address.js");
 
 const [address, , caFile, key] = process.argv.slice(2);
 const folder = join(__dirname, "../../proto");

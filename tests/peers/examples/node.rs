@@ -9,7 +9,8 @@ use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, path_with
 async fn the_node_example_sends_one_email_and_passes_its_own_tests() {
     let example = Example::copy("node").await;
     builds_and_sends_an_invoice(&mut example.readme()).await;
-    let service = Service::start().await;
+    // grpc-js cannot call an IP address over TLS.
+    let service = Service::start_as("localhost").await;
     let send = || example.command(&["node", "send.js"]);
     let without_connection = run_with(send(), &["4713", "anna@example.com"], [&service.address, "", KEY]);
     example.add("tests/peers/examples/keep_calling.js", "keep_calling.js");

@@ -31,6 +31,7 @@ pub(super) struct Service {
     /// Its URL, with `https`.
     pub(super) address: String,
     pub(super) ca_file: String,
+    host: &'static str,
     program: Program,
     _sink: HttpServer,
 }
@@ -43,6 +44,11 @@ pub(super) struct Relay {
 
 impl Service {
     pub(super) async fn start() -> Self {
+        Self::start_as("127.0.0.1").await
+    }
+
+    /// `host` is the name of 127.0.0.1 in its URLs and its certificate.
+    pub(super) async fn start_as(host: &'static str) -> Self {
         let (sink, provider) = gateway().await;
         let settings = format!(
             "[server.tls]\ncertificate_file = \"tls.crt\"\nkey_file = \"tls.key\"\n[web]\nlisten = \"127.0.0.1:0\"\n\
@@ -50,17 +56,18 @@ impl Service {
             KeyHash::from_key(KEY.as_bytes()),
         );
         let workspace = Workspace::new(&settings).await;
-        let ca_file = write_certificates(&workspace);
+        let ca_file = write_certificates(&workspace, host);
         let program = workspace.serve().await;
-        Self { address: program.address.replace("http://", "https://"), ca_file, program, _sink: sink }
+        let address = program.address.replace("http://127.0.0.1", &format!("https://{host}"));
+        Self { address, ca_file, host, program, _sink: sink }
     }
 
     /// Starts a relay that closes its first connection immediately, and another instead of passing on the reply for the
     /// first message. Returns its URL.
     pub(super) async fn lose_first_connection_and_reply(&self) -> (String, Relay) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let url = format!("https://{}", listener.local_addr().expect("an address"));
-        let service: SocketAddr = self.address.trim_start_matches("https://").parse().expect("an address");
+        let url = format!("https://{}:{}", self.host, listener.local_addr().expect("an address").port());
+        let service: SocketAddr = self.program.address.trim_start_matches("http://").parse().expect("an address");
         let has_lost = Arc::new(AtomicBool::new(false));
         let (database, lost) = (self.program.database().sql.clone(), has_lost.clone());
         let accepting = tokio::spawn(async move {
@@ -121,14 +128,14 @@ async fn relay(mut client: TcpStream, service: SocketAddr, database: PgPool, los
 }
 
 /// Writes the certificate and the key of the service. Returns the file of their CA.
-fn write_certificates(workspace: &Workspace) -> String {
+fn write_certificates(workspace: &Workspace, host: &str) -> String {
     let mut ca = CertificateParams::default();
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     // OpenSSL takes a certificate for self-signed if it has the name of its issuer.
     ca.distinguished_name.push(DnType::CommonName, "The CA of the shop");
     let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate().expect("a key")).expect("a CA");
     let key = KeyPair::generate().expect("a key");
-    let service = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
+    let service = CertificateParams::new(vec![host.to_owned()]).expect("a name");
     workspace.write("tls.crt", service.signed_by(&key, &ca).expect("a certificate").pem());
     workspace.write("tls.key", key.serialize_pem());
     workspace.write("ca.crt", ca.pem()).display().to_string()
