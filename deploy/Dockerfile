@@ -6,7 +6,7 @@
 # docs/hosting.md explains how to run them. Dockerfile.dockerignore lists the files that the build uses.
 
 # The base images. All three must have the same Debian release, because the program uses its C library.
-ARG RUST=1.95
+ARG RUST=1.100
 ARG BUILD_BASE=docker.io/library/rust:${RUST}-slim-trixie
 ARG DEV_BASE=docker.io/library/debian:trixie-slim
 ARG PRODUCTION_BASE=gcr.io/distroless/cc-debian13:nonroot

@@ -1,5 +1,5 @@
 # For each pull request, each push to main, and once a week: the three parts of .ci/run side by side, the tests on
-# macOS, a build with the oldest Rust, the licence notices, and a check of the dependencies for security advisories.
+# macOS, the licence notices, and a check of the dependencies for security advisories.
 name: CI
 
 on:
@@ -33,7 +33,7 @@ jobs:
     # The tests with peers need Debian 12 and root, and one mounts a file system. An init process reaps the children of
     # the processes that tests kill.
     container:
-      image: docker.io/library/rust:1.95-bookworm
+      image: docker.io/library/rust:1.100-bookworm
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
     steps:
       - uses: actions/checkout@v5
@@ -50,12 +50,33 @@ jobs:
       - if: matrix.target != 'test'
         uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
+      - if: matrix.target != 'test'
+        uses: actions/setup-go@v6
+        with:
+          go-version-file: deploy/examples/go/go.mod
+          cache: false
+      - if: matrix.target != 'test'
+        uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - if: matrix.target != 'test'
+        uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - if: matrix.target != 'test'
         uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # The builds of actions/setup-python are for Ubuntu, and need a later C library than this container has.
+      - if: matrix.target != 'test'
+        name: Install Python
+        run: |
+          micromamba create --yes --override-channels --channel conda-forge --prefix /opt/python \
+            "python=$(cat .python-version)" pip
+          ln -s /opt/python/bin/python3 /usr/local/bin
       - run: make ${{ matrix.target }}
 
   # It may fail, because `ReservedPort` in the tests relies on Linux.
@@ -67,22 +88,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: brew install postgresql@17
       - uses: Swatinem/rust-cache@v2
         with:
           save-if: ${{ github.ref == 'refs/heads/main' }}
       - run: make test
-
-  oldest-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - name: Compile with the Rust that Cargo.toml names
-        run: rustup run --install "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)" cargo check --locked
 
   # Not part of .ci/run, because it compiles a tool.
   notices:

@@ -24,7 +24,7 @@ jobs:
       CARGO_INCREMENTAL: "0"
     # An init process reaps the children of the processes that tests kill.
     container:
-      image: docker.io/library/rust:1.95-bookworm
+      image: docker.io/library/rust:1.100-bookworm
       options: --init --shm-size 1g
     steps:
       - uses: actions/checkout@v5
@@ -42,7 +42,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     # The packages need the C library of this Debian release, or a later one.
-    container: docker.io/library/rust:1.95-bookworm
+    container: docker.io/library/rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
@@ -70,7 +70,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: brew install postgresql@17
       - run: cargo build --release --locked
       - run: target/release/postrider demo
