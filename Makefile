@@ -25,11 +25,14 @@ SHELL := bash
 
 CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 
+# `.ci/peers python` provides it, with the libraries that our scripts import.
+PYTHON := target/peers/python/bin/python3
+
 # Too slow for test-peers.
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
-.PHONY: help rust postgres program run demo test test-peers check lint-tests dist sqlx golden openapi \
+.PHONY: help rust postgres python program run demo test test-peers check lint-tests dist sqlx golden openapi \
   endurance fuzz model histories fingerprints sequences simulation beside newest bench memory delay
 
 help:
@@ -40,6 +43,9 @@ rust:
 
 postgres: rust
 	@.ci/postgres >/dev/null
+
+python:
+	@.ci/peers python
 
 # There are no Cargo examples. Asking for them turns on the features that the tests need in shared dependencies, so
 # `make test` reuses this whole build. `cargo run` would make a second one.
@@ -68,13 +74,13 @@ test-peers: postgres
 	@.ci/peers
 	.ci/test --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
 
-check: postgres lint-tests
-	@.ci/packages shellcheck=shellcheck pyflakes3=pyflakes3
+check: postgres python lint-tests
+	@.ci/packages shellcheck=shellcheck
 	.ci/top-level
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/{build,notices} deploy/packages/debian/* \
 	  tests/deploy/production.sh tests/support/mail_server/*.sh deploy/examples/curl/*.sh
-	pyflakes3 deploy/examples/python/*.py tests/released/{harness,check,record,beside} tests/peers/sdks \
-	  tests/peers/resend_api tests/peers/submission/with_django_{accounts,outbox}.py tests/delay tests/memory
+	$(PYTHON) -m pyflakes deploy/examples/python/*.py tests/released/{harness,check,record,beside} \
+	  tests/{delay,memory,peers,provider,server,support}
 	cargo fmt --all --check
 	.ci/sqlx --check
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
@@ -127,9 +133,10 @@ simulation:
 	cargo test --release --locked --test dispatch $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
 
 # It needs the program of the previous release, so CI does not run it.
-beside: postgres program
-	@.ci/packages python:grpc=python3-grpcio python:google.protobuf=python3-protobuf openssl=openssl
-	tests/released/beside "$(or $(PREVIOUS),$(error give the program of the previous release as PREVIOUS=path))" \
+beside: postgres python program
+	@.ci/packages openssl=openssl
+	$(PYTHON) tests/released/beside \
+	  "$(or $(PREVIOUS),$(error give the program of the previous release as PREVIOUS=path))" \
 	  "$${CARGO_TARGET_DIR:-target}/debug/postrider"
 
 # Ignores Cargo.lock, as `cargo install` does for users. The result depends on the day, so CI does not run it.
@@ -140,12 +147,11 @@ newest: postgres
 bench: postgres
 	cargo run --release --locked -- bench
 
-memory: postgres
-	@.ci/packages python:grpc=python3-grpcio
+memory: postgres python
 	cargo build --release --locked
-	/usr/bin/python3 -B tests/memory "$${CARGO_TARGET_DIR:-target}/release/postrider"
+	$(PYTHON) -B tests/memory "$${CARGO_TARGET_DIR:-target}/release/postrider"
 
 # DELAY_ARGS takes other postrider programs to compare, and the options of `python3 tests/delay --help`.
-delay: postgres
+delay: postgres python
 	cargo build --release --locked
-	python3 -B tests/delay "$${CARGO_TARGET_DIR:-target}/release/postrider" $(DELAY_ARGS)
+	$(PYTHON) -B tests/delay "$${CARGO_TARGET_DIR:-target}/release/postrider" $(DELAY_ARGS)

@@ -1,7 +1,7 @@
 """Measures the peak memory of Postrider in a burst of invoices, and with the largest email that it allows.
 
 Each row is a fresh process with default settings, apart from process.memory_bytes. All calls of a row begin together,
-and none is retried. The provider is a mock on loopback. Needs Linux, and Debian's python3-grpcio.
+and none is retried. The provider is a mock on loopback. Needs Linux, and grpcio.
 """
 
 import argparse

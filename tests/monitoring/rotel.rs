@@ -17,7 +17,7 @@ pub struct Rotel {
 impl Rotel {
     /// Starts one that exports to that address.
     pub async fn start(to: SocketAddr) -> Self {
-        let program = installed("target/peers/pip/rotel/rotel-agent");
+        let program = installed("target/peers/pip-rotel/rotel/rotel-agent");
         let folder = tempfile::tempdir().unwrap();
         let ports = [ReservedPort::any(), ReservedPort::any()];
         let [grpc, http] = ports.each_ref().map(|port| port.address);

@@ -20,7 +20,7 @@ use std::{ffi::OsStr, path::PathBuf, process::Stdio, time::Duration};
 use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
 use postrider_test_support::{
     aiosmtpd::{Aiosmtpd, CREDENTIALS},
-    installed::{PYTHON, installed, repository},
+    installed::{PYTHON, repository},
     program::{Program, run, run_with_input},
 };
 
@@ -65,7 +65,6 @@ async fn next_line(output: &mut Lines<BufReader<ChildStdout>>) -> String {
 fn python(script: &str) -> Command {
     let mut command = foreign(PYTHON);
     command.arg(repository("tests/peers").join(script)).env("PYTHONDONTWRITEBYTECODE", "1");
-    command.env("PYTHONPATH", installed("target/peers/pip"));
     command
 }
 

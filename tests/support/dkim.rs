@@ -1,4 +1,4 @@
-//! DKIM keys, and Debian's python3-dkim to verify signatures with them.
+//! DKIM keys, and dkimpy to verify signatures with them.
 
 use std::{collections::BTreeMap, path::PathBuf, process::Stdio};
 

@@ -9,11 +9,8 @@ use std::{
 
 use tokio::process::Command;
 
-/// Not the one in the PATH: Debian's packages belong to Debian's Python.
-pub const PYTHON: &str = "/usr/bin/python3";
-
-/// The Go that `.ci/go-toolchain` provides.
-pub const GO: &str = "target/peers/go/bin/go";
+/// The virtual environment that `.ci/peers` makes, with the libraries that our scripts import.
+pub const PYTHON: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/peers/python/bin/python3");
 
 /// A file of the repository.
 pub fn repository(path: &str) -> PathBuf {

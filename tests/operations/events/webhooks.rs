@@ -23,7 +23,7 @@ use postrider_test_support::{
     events::reports::{delays, message, record},
     faulty_store::FaultyStore,
     http_peer::{Behaviour, HttpPeer, Received, response},
-    installed::{PYTHON, installed, repository},
+    installed::{PYTHON, repository},
     pgbouncer::Pgbouncer,
     postgres::Database,
     process::Process,
@@ -75,7 +75,6 @@ async fn failed(url: &str) -> Vec<Value> {
 #[tokio::test]
 #[ignore = "needs python"]
 async fn pythons_library_verifies_a_webhook_with_either_secret() {
-    let library = installed("target/peers/pip");
     let mut endpoint = HttpPeer::start(&[answer(200, "")]).await;
     let app = TestApp::start(&posting_to(&endpoint).set("events.webhook.previous_secret", PREVIOUS)).await;
     record(&app.database, delays(&message(app.url(), "default").await, 0..1)).await;
@@ -83,7 +82,7 @@ async fn pythons_library_verifies_a_webhook_with_either_secret() {
     let request = json!({ "headers": BTreeMap::from_iter(headers), "body": String::from_utf8(body).unwrap() });
     let mut python = Command::new(PYTHON);
     python.stdout(Stdio::piped()).stderr(Stdio::piped());
-    python.env("PYTHONPATH", library).arg(repository("tests/peers/verify_webhook.py")).args([SECRET, PREVIOUS, WRONG]);
+    python.arg(repository("tests/peers/verify_webhook.py")).args([SECRET, PREVIOUS, WRONG]);
     let verified = run_with_input(python, request.to_string().as_bytes()).await;
     assert_eq!(verified.expect_success(), "email.delayed\nemail.delayed\nrefused\n");
     app.finish().await;

@@ -1,8 +1,6 @@
 //! The example in Go. A second program follows its message by a stream.
 
-use postrider_test_support::installed::{GO, installed};
-
-use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, path_with_postrider, run_with};
+use super::{Example, KEY, Service, builds_and_sends_an_invoice, check, run_with};
 
 #[tokio::test]
 #[ignore = "needs go"]
@@ -25,8 +23,7 @@ async fn the_go_example_sends_one_email_that_can_be_followed() {
 
 async fn compiled() -> Example {
     let example = Example::copy("go").await;
-    let path = format!("{}:{}", installed(GO).parent().expect("a folder").display(), path_with_postrider());
-    let variables = [("PATH", path.as_str()), ("CGO_ENABLED", "0")];
+    let variables = [("CGO_ENABLED", "0")];
     builds_and_sends_an_invoice(example.readme().envs(variables)).await;
 
     example.add("tests/peers/examples/follow.go", "follow/follow.go");

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider_test_support::{
-    installed::{GO, PYTHON, installed, repository},
+    installed::{PYTHON, installed, repository},
     program::{Program, run, run_with_input},
 };
 use serde_json::{Value, json};
@@ -91,11 +91,11 @@ async fn jakarta_mail_sends() {
     let jars = ["mail", "activation"].map(|name| installed(&format!("/usr/share/java/jakarta-{name}.jar")));
     let classes = Folder::new();
     let class_path = std::env::join_paths(jars.into_iter().chain([classes.file("")])).unwrap();
-    let mut javac = script(&classes, "/usr/bin/javac", "WithJakartaMail.java");
+    let mut javac = script(&classes, "javac", "WithJakartaMail.java");
     javac.args(["-d", "."]).env("CLASSPATH", &class_path);
     run(javac).await.expect_success();
     script_sends(BOTH, |folder| {
-        let mut java = folder.command("/usr/bin/java");
+        let mut java = folder.command("java");
         java.arg("WithJakartaMail").env("CLASSPATH", &class_path);
         java
     })
@@ -107,7 +107,7 @@ async fn jakarta_mail_sends() {
 async fn go_sends() {
     let built = Folder::new();
     // It keeps the home folder of the user, where Go caches compiled packages.
-    let mut go = super::foreign(installed(GO));
+    let mut go = super::foreign("go");
     go.args(["build", "-o"]).arg(built.file("send")).arg(source("with_net_smtp.go"));
     go.env("CGO_ENABLED", "0");
     run(go).await.expect_success();

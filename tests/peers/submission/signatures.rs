@@ -105,9 +105,9 @@ async fn pass_signed(folder: &Folder, signed: &str) -> String {
     content(&mail).to_owned()
 }
 
-/// The email with a signature of python3-dkim.
+/// The email with a signature of dkimpy.
 async fn with_dkim(folder: &Folder, keys: &Keys, email: &str) -> String {
-    let mut sign = folder.command(installed("/usr/bin/dkimsign"));
+    let mut sign = folder.command(installed("target/peers/python/bin/dkimsign"));
     sign.args(["--hcanon", "simple", "--bcanon", "simple", "rsa", "shop.example"]).arg(keys.file("rsa"));
     run_with_input(sign, email.as_bytes()).await.expect_success().to_owned()
 }

@@ -1,4 +1,4 @@
-//! DKIM signatures, verified with Debian's python3-dkim.
+//! DKIM signatures, verified with dkimpy.
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 

@@ -11,7 +11,7 @@ use postrider_test_support::{
     caller::until,
     database_relay::DatabaseRelay,
     documents::read,
-    installed::{GO, PYTHON, installed, repository},
+    installed::{PYTHON, repository},
     intake_source::reading_by,
     postgres::Database,
     program::run,
@@ -193,11 +193,11 @@ async fn each_driver_sends_after_a_commit_and_not_after_a_rollback() {
     let drivers: [(&str, &[&str]); 4] = [
         ("/usr/bin/psql", &["-XqAt", "-c", &rolled_back, "-c", &call, url]),
         (PYTHON, &["send.py", url, &request]),
-        ("/usr/bin/java", &["-cp", jar, "Send.java", url, &request]),
-        (GO, &["run", "send.go", url, &request]),
+        ("java", &["-cp", jar, "Send.java", url, &request]),
+        ("go", &["run", "send.go", url, &request]),
     ];
     for (sent, (program, arguments)) in (1..).zip(drivers) {
-        let mut command = Command::new(installed(program));
+        let mut command = Command::new(program);
         command.args(arguments).current_dir(repository("tests/server/sql_intake/drivers"));
         command.env("CGO_ENABLED", "0");
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);

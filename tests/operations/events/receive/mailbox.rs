@@ -8,7 +8,7 @@ use postrider_test_support::{
     caller::{history, until},
     documents,
     events::{Sent, signing::SECRET},
-    installed::{PYTHON, installed},
+    installed::installed,
     mail_server::Script,
     port::ReservedPort,
     program,
@@ -51,7 +51,7 @@ fn write_recipe(folder: &str, imap: &ReservedPort, account: &Account) {
 /// Runs getmail, and returns its report.
 async fn fetch(folder: &str) -> String {
     let packages = installed("target/peers/debian-mailbox");
-    let mut getmail = Command::new(PYTHON);
+    let mut getmail = Command::new(installed("/usr/bin/python3"));
     getmail.arg(packages.join("usr/bin/getmail")).args(["--getmaildir", folder]);
     getmail.env("PYTHONPATH", packages.join("usr/lib/python3/dist-packages")).kill_on_drop(true);
     let output = getmail.output().await.unwrap();
