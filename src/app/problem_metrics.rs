@@ -67,7 +67,7 @@ fn gauges(problems: &[Problem], situation: &Situation) -> ProblemGauges {
         for problem in incident.related {
             // The alert about a plan limit can fire for weeks, and must not silence a fault of that provider.
             let is_own_fault = incident.lead.code.is_plan_limit() && problem.subject.provider.is_some();
-            *gauges.counts.entry(labels(problem, Some(incident.lead).filter(|_| !is_own_fault))).or_default() += 1;
+            *gauges.counts.entry(labels(problem, (!is_own_fault).then_some(incident.lead))).or_default() += 1;
         }
     }
     gauges

@@ -125,7 +125,7 @@ pub(super) fn parse_mailbox(text: &str) -> v1::Mailbox {
 
 /// Removes the quotes and escapes if the whole name is a quoted string (RFC 5322, section 3.2.4).
 fn display_name(text: &str) -> String {
-    let Some(inside) = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) else { return text.to_owned() };
+    let Some(inside) = text.strip_circumfix('"', '"') else { return text.to_owned() };
     let mut name = String::with_capacity(inside.len());
     let mut chars = inside.chars();
     while let Some(c) = chars.next() {

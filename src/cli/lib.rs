@@ -316,8 +316,6 @@ fn run_key(beginning: &str) -> Result<ExitStatus, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory as _;
-
     use super::*;
 
     #[test]

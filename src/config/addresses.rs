@@ -8,7 +8,7 @@ use super::reader::{SettingsProblems, Value};
 
 /// The host as an IP address, which may be in square brackets.
 pub(super) fn parse_ip(host: &str) -> Option<IpAddr> {
-    let bracketed = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    let bracketed = host.strip_circumfix('[', ']');
     bracketed.unwrap_or(host).parse().ok()
 }
 

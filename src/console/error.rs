@@ -1,7 +1,7 @@
 //! Defines the errors of console requests, and renders the error page for each.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_monitoring::readiness::DatabaseState;
 use postrider_operations::{operator, problems::database_problem};
 use postrider_store::StoreError;
@@ -107,11 +107,11 @@ fn database_page(process: ProcessState) -> Page {
     error_page(StatusCode::SERVICE_UNAVAILABLE, &format::capitalized(&state), body)
 }
 
-fn paragraph(text: &str) -> Markup {
+fn paragraph(text: &str) -> Html {
     html! { p { (format::capitalized(text)) "." } }
 }
 
-fn error_page(status: StatusCode, title: &str, body: Markup) -> Page {
+fn error_page(status: StatusCode, title: &str, body: Html) -> Page {
     Page::dialog(title, html! { (body) p { a href="./" { "Go to the overview" } } }).with_status(status)
 }
 

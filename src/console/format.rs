@@ -1,6 +1,6 @@
 //! Formats numbers, times, statuses and the other enum values of the API for the pages.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::{DeliveryEventKind, Status};
 use postrider_operations::{
     list::ListCount,
@@ -83,7 +83,7 @@ impl Severity {
         }
     }
 
-    pub fn badge(self, text: &str) -> Markup {
+    pub fn badge(self, text: &str) -> Html {
         html! { span.badge.(self.class()) { (text) } }
     }
 }
@@ -93,24 +93,24 @@ pub(crate) fn list_count(count: ListCount) -> String {
     format!("{}{}", number(count.messages), if count.rest.is_some() { "+" } else { "" })
 }
 
-pub(crate) fn provider_badge(provider: &ProviderSummary) -> Markup {
+pub(crate) fn provider_badge(provider: &ProviderSummary) -> Html {
     if provider.label() <= ProviderLabel::Untested && provider.is_at_reserve() {
         return Severity::Warning.badge("Down to its reserve");
     }
     Severity::for_provider(provider.label()).badge(&capitalized(provider.label().text()))
 }
 
-pub(crate) fn result_badge(result: EmailResult, reason: &str) -> Markup {
+pub(crate) fn result_badge(result: EmailResult, reason: &str) -> Html {
     Severity::for_result(result, reason).badge(&label(result.as_str()))
 }
 
 /// Renders a date and time, to the second. The console's JavaScript converts it to the browser's time zone.
-pub(crate) fn time(time: OffsetDateTime) -> Markup {
+pub(crate) fn time(time: OffsetDateTime) -> Html {
     html! { time datetime=[rfc3339::milliseconds(time).ok()] { (time_text(time)) } }
 }
 
 /// Renders the name of the page's time zone. The console's JavaScript replaces it with the browser's time zone.
-pub(crate) fn zone() -> Markup {
+pub(crate) fn zone() -> Html {
     html! { span data-zone { "UTC" } }
 }
 
@@ -120,7 +120,7 @@ fn time_text(time: OffsetDateTime) -> String {
 }
 
 /// Renders a text from the API, and formats the RFC 3339 times in it like all other times.
-pub(crate) fn with_times(text: &str) -> Markup {
+pub(crate) fn with_times(text: &str) -> Html {
     let separators = [' ', ',', ';', ')'];
     html! {
         @for part in text.split_inclusive(separators) {
@@ -131,7 +131,7 @@ pub(crate) fn with_times(text: &str) -> Markup {
 }
 
 /// Date and time, and how far that is from now.
-pub(crate) fn time_and_age(at: OffsetDateTime, now: OffsetDateTime) -> Markup {
+pub(crate) fn time_and_age(at: OffsetDateTime, now: OffsetDateTime) -> Html {
     // `now` is the start of the request, so a past event can be slightly later than `now`. Allow a second for that.
     let is_ahead = at > now + time::Duration::SECOND;
     let age = age(at, now);
@@ -143,12 +143,12 @@ pub(crate) fn short_id(id: &str) -> String {
     format!("…{}", id.rsplit('-').next().unwrap_or_default())
 }
 
-pub(crate) fn message_link(id: &str) -> Markup {
+pub(crate) fn message_link(id: &str) -> Html {
     html! { a href=(link("message", &[("id", id)])) title=(id) { code { (short_id(id)) } } }
 }
 
 /// An entry of a description list; nothing if the value is empty.
-pub(crate) fn dl_item(name: &str, value: &str) -> Markup {
+pub(crate) fn dl_item(name: &str, value: &str) -> Html {
     html! { @if !value.is_empty() { dt { (name) } dd { (value) } } }
 }
 

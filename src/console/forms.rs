@@ -1,6 +1,6 @@
 //! Renders HTML forms, their fields, and the pagination links of lists.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     format,
@@ -10,7 +10,7 @@ use super::{
 };
 
 /// A POST form with the session's CSRF token and these hidden fields.
-pub(crate) fn post(session: &Session, page: &str, hidden: &Parameters, content: Markup) -> Markup {
+pub(crate) fn post(session: &Session, page: &str, hidden: &Parameters, content: Html) -> Html {
     html! {
         form method="post" action=(page) {
             input type="hidden" name="token" value=(session.form_token());
@@ -21,12 +21,12 @@ pub(crate) fn post(session: &Session, page: &str, hidden: &Parameters, content: 
 }
 
 /// The buttons of a confirmation page. `class` is `primary` or `danger`.
-pub(crate) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
+pub(crate) fn confirm_buttons(class: &str, text: &str, back: &str) -> Html {
     html! { div.buttons { button.(class) { (text) } a.button href=(back) { "Go back" } } }
 }
 
 /// The button that downloads the list with these parameters. `page` is `export` or `export-refused`.
-pub(crate) fn export_button(context: &PageContext, parameters: &Parameters, page: &str) -> Markup {
+pub(crate) fn export_button(context: &PageContext, parameters: &Parameters, page: &str) -> Html {
     html! {
         @if context.may(Access::Inspect) { a.button href=(parameters.without(&["page"]).link(page)) { "Export as CSV" } }
     }
@@ -34,7 +34,7 @@ pub(crate) fn export_button(context: &PageContext, parameters: &Parameters, page
 
 /// The links to the first and the next page of a list. `next` is the cursor of the next page, which goes into the
 /// parameter `page`.
-pub(crate) fn page_links(list: &str, parameters: &Parameters, next: Option<String>) -> Markup {
+pub(crate) fn page_links(list: &str, parameters: &Parameters, next: Option<String>) -> Html {
     let filter = parameters.without(&["page"]);
     html! {
         @if next.is_some() || parameters.has("page") {
@@ -55,11 +55,11 @@ pub(crate) struct Fields<'a> {
 }
 
 impl Fields<'_> {
-    pub(crate) fn text(&self, name: &str, label: &str) -> Markup {
+    pub(crate) fn text(&self, name: &str, label: &str) -> Html {
         self.input(name, label, self.values.get(name))
     }
 
-    pub(crate) fn input(&self, name: &str, label: &str, value: &str) -> Markup {
+    pub(crate) fn input(&self, name: &str, label: &str, value: &str) -> Html {
         let is_invalid = self.invalid.is_some_and(|invalid| invalid.name == name);
         html! {
             div.field {
@@ -72,7 +72,7 @@ impl Fields<'_> {
     }
 
     /// A dropdown of API enum values, plus "Any". An unlisted value from the URL is kept as an extra option.
-    pub(crate) fn select(&self, name: &str, label: &str, options: &[&str]) -> Markup {
+    pub(crate) fn select(&self, name: &str, label: &str, options: &[&str]) -> Html {
         let selected_value = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
         let is_listed = selected_value.is_empty() || options.contains(&selected_value.as_str());
         let other = if is_listed { None } else { Some(selected_value.as_str()) };
@@ -90,7 +90,7 @@ impl Fields<'_> {
     }
 
     /// The error message of the invalid field; empty if all fields are valid.
-    pub(crate) fn error(&self) -> Markup {
+    pub(crate) fn error(&self) -> Html {
         self.invalid.map(InvalidField::notice).unwrap_or_default()
     }
 }

@@ -4,14 +4,14 @@
 use axum::{
     body::Body,
     extract::Request,
-    response::{Html, IntoResponse as _, Redirect, Response},
+    response::{self, IntoResponse as _, Redirect, Response},
 };
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use http::{
     HeaderMap, HeaderValue, Method, StatusCode,
     header::{REFRESH, SET_COOKIE},
 };
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use postrider_monitoring::telemetry::version;
 use postrider_net::AnswerMemory;
 use time::OffsetDateTime;
@@ -45,7 +45,7 @@ const MAX_FLASH_BYTES: usize = 1_500;
 /// A page without its layout.
 pub(crate) struct Page {
     title: String,
-    body: Markup,
+    body: Html,
     status: StatusCode,
     is_live: bool,
     /// The text in the search box.
@@ -53,17 +53,17 @@ pub(crate) struct Page {
 }
 
 impl Page {
-    pub(crate) fn new(title: &str, body: Markup) -> Self {
+    pub(crate) fn new(title: &str, body: Html) -> Self {
         Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false, search: String::new() }
     }
 
     /// A page with live updates: the console's JavaScript refreshes each element that has `data-live` and an ID.
-    pub(crate) fn live(title: &str, body: Markup) -> Self {
+    pub(crate) fn live(title: &str, body: Html) -> Self {
         Self { is_live: true, ..Self::new(title, body) }
     }
 
     /// A narrow page with a single question or piece of information, such as a confirmation or an error.
-    pub(crate) fn dialog(title: &str, body: Markup) -> Self {
+    pub(crate) fn dialog(title: &str, body: Html) -> Self {
         Self::new(title, html! { section.card.dialog { h1 { (title) } (body) } })
     }
 
@@ -150,7 +150,7 @@ impl Layout {
                     // Remove the cookie, so that the flash message is shown only once.
                     cookies.push((Cookie::Flash, String::new()));
                 }
-                (page.status, Html(self.document(&page, flash_message).into_string())).into_response()
+                (page.status, response::Html(self.document(&page, flash_message).into_string())).into_response()
             }
         };
         // The `Refresh` header makes the browser reload every 5 s until the outage is over, even without JavaScript.
@@ -166,7 +166,7 @@ impl Layout {
         }
     }
 
-    fn flash_message(&self) -> Option<Markup> {
+    fn flash_message(&self) -> Option<Html> {
         if headers::is_live_update(&self.request_headers) {
             return None;
         }
@@ -175,7 +175,7 @@ impl Layout {
         Some(html! { p.notice.(class) role="status" { (text) } })
     }
 
-    fn document(&self, page: &Page, flash_message: Option<Markup>) -> Markup {
+    fn document(&self, page: &Page, flash_message: Option<Html>) -> Html {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -207,7 +207,7 @@ impl Layout {
         }
     }
 
-    fn navigation(&self, session: &Session) -> Markup {
+    fn navigation(&self, session: &Session) -> Html {
         let sign_out = html! {
             span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
             // Users who are signed in by an authenticating proxy get no button, since the proxy would sign them in
@@ -225,7 +225,7 @@ impl Layout {
         }
     }
 
-    fn footer(&self, page: &Page) -> Markup {
+    fn footer(&self, page: &Page) -> Html {
         html! {
             footer.heading {
                 span {
@@ -241,7 +241,7 @@ impl Layout {
 }
 
 /// Renders the search box. It is outside the live-updated elements, so an update keeps what the user has typed.
-fn search_box(session: &Session, page: &Page) -> Markup {
+fn search_box(session: &Session, page: &Page) -> Html {
     // Hide the box on a 503 page: that page reloads every few seconds, and a search would fail too.
     let is_shown = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;
     html! {

@@ -1,7 +1,7 @@
 //! Reads the parameters of queries and forms, and writes the URLs of pages.
 
 use axum::extract::Request;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{filter::choose, message::MessageId};
 use url::form_urlencoded;
 
@@ -24,7 +24,7 @@ impl InvalidField {
         Self { label: labels.into_iter().find(|(name, _)| *name == self.name).map(|(_, label)| label), ..self }
     }
 
-    pub(crate) fn notice(&self) -> Markup {
+    pub(crate) fn notice(&self) -> Html {
         html! { p #invalid .notice.bad role="alert" { (self.label.unwrap_or(&self.name)) ": " (self.cause) } }
     }
 }

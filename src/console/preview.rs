@@ -12,7 +12,7 @@ use std::collections::HashMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use html5gum::{StartTag, Token, naive_next_state};
-use maud::Render as _;
+use maud::ToHtml as _;
 use percent_encoding::percent_decode_str;
 use postrider_email::message::{Attachment, html_tokens::tokenize};
 use url::Url;
@@ -83,7 +83,7 @@ pub fn document(html: &str, attachments: &[Attachment], links: Links) -> String 
                 writer.output += &String::from_utf8_lossy(&text).replace("<!--", "").replace('<', "\\3c ");
             }
             Token::String(text) if find_in(HIDDEN_ELEMENTS, open_element.as_bytes()).is_none() => {
-                String::from_utf8_lossy(&text).render_to(&mut writer.output);
+                writer.output += &String::from_utf8_lossy(&text).to_html().into_string();
             }
             _ => {}
         }
@@ -128,7 +128,7 @@ impl Writer<'_> {
                 _ => find_in(ALLOWED_ATTRIBUTES, name).map(|name| (name, value.into_owned())),
             };
             if let Some((name, value)) = attribute {
-                self.output.extend([" ", name, "=\"", &value.render().0, "\""]);
+                self.output.extend([" ", name, "=\"", &value.to_html().into_string(), "\""]);
             }
         }
         self.output.push('>');

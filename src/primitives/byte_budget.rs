@@ -61,7 +61,7 @@ impl ByteBudget {
     /// budget proceed, but only alone.
     pub fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| total == 0 || *sum <= self.limit);
-        self.total.bytes.fetch_update(Relaxed, Relaxed, add).ok()?;
+        self.total.bytes.try_update(Relaxed, Relaxed, add).ok()?;
         Some(self.guard(bytes))
     }
 
@@ -110,7 +110,7 @@ impl ReservedBytes {
     #[must_use]
     pub fn try_grow_within(&self, bytes: usize, limit: usize) -> bool {
         let add = |total: usize| total.checked_add(bytes).filter(|sum| *sum <= limit);
-        let fits = self.total.bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
+        let fits = self.total.bytes.try_update(Relaxed, Relaxed, add).is_ok();
         if fits {
             self.bytes.fetch_add(bytes, Relaxed);
         }

@@ -1,3 +1,5 @@
 //! What the tests of every crate depend on: generated input, and the one set of features in `features/`.
 
 pub mod generated;
+
+use postrider_test_features as _;

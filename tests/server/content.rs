@@ -1,7 +1,7 @@
 //! Which attachments and headers are sent, repaired or refused, on each way in.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use mail_parser::{Message, MessageParser, MimeHeaders as _};
+use mail_parser::{Message, MessageParser};
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
 use postrider_proto::v1::{Attachment, Status};
 use postrider_test_support::{
@@ -89,11 +89,11 @@ fn request(mut fields: Value) -> Value {
 }
 
 fn file_name(sent: Result<Message<'_>, String>) -> String {
-    sent.unwrap().attachment(0).unwrap().attachment_name().unwrap().to_owned()
+    sent.unwrap().attachments().next().unwrap().attachment_name().unwrap().to_owned()
 }
 
 fn file_type(sent: Result<Message<'_>, String>) -> String {
-    sent.unwrap().attachment(0).unwrap().content_type().unwrap().subtype().unwrap().to_owned()
+    sent.unwrap().attachments().next().unwrap().content_type().unwrap().subtype().unwrap().to_owned()
 }
 
 #[track_caller]
@@ -303,7 +303,7 @@ async fn an_image_is_shown_whatever_its_content_id() {
     let html = r#"<img src="cid:my logo"><img src='cid:my logo 2'><p style="background: url(cid:caf%C3%A9)">"#;
     let fields = json!({"html": html, "attachments": [image("my logo"), image("my logo 2"), image("café")]});
     for sent in [service.by_json(fields.clone()).await.unwrap(), service.by_resend(fields).await.unwrap()] {
-        let ids: Vec<&str> = sent.parts.iter().filter_map(|part| part.content_id()).collect();
+        let ids: Vec<&str> = sent.parts().filter_map(|part| part.content_id()).collect();
         let [a, b, c] = ids[..] else { panic!("{ids:?}") };
         let expected = format!(r#"<img src="cid:{a}"><img src='cid:{b}'><p style="background: url(cid:{c})">"#);
         assert_eq!(sent.body_html(0).unwrap(), expected);
@@ -311,7 +311,7 @@ async fn an_image_is_shown_whatever_its_content_id() {
     for reference in ["caf&#xE9;", "caf&#233;", "caf&eacute;"] {
         let fields = json!({"html": format!("<img src='cid:{reference}'>"), "attachments": [image("café")]});
         let sent = service.by_json(fields).await.unwrap();
-        let id = sent.parts.iter().find_map(|part| part.content_id()).expect(reference);
+        let id = sent.parts().find_map(|part| part.content_id()).expect(reference);
         assert_eq!(sent.body_html(0).unwrap(), format!("<img src='cid:{id}'>"));
     }
     service.process.finish().await;

@@ -1,7 +1,7 @@
 //! Emails of about 5 KB that all differ and compress well, in the form of each way in.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::MessageParser;
 use postrider_proto::v1::{Attachment, Mailbox, SendEmailRequest};
 use serde_json::{Value, json};
 
@@ -92,8 +92,8 @@ impl Invoice {
         let email = MessageParser::default().parse(mime).expect("an email");
         assert_eq!(email.subject(), Some(self.subject().as_str()));
         assert!(email.body_text(0).expect("a text").lines().eq(self.text().lines()), "the text of {self:?} differs");
-        let files: Vec<_> = email.attachments().map(|file| (file.attachment_name(), file.contents())).collect();
-        assert!(files == [(Some("invoice.pdf"), self.pdf().as_slice())], "the attachment of {self:?} differs");
+        let files: Vec<_> = email.attachments().map(|file| (file.attachment_name(), file.decoded())).collect();
+        assert!(files == [(Some("invoice.pdf"), self.pdf().into())], "the attachment of {self:?} differs");
     }
 }
 

@@ -1,7 +1,7 @@
 //! An email as a client submits it by SMTP, in a variant for each requirement, and the message that is made of it.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::MessageParser;
 use postrider_email::message::{ClientId, Email, EmailAddress, Message, Origin, Original, Requirement};
 use time::OffsetDateTime;
 
@@ -108,13 +108,14 @@ pub fn assert_part_encoded(written: &[u8], id: &str, requirement: Requirement) {
 #[track_caller]
 fn assert_same_content(written: &[u8], id: &str, requirement: Requirement) {
     let email = MessageParser::default().parse(written).unwrap();
-    let headers = ["X-Postrider-Id", "Message-ID", "Date", "X-Order"].map(|name| email.header_raw(name).map(str::trim));
+    let headers = ["X-Postrider-Id", "Message-ID", "Date", "X-Order"]
+        .map(|name| str::from_utf8(email.headers().get(name)?.raw_value().trim_ascii()).ok());
     assert_eq!(headers, [id, MESSAGE_ID, DATE, "order-4711"].map(Some));
     assert_eq!(email.subject(), Some(subject(requirement)));
     assert_eq!(email.body_text(0).unwrap().lines().collect::<Vec<_>>(), text(requirement).lines().collect::<Vec<_>>());
     assert_eq!(email.body_html(0).unwrap().trim_end(), html(requirement));
-    let files: Vec<_> = email.attachments().map(|file| (file.attachment_name(), file.contents())).collect();
-    assert_eq!(files, [(Some("invoice.pdf"), PDF)]);
+    let files: Vec<_> = email.attachments().map(|file| (file.attachment_name(), file.decoded())).collect();
+    assert_eq!(files, [(Some("invoice.pdf"), PDF.into())]);
 }
 
 /// Checks that MIME is the original of a message with [`Requirement::Utf8Headers`], except for an encoded subject.

@@ -136,7 +136,7 @@ fn split_port(server: &str) -> Result<(String, &str), String> {
     let host_end = if server.starts_with('[') { server.find(']').map(|at| at + 1) } else { server.find(':') };
     let (host, port) = server.split_at(host_end.unwrap_or(server.len()));
     Host::parse_opaque(host).map_err(|error| error.to_string())?;
-    let port = port.strip_prefix(':').unwrap_or(port);
+    let port = port.trim_prefix(':');
     if !port.is_empty() && port.parse::<u16>().is_err() {
         return Err(ParseError::InvalidPort.to_string());
     }

@@ -268,6 +268,6 @@ fn is_header_name(name: &str) -> bool {
 }
 
 fn is_hello_name(name: &str) -> bool {
-    let literal = name.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-    is_domain(name) || literal.is_some_and(|ip| ip.strip_prefix("IPv6:").unwrap_or(ip).parse::<IpAddr>().is_ok())
+    let literal = name.strip_circumfix('[', ']');
+    is_domain(name) || literal.is_some_and(|ip| ip.trim_prefix("IPv6:").parse::<IpAddr>().is_ok())
 }

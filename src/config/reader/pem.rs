@@ -102,7 +102,7 @@ pub fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
 
 /// The name of the setting that takes the text, such as `ca` for `ca_file`.
 pub(crate) fn text_setting(file_setting: &str) -> &str {
-    file_setting.strip_suffix("_file").unwrap_or(file_setting)
+    file_setting.trim_suffix("_file")
 }
 
 /// Returns the PEM blocks of the text, with plain line breaks. On its way into an environment variable, PEM is often

@@ -12,9 +12,9 @@ const BARE_FORMS: [(&str, &str); 7] =
 
 pub(super) fn is_unexpanded(secret: &str) -> bool {
     let text = secret.trim().trim_matches(['"', '\'']);
-    let mut enclosed = DELIMITERS.iter().filter_map(|(open, close)| text.strip_prefix(open)?.strip_suffix(close));
+    let mut enclosed = DELIMITERS.iter().filter_map(|(open, close)| text.strip_circumfix(open, close));
     let mut embedded = text.split("${").skip(1).filter_map(|rest| rest.split_once('}'));
-    let bare = BARE_FORMS.iter().find_map(|(open, close)| text.strip_prefix(open)?.strip_suffix(close));
+    let bare = BARE_FORMS.iter().find_map(|(open, close)| text.strip_circumfix(open, close));
     enclosed.any(is_expression) || embedded.any(|(name, _)| is_variable(name)) || bare.is_some_and(is_variable)
 }
 

@@ -35,12 +35,12 @@ pub(crate) fn check_distinct<T>(section: &str, name: &str, all: &BTreeMap<String
 
 /// Whether it is a DNS name. Names of hosts and records may contain `_` and end with a dot.
 pub(crate) fn is_domain(name: &str) -> bool {
-    name.len() <= 253 && name.strip_suffix('.').unwrap_or(name).split('.').all(|label| is_label(label, b"-_"))
+    name.len() <= 253 && name.trim_suffix('.').split('.').all(|label| is_label(label, b"-_"))
 }
 
 /// Whether it is a valid domain of an email address, optionally with the prefix `*.`.
 pub(crate) fn is_domain_pattern(pattern: &str) -> bool {
-    let domain = pattern.strip_prefix("*.").unwrap_or(pattern);
+    let domain = pattern.trim_prefix("*.");
     domain.len() <= 253 && domain.split('.').all(|label| is_label(label, b"-"))
 }
 

@@ -89,7 +89,7 @@ impl Environment {
         if !default.exists() {
             return None;
         }
-        Some(default.strip_prefix(".").unwrap_or(&default).to_owned())
+        Some(default.trim_prefix(".").to_owned())
     }
 
     /// Overrides values in the tree with the environment variables: first with those for whole tables, then with those

@@ -297,7 +297,7 @@ impl Value for Vec<String> {
 fn read_quoted_list(text: &str) -> Option<Vec<String>> {
     let text = text.trim();
     let mark = text.chars().next().filter(|first| ['"', '\''].contains(first))?;
-    let inside = text.strip_prefix(mark)?.strip_suffix(mark)?;
+    let inside = text.strip_circumfix(mark, mark)?;
     let mut items: Vec<String> = match RawValue::EnvText(inside.to_owned()).inline_list() {
         Some(RawValue::List(items)) => items.iter().map(String::read).collect::<Option<_>>()?,
         _ => inside.split(',').map(|item| item.trim().trim_matches(mark).to_owned()).collect(),

@@ -4,7 +4,7 @@
 //! The outer SVG has no `viewBox` and places labels by percentages, so text has the same size at any width. Only the
 //! inner one, with the bars, is stretched. Its units are intervals and emails.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::axis::{TimeAxis, ValueAxis};
 use crate::format::number;
@@ -43,7 +43,7 @@ impl<'a> Series<'a> {
 }
 
 impl Chart<'_> {
-    pub(super) fn render(&self) -> Markup {
+    pub(super) fn render(&self) -> Html {
         html! {
             figure.card.chart {
                 figcaption { (self.title) " " span.muted { (self.caption) } }
@@ -65,7 +65,7 @@ impl Chart<'_> {
         self.above.iter().chain(&self.below)
     }
 
-    fn legend(&self) -> Markup {
+    fn legend(&self) -> Html {
         html! {
             ul.legend {
                 @for (name, total) in &self.totals { li { (name) " " strong { (number(*total)) } } }
@@ -76,7 +76,7 @@ impl Chart<'_> {
         }
     }
 
-    fn plot(&self) -> Markup {
+    fn plot(&self) -> Html {
         let intervals = self.time.last + 1;
         let (above, highest) = stack(&self.above, intervals);
         let (below, deepest) = stack(&self.below, intervals);
@@ -126,7 +126,7 @@ impl Chart<'_> {
 }
 
 /// Returns a path for each series, with its bars on those of the earlier series, and the height of the highest stack.
-fn stack(all_series: &[Series<'_>], intervals: usize) -> (Markup, u64) {
+fn stack(all_series: &[Series<'_>], intervals: usize) -> (Html, u64) {
     let mut heights = vec![0; intervals];
     let mut paths = Vec::new();
     for series in all_series {
@@ -146,7 +146,7 @@ fn percent(fraction: f64) -> String {
     format!("{:.1}%", fraction * 100.0)
 }
 
-fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
+fn grid(time: TimeAxis, axis: ValueAxis) -> Html {
     html! {
         g text-anchor="end" {
             @for (depth, label) in axis.ticks() {

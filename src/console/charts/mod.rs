@@ -7,7 +7,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use maud::Markup;
+use maud::Html;
 use postrider_config::Settings;
 use postrider_store::{
     ClientActivity, ClientStatistics, DeliveryStatistics, RecentTotals, Statistics, UnfinishedCounts,
@@ -33,7 +33,7 @@ pub(super) fn provider_order(settings: &Settings) -> Vec<&str> {
 
 /// Draws the emails of the last hours by the provider that took them. `clients` has the bounces; it is `None` if no
 /// provider reports them.
-pub(super) fn emails(statistics: &Statistics, clients: Option<&ClientStatistics>, order: &[&str]) -> Markup {
+pub(super) fn emails(statistics: &Statistics, clients: Option<&ClientStatistics>, order: &[&str]) -> Html {
     let time = TimeAxis::new(statistics.start, statistics.step, statistics.now);
     let above = by_provider(&statistics.providers, order, |counts| counts.sent);
     let failures = sums(time, statistics.providers.values(), |counts| counts.failures);
@@ -51,7 +51,7 @@ pub(super) fn emails(statistics: &Statistics, clients: Option<&ClientStatistics>
 }
 
 /// Draws the last 7 days. For so long, only recipients and events are kept, and no attempts.
-pub(super) fn week(statistics: &DeliveryStatistics, tracks_bounces: bool, order: &[&str]) -> Markup {
+pub(super) fn week(statistics: &DeliveryStatistics, tracks_bounces: bool, order: &[&str]) -> Html {
     let time = TimeAxis::new(statistics.start, DeliveryStatistics::STEP, statistics.now);
     let above = by_provider(&statistics.hours, order, |counts| counts.sent);
     let bounces = Series::new("Bounced", "series-bad", sums(time, statistics.hours.values(), |counts| counts.bounced));
@@ -66,7 +66,7 @@ pub(super) fn week(statistics: &DeliveryStatistics, tracks_bounces: bool, order:
 }
 
 /// Draws the daily totals.
-pub(super) fn month(totals: &RecentTotals, order: &[&str]) -> Markup {
+pub(super) fn month(totals: &RecentTotals, order: &[&str]) -> Html {
     let time = TimeAxis { start: totals.days_start, step: axis::DAY, last: usize::from(RecentTotals::DAYS) - 1 };
     let sum = |count| sums(time, totals.days.values(), count);
     let mut below = vec![
@@ -85,7 +85,7 @@ pub(super) fn month(totals: &RecentTotals, order: &[&str]) -> Markup {
 }
 
 /// Draws how many messages waited, which shows whether a backlog grows; nothing if none did.
-pub(super) fn backlog(statistics: &Statistics) -> Markup {
+pub(super) fn backlog(statistics: &Statistics) -> Html {
     let series = |name, class, count: fn(UnfinishedCounts) -> u64| {
         let values = Vec::from_iter(statistics.unfinished.iter().map(|counts| counts.map_or(0, count)));
         Series { name, class, figure: values.last().copied().unwrap_or(0), values }
@@ -99,11 +99,11 @@ pub(super) fn backlog(statistics: &Statistics) -> Markup {
         ],
         ..empty_chart("Waiting messages", time)
     };
-    if chart.has_bars() { chart.render() } else { Markup::default() }
+    if chart.has_bars() { chart.render() } else { Html::default() }
 }
 
 /// Draws which provider failed, and when.
-pub(super) fn failures(statistics: &Statistics, order: &[&str]) -> Markup {
+pub(super) fn failures(statistics: &Statistics, order: &[&str]) -> Html {
     let time = TimeAxis::new(statistics.start, statistics.step, statistics.now);
     let above = by_provider(&statistics.providers, order, |counts| counts.failures);
     Chart { above, empty_text: "No attempt failed in this period.", ..empty_chart("Failed attempts by provider", time) }
@@ -112,7 +112,7 @@ pub(super) fn failures(statistics: &Statistics, order: &[&str]) -> Markup {
 
 /// Draws the accepted emails of these clients. Colors are assigned in name order, so a client keeps its color when it
 /// overtakes another one in the number of emails.
-pub(super) fn clients(statistics: &ClientStatistics, clients: &[ClientActivity]) -> Markup {
+pub(super) fn clients(statistics: &ClientStatistics, clients: &[ClientActivity]) -> Html {
     let mut senders: Vec<&ClientActivity> = clients.iter().filter(|activity| activity.total.accepted > 0).collect();
     senders.sort_by(|left, right| left.client.cmp(&right.client));
     let series = senders.into_iter().zip(COLORS.into_iter().cycle()).map(|(activity, color)| {
@@ -124,7 +124,7 @@ pub(super) fn clients(statistics: &ClientStatistics, clients: &[ClientActivity])
 }
 
 /// Draws the emails of one client.
-pub(super) fn client(statistics: &ClientStatistics, activity: &ClientActivity, tracks_bounces: bool) -> Markup {
+pub(super) fn client(statistics: &ClientStatistics, activity: &ClientActivity, tracks_bounces: bool) -> Html {
     let intervals = &activity.intervals;
     let above = vec![Series::new("Accepted", COLORS[0], intervals.iter().map(|counts| counts.accepted))];
     let mut below = vec![Series::new("Refused", "series-warning", intervals.iter().map(|counts| counts.refused))];

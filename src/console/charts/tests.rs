@@ -87,7 +87,7 @@ fn bounces_that_were_read_in_the_next_interval_stay_in_their_own() {
 fn a_chart_without_data_has_no_axes() {
     let statistics = empty(1, 1);
     let charts = [emails(&statistics, None, &[]), failures(&statistics, &[]), backlog(&statistics)];
-    let markup = charts.map(Markup::into_string).concat();
+    let markup = charts.map(Html::into_string).concat();
     assert_eq!((markup.matches("no-data").count(), markup.matches("<svg").count()), (2, 0));
 }
 

@@ -1,6 +1,6 @@
 //! The page of one email address: whether it is suppressed, and the emails sent to it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{delivery::SuppressionEntry, message::EmailAddress};
 use postrider_operations::operator::{MAX_PAGE_SIZE, input};
 use postrider_store::{Filter, ListQuery, SuppressionFilter};
@@ -71,7 +71,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
 }
 
 /// Says whether an address is suppressed, and links to its page.
-pub(crate) async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Markup, PageError> {
+pub(crate) async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Html, PageError> {
     let entries = entries(context, address).await?;
     let severity = if entries.is_empty() { Severity::Neutral } else { Severity::Bad };
     Ok(html! {

@@ -1,7 +1,7 @@
 //! The audit log: who did what, in the console or over gRPC.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_store::{AuditAction, AuditEntry, AuditFilter, AuditSource};
 
 use super::PAGE_SIZE;
@@ -31,7 +31,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     })
 }
 
-fn form(fields: &Fields<'_>) -> Markup {
+fn form(fields: &Fields<'_>) -> Html {
     html! {
         h1 { "Audit log" }
         form.card action="audit" role="search" aria-label="Audit log" {
@@ -49,7 +49,7 @@ fn form(fields: &Fields<'_>) -> Markup {
     }
 }
 
-async fn results(context: &PageContext) -> Result<Markup, PageError> {
+async fn results(context: &PageContext) -> Result<Html, PageError> {
     let parameters = context.parameters();
     let filter = AuditFilter {
         client: parameters.all("client").next().map(str::to_owned),
@@ -76,7 +76,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     })
 }
 
-fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
+fn row(context: &PageContext, entry: &AuditEntry) -> Html {
     let source = if entry.source == AuditSource::Console.as_str() { "console" } else { "gRPC" };
     html! {
         tr {

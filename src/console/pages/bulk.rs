@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{delivery::Status, filter::Scheduled};
 use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_cancelable};
 use postrider_primitives::named_enum;
@@ -62,7 +62,7 @@ pub(crate) async fn confirm(context: &PageContext, action: BulkAction) -> Result
     let notice = if action == BulkAction::Retry && counts.messages > 0 {
         suppressed::retry_warning(context, &plan.selection).await?
     } else {
-        Markup::default()
+        Html::default()
     };
     Ok(plan.confirmation_page(context, counts, None, notice).await?.into())
 }
@@ -84,7 +84,7 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
     if limit.is_some() {
         let counts = plan.count(context).await?;
         if counts.messages > confirmed_count {
-            let page = plan.confirmation_page(context, counts, Some(confirmed_count), Markup::default()).await?;
+            let page = plan.confirmation_page(context, counts, Some(confirmed_count), Html::default()).await?;
             return Ok(page.with_status(StatusCode::CONFLICT).into());
         }
     }
@@ -198,9 +198,9 @@ impl Plan {
         context: &PageContext,
         counts: BulkCounts,
         confirmed_before: Option<u64>,
-        notice: Markup,
+        notice: Html,
     ) -> Result<Page, PageError> {
-        let subjects = if counts.messages > 0 { self.subjects(context).await? } else { Markup::default() };
+        let subjects = if counts.messages > 0 { self.subjects(context).await? } else { Html::default() };
         let scheduled = self.scheduled_notice(context).await?;
         let verb = self.action.as_str();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
@@ -241,8 +241,8 @@ impl Plan {
         Ok(Page::dialog(&title, body))
     }
 
-    async fn subjects(&self, context: &PageContext) -> Result<Markup, PageError> {
-        let Selection::Filter(filter) = &self.selection else { return Ok(Markup::default()) };
+    async fn subjects(&self, context: &PageContext) -> Result<Html, PageError> {
+        let Selection::Filter(filter) = &self.selection else { return Ok(Html::default()) };
         let includes_unknown = self.parameters.has("include_unknown");
         let statuses = filter.statuses_among(|status| match self.action {
             BulkAction::Cancel => is_cancelable(status),
@@ -252,9 +252,9 @@ impl Plan {
     }
 
     /// Says how many scheduled messages a cancellation includes or leaves out, with a link that changes that.
-    async fn scheduled_notice(&self, context: &PageContext) -> Result<Markup, PageError> {
+    async fn scheduled_notice(&self, context: &PageContext) -> Result<Html, PageError> {
         let (BulkAction::Cancel, Selection::Filter(filter)) = (self.action, &self.selection) else {
-            return Ok(Markup::default());
+            return Ok(Html::default());
         };
         let count = context.operator().count_scheduled(filter).await?;
         let messages = format::count(count, "message");
@@ -290,7 +290,7 @@ impl Plan {
         Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
     }
 
-    fn consequences(&self, counts: BulkCounts) -> Markup {
+    fn consequences(&self, counts: BulkCounts) -> Html {
         let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
         html! {
             @if self.action == BulkAction::Cancel {

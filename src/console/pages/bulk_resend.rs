@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_monitoring::wording::SubjectCounts;
 use postrider_operations::operator::{BulkResendPage, BulkResendRequest, MAX_LISTED_RECIPIENTS, Operator};
 use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
@@ -63,12 +63,12 @@ struct ResendProgress {
 }
 
 /// The link to the confirmation page; empty without the scope `operate`.
-pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
+pub(crate) fn button(context: &PageContext, filter: &Parameters, text: &str) -> Html {
     html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
 }
 
 /// Like [`button`], for the recipients among these that got nothing. It includes bounces, unless the filter is UNSENT.
-pub(crate) fn unsent_button(context: &PageContext, filter: &Parameters) -> Markup {
+pub(crate) fn unsent_button(context: &PageContext, filter: &Parameters) -> Html {
     if filter.get("delivery").eq_ignore_ascii_case(DeliveryFilter::Unsent.as_str()) {
         return button(context, filter, "Send what is unsent…");
     }
@@ -210,8 +210,8 @@ impl ResendSelection {
         &self,
         context: &PageContext,
         plan: &BulkResendPage,
-        provider_choice: Markup,
-        tables: Markup,
+        provider_choice: Html,
+        tables: Html,
     ) -> Page {
         let count = plan.counts.sent;
         let is_complete = plan.next.is_none();
@@ -323,6 +323,6 @@ fn skipped_text(counts: [u64; 5]) -> Option<String> {
     (!reasons.is_empty()).then(|| format!("Skipped: {}.", reasons.join(", ")))
 }
 
-fn warnings(page: &BulkResendPage) -> Markup {
+fn warnings(page: &BulkResendPage) -> Html {
     html! { @for warning in &page.warnings { p.notice.warning { (format::capitalized(warning)) "." } } }
 }

@@ -2,7 +2,7 @@
 //!
 //! The picture is a list, so it reads as text too. `assets/charts.css` draws the lines.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_config::LimitPeriod;
 use postrider_monitoring::problem::{Flow, Situation};
 use postrider_operations::{
@@ -25,7 +25,7 @@ enum Detail {
     Compact,
 }
 
-pub(super) fn picture(context: &PageContext, facts: &ChainFacts, situation: &Situation) -> Markup {
+pub(super) fn picture(context: &PageContext, facts: &ChainFacts, situation: &Situation) -> Html {
     let routes = ChainRoute::all(&context.settings, &facts.providers);
     let detail = if routes.len() > 1 { Detail::Compact } else { Detail::Full };
     html! {
@@ -37,7 +37,7 @@ pub(super) fn picture(context: &PageContext, facts: &ChainFacts, situation: &Sit
     }
 }
 
-fn chain(facts: &ChainFacts, route: &ChainRoute<'_>, flow: &Flow, detail: Detail) -> Markup {
+fn chain(facts: &ChainFacts, route: &ChainRoute<'_>, flow: &Flow, detail: Detail) -> Html {
     let coverage = facts.coverage.iter().find(|coverage| coverage.chain == route.chain);
     let lanes = facts.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == route.chain);
     let senders = flow.all();
@@ -95,7 +95,7 @@ fn answer(route: &ChainRoute<'_>, flow: &Flow, coverage: Option<&BackupCoverage>
 }
 
 /// `flow` is set if the provider is part of it.
-fn provider(member: &ChainMember<'_>, flow: Option<&Flow>, detail: Detail) -> Markup {
+fn provider(member: &ChainMember<'_>, flow: Option<&Flow>, detail: Detail) -> Html {
     let provider = member.provider;
     let is_full = detail == Detail::Full;
     let mut facts = Vec::new();
@@ -119,7 +119,7 @@ fn provider(member: &ChainMember<'_>, flow: Option<&Flow>, detail: Detail) -> Ma
     }
 }
 
-fn rest_of_plan(usage: &LimitUsage) -> Markup {
+fn rest_of_plan(usage: &LimitUsage) -> Html {
     let left = usage.limit.saturating_sub(usage.recipients);
     let period = match usage.period {
         LimitPeriod::Hour => "this hour",

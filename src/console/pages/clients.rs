@@ -1,6 +1,6 @@
 //! Shows how many emails each client sent: as a card on the overview, a page for all clients, and a page per client.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::DeliveryEventKind;
 use postrider_store::{ClientActivity, ClientStatistics};
 use time::OffsetDateTime;
@@ -55,7 +55,7 @@ impl ClientsView {
     }
 
     /// The table of the busiest clients; nothing if there are none.
-    pub(crate) fn busiest(&self) -> Markup {
+    pub(crate) fn busiest(&self) -> Html {
         let clients = &self.statistics.clients;
         let busiest = self.busiest_clients();
         html! {
@@ -80,7 +80,7 @@ impl ClientsView {
         &self.statistics.clients[..self.statistics.clients.len().min(MAX_BUSIEST_CLIENTS)]
     }
 
-    fn all_clients(&self) -> Markup {
+    fn all_clients(&self) -> Html {
         html! {
             @if self.statistics.clients.is_empty() {
                 p.notice.neutral { "No emails in this period." }
@@ -91,7 +91,7 @@ impl ClientsView {
         }
     }
 
-    fn client_details(&self, name: &str) -> Markup {
+    fn client_details(&self, name: &str) -> Html {
         let found = self.statistics.clients.iter().find(|activity| activity.client == name);
         html! {
             @if let Some(activity) = found {
@@ -105,7 +105,7 @@ impl ClientsView {
         }
     }
 
-    fn table(&self, clients: &[ClientActivity]) -> Markup {
+    fn table(&self, clients: &[ClientActivity]) -> Html {
         html! {
             table.clients {
                 thead {
@@ -120,7 +120,7 @@ impl ClientsView {
         }
     }
 
-    fn row(&self, activity: &ClientActivity) -> Markup {
+    fn row(&self, activity: &ClientActivity) -> Html {
         let page = self.page_link(&activity.client);
         let messages = message_filter(activity, self.statistics.start);
         let bounced = messages.clone().with("delivery", DeliveryEventKind::Bounced.as_str());
@@ -148,11 +148,11 @@ fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameter
     Parameters::from_pairs(&[("client", client), ("accepted_after", &filter::write_time(start))])
 }
 
-fn count_cell(count: u64, url: &str) -> Markup {
+fn count_cell(count: u64, url: &str) -> Html {
     html! { td.number { @if count == 0 { span.muted { "0" } } @else { a href=(url) { (format::number(count)) } } } }
 }
 
-fn refusals(activity: &ClientActivity) -> Markup {
+fn refusals(activity: &ClientActivity) -> Html {
     html! {
         section #refusals .card {
             h2 { "Why emails were refused" }

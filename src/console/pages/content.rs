@@ -1,8 +1,8 @@
 //! Shows the content of a message: its headers and attachments, previews of its HTML and text, and its MIME source.
 
-use axum::response::{Html, IntoResponse as _};
+use axum::response::{self, IntoResponse as _};
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::message::{Attachment, Email, Mailbox, MessageId};
 use postrider_operations::operator::MessageContent;
 
@@ -28,7 +28,7 @@ pub(crate) fn message_id(context: &PageContext) -> Result<MessageId, PageError> 
 
 /// The "Email" section of a message's page. An error is shown inside the section, since the rest of the page is still
 /// useful.
-pub(crate) fn section(context: &PageContext, id: &str, content: &Result<MessageContent, PageError>) -> Markup {
+pub(crate) fn section(context: &PageContext, id: &str, content: &Result<MessageContent, PageError>) -> Html {
     let body = match content {
         Ok(MessageContent { message, .. }) if message.sensitive => html! {
             (fields(id, &message.email))
@@ -55,7 +55,7 @@ pub(crate) async fn preview(context: &PageContext) -> Result<PageReply, PageErro
     let rewrite =
         move || (preview::document(&html.unwrap_or_default(), &attachments, preview::Links::Disabled), memory);
     let (document, memory) = tokio::task::spawn_blocking(rewrite).await.map_err(|_| PageError::Internal)?;
-    Ok(PageReply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
+    Ok(PageReply::from((PREVIEW_HEADERS, response::Html(document)).into_response()).with_memory(Some(memory)))
 }
 
 /// Serves the email as an `.eml` file.
@@ -92,7 +92,7 @@ pub(crate) async fn read(context: &PageContext, id: MessageId) -> Result<Message
     })
 }
 
-fn fields(id: &str, email: &Email) -> Markup {
+fn fields(id: &str, email: &Email) -> Html {
     let mailboxes = [
         ("From", std::slice::from_ref(&email.from)),
         ("To", &email.to),
@@ -118,7 +118,7 @@ fn fields(id: &str, email: &Email) -> Markup {
     }
 }
 
-fn attachment_link(id: &str, index: usize, file: &Attachment) -> Markup {
+fn attachment_link(id: &str, index: usize, file: &Attachment) -> Html {
     html! {
         a href=(link("attachment", &[("id", id), ("index", &index.to_string())])) {
             bdi { @if file.filename.trim().is_empty() { "(no name)" } @else { (file.filename) } }
@@ -127,7 +127,7 @@ fn attachment_link(id: &str, index: usize, file: &Attachment) -> Markup {
     }
 }
 
-fn mailbox(mailbox: &Mailbox) -> Markup {
+fn mailbox(mailbox: &Mailbox) -> Html {
     let name = mailbox.name.as_deref().unwrap_or_default();
     let address = mailbox.address.as_str();
     html! {
@@ -136,12 +136,12 @@ fn mailbox(mailbox: &Mailbox) -> Markup {
 }
 
 /// Renders the view (HTML, text or source) that the parameter `view` names, or else the first one that the email has.
-fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: &MessageContent) -> Markup {
+fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: &MessageContent) -> Html {
     let [html, text] = [&message.email.html, &message.email.text].map(|body| body.as_deref().unwrap_or_default());
     let all = [("html", "HTML", html.as_bytes()), ("text", "Text", text.as_bytes()), ("source", "Source", mime)];
     let views: Vec<(&str, &str, &[u8])> = all.into_iter().filter(|(.., bytes)| !bytes.is_empty()).collect();
     let requested = views.iter().find(|(view, ..)| *view == context.parameters().get("view"));
-    let Some(&(current_view, _, bytes)) = requested.or(views.first()) else { return Markup::default() };
+    let Some(&(current_view, _, bytes)) = requested.or(views.first()) else { return Html::default() };
     let limit = if current_view == "html" { preview::MAX_HTML_BYTES } else { MAX_SHOWN_BYTES };
     html! {
         div.heading {

@@ -1,6 +1,6 @@
 //! Renders the overview's section "Last 7 days": deliveries, bounces, complaints, and what failover has saved.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::DeliveryEventKind;
 use postrider_monitoring::wording;
 use postrider_operations::operator::{Deliveries, DeliveryFigure};
@@ -10,7 +10,7 @@ use crate::{
     parameters::link,
 };
 
-pub(crate) fn section(deliveries: &Deliveries, saved_by_failover: u64) -> Markup {
+pub(crate) fn section(deliveries: &Deliveries, saved_by_failover: u64) -> Html {
     let statistics = &deliveries.statistics;
     html! {
         div.heading {
@@ -33,7 +33,7 @@ pub(crate) fn section(deliveries: &Deliveries, saved_by_failover: u64) -> Markup
     }
 }
 
-fn event_tile(figure: DeliveryFigure) -> Markup {
+fn event_tile(figure: DeliveryFigure) -> Html {
     let severity = match figure.kind {
         DeliveryEventKind::Delivered if figure.count > 0 => Severity::Good,
         _ => Severity::Neutral,

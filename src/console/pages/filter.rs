@@ -1,6 +1,6 @@
 //! Parses, renders and describes the search and filter parameters of the message list.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 pub(crate) use postrider_email::filter::{FAILED, ONLY, QUEUED};
 use postrider_email::{
     filter::{CONDITIONS, Condition, EXCLUDED, Privacy, ValueKind, parse_time},
@@ -149,7 +149,7 @@ pub(crate) fn write_time(time: OffsetDateTime) -> String {
 
 /// The collapsible filter form, whose summary shows the filters that are set. It keeps the search text in a hidden
 /// field, since the search box is part of the layout.
-pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
+pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Html {
     let hidden = fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
     let cleared = link("messages", &[("search", fields.values.get("search"))]);
     let allowed = CONDITIONS.iter().filter(|condition| context.may(access_for(condition.privacy, "")));
@@ -187,7 +187,7 @@ pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     }
 }
 
-fn field(fields: &Fields<'_>, &Condition { name, label, kind, .. }: &Condition, now: OffsetDateTime) -> Markup {
+fn field(fields: &Fields<'_>, &Condition { name, label, kind, .. }: &Condition, now: OffsetDateTime) -> Html {
     match kind {
         ValueKind::Choice(words) => fields.select(name, label, &words()),
         ValueKind::Time => time_field(fields, name, label, now),
@@ -196,7 +196,7 @@ fn field(fields: &Fields<'_>, &Condition { name, label, kind, .. }: &Condition, 
 }
 
 /// A field for a date or a time in UTC. If its value is valid, `assets/times.js` gives it pickers in the browser's zone.
-fn time_field(fields: &Fields<'_>, name: &str, label: &str, now: OffsetDateTime) -> Markup {
+fn time_field(fields: &Fields<'_>, name: &str, label: &str, now: OffsetDateTime) -> Html {
     let label = format!("{label} (UTC)");
     match time(fields.values, name, now) {
         Ok(time) => {
@@ -207,7 +207,7 @@ fn time_field(fields: &Fields<'_>, name: &str, label: &str, now: OffsetDateTime)
 }
 
 /// The value of a condition as the form shows it.
-fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Markup {
+fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Html {
     html! {
         @match (condition.kind, parse_time(value, now)) {
             (ValueKind::Choice(_), _) => (format::label(value)),
@@ -218,7 +218,7 @@ fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Markup
 }
 
 /// Renders a validated filter as an HTML description list.
-pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>, now: OffsetDateTime) -> Markup {
+pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>, now: OffsetDateTime) -> Html {
     html! {
         dl {
             (format::dl_item("Lane", &format::capitalized(&lane.map(Lane::to_string).unwrap_or_default())))
@@ -231,15 +231,15 @@ pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>, now: Offset
 }
 
 /// A table of the most frequent subjects of the messages that match; empty for a user who may not see them.
-pub(crate) async fn subjects(context: &PageContext, filter: Filter) -> Result<Markup, PageError> {
+pub(crate) async fn subjects(context: &PageContext, filter: Filter) -> Result<Html, PageError> {
     if !context.may(Access::Inspect) {
-        return Ok(Markup::default());
+        return Ok(Html::default());
     }
     Ok(subjects_table("Matching", &context.operator().count_subjects(filter).await?))
 }
 
 /// `counted` is the heading of the counts.
-pub(crate) fn subjects_table(counted: &str, counts: &SubjectCounts) -> Markup {
+pub(crate) fn subjects_table(counted: &str, counts: &SubjectCounts) -> Html {
     let rows = counts.rows();
     html! {
         @if !rows.is_empty() {

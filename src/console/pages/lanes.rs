@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::message::Priority;
 use postrider_monitoring::problem::ProblemSubject;
 use postrider_operations::{operator::LaneName, queues::Queue};
@@ -27,7 +27,7 @@ pub(crate) async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> 
 }
 
 /// The pause or resume button; empty without the scope `operate`.
-fn mode_button(context: &PageContext, lane: &Lane) -> Markup {
+fn mode_button(context: &PageContext, lane: &Lane) -> Html {
     let mode = if lane.paused { LaneMode::Open } else { LaneMode::Paused };
     html! {
         @if context.may(Access::Operate) {
@@ -37,7 +37,7 @@ fn mode_button(context: &PageContext, lane: &Lane) -> Markup {
 }
 
 /// The resume button for the lane that a problem is about; empty without the scope `operate`.
-pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
+pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Html {
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
     let pairs = [("client", client), ("chain", chain), ("priority", priority), ("mode", verb(LaneMode::Open))];
@@ -49,7 +49,7 @@ pub(crate) fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Mar
 }
 
 /// The button that pauses all lanes of the client that a problem is about; empty without the scope `operate`.
-pub(crate) fn pause_client_button(context: &PageContext, subject: &ProblemSubject) -> Markup {
+pub(crate) fn pause_client_button(context: &PageContext, subject: &ProblemSubject) -> Html {
     let client = subject.client.as_deref().unwrap_or_default();
     let pairs = [("client", client), ("all", "1"), ("mode", verb(LaneMode::Paused))];
     html! {
@@ -66,7 +66,7 @@ fn messages_link(lane: &Lane, status: &str) -> String {
 
 /// Counts the queued emails of these lanes, as a link to them. A filter takes one lane, so for several the link selects
 /// all queued emails.
-pub(super) fn queue_link<'a>(lanes: impl Iterator<Item = &'a Lane>, backlog: &Backlog) -> Markup {
+pub(super) fn queue_link<'a>(lanes: impl Iterator<Item = &'a Lane>, backlog: &Backlog) -> Html {
     let counted = lanes.map(|lane| (lane, backlog.lane(lane.id)));
     let counted = Vec::from_iter(counted.filter(|(_, counts)| counts.waiting + counts.scheduled > 0));
     let waiting: u64 = counted.iter().map(|(_, counts)| counts.waiting).sum();
@@ -85,7 +85,7 @@ pub(super) fn queue_link<'a>(lanes: impl Iterator<Item = &'a Lane>, backlog: &Ba
 }
 
 /// Says how old the cached counts of waiting and failed messages are, if they are older than a second.
-pub(crate) fn count_age(context: &PageContext, backlog: &Backlog) -> Markup {
+pub(crate) fn count_age(context: &PageContext, backlog: &Backlog) -> Html {
     html! {
         @if backlog.counted_at < context.now - time::Duration::SECOND {
             small { "Waiting and failed messages were counted " (format::age(backlog.counted_at, context.now)) " ago." }
@@ -94,7 +94,7 @@ pub(crate) fn count_age(context: &PageContext, backlog: &Backlog) -> Markup {
 }
 
 /// Says for each of these queues what it waits for, and how long.
-pub(crate) fn queue_notices(queues: &[Queue]) -> Markup {
+pub(crate) fn queue_notices(queues: &[Queue]) -> Html {
     html! {
         @for queue in queues {
             p.notice.neutral { (queue.to_string()) " " a href="messages?result=PENDING" { "Show the pending messages" } }
@@ -133,7 +133,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     Ok(Page::live("Lanes", body).into())
 }
 
-fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
+fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Html {
     html! {
         tr {
             td data-label="Client" { a href=(messages_link(lane, "")) { (lane.client) } }

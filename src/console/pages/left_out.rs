@@ -1,6 +1,6 @@
 //! Points to the emails that a list leaves out, although its reader may be looking for them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_store::ListQuery;
 
 use super::{
@@ -13,7 +13,7 @@ pub(super) async fn section(
     context: &PageContext,
     query: &ListQuery,
     parameters: &Parameters,
-) -> Result<Markup, PageError> {
+) -> Result<Html, PageError> {
     let mut links = Vec::new();
     match refused::matching(context, query, parameters).await? {
         MatchingRefusals::Table(table) => return Ok(table),

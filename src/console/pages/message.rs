@@ -1,6 +1,6 @@
 //! The page of one message: its result, history and recipients. `content.rs` shows the email itself.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{
     delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status, text_after_code},
     message::EmailAddress,
@@ -70,7 +70,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
 }
 
 /// The page heading: the subject and the first recipient, if they are stored and the user may see them.
-fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[Recipient<'_>]) -> Markup {
+fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[Recipient<'_>]) -> Html {
     let subject = content.map(|content| content.message.email.subject.trim());
     html! {
         h1 {
@@ -86,7 +86,7 @@ fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[
 }
 
 /// Renders an address as a link to its page. Users with only the scope `monitor` do not see the address.
-fn address(context: &PageContext, address: &EmailAddress) -> Markup {
+fn address(context: &PageContext, address: &EmailAddress) -> Html {
     let address = address.as_str();
     html! {
         @if context.may(Access::Inspect) && address != ERASED_ADDRESS {
@@ -98,7 +98,7 @@ fn address(context: &PageContext, address: &EmailAddress) -> Markup {
 }
 
 /// Says what the caller is told, and why. While the message is not finished, it also says what Postrider is doing.
-fn banner(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Markup {
+fn banner(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Html {
     let headline = Headline::of(message, result).disclosed(context.disclosure());
     let banner = context.operator().statuses.banner(message, context.now);
     let text = match headline.result {
@@ -136,11 +136,11 @@ fn banner(context: &PageContext, message: &MessageStatus, result: &MessageResult
     }
 }
 
-fn deciding_copy(context: &PageContext, copy: &DecidingCopy) -> Markup {
+fn deciding_copy(context: &PageContext, copy: &DecidingCopy) -> Html {
     html! { "Sent again as " (format::message_link(&copy.id.to_string())) " to " (address(context, &copy.address)) "." }
 }
 
-fn resend_link(context: &PageContext, id: &str, status: Status) -> Markup {
+fn resend_link(context: &PageContext, id: &str, status: Status) -> Html {
     html! {
         @if context.may(Access::Support) && !status.is_queued() {
             a.button href=(link("resend", &[("id", id)])) { "Send again…" }
@@ -148,7 +148,7 @@ fn resend_link(context: &PageContext, id: &str, status: Status) -> Markup {
     }
 }
 
-fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &MessageResult) -> Markup {
+fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &MessageResult) -> Html {
     let status = message.status;
     let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
     html! {
@@ -163,7 +163,7 @@ fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &Me
     }
 }
 
-fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
+fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Html {
     let id = message.id.to_string();
     let client = message.client.as_str();
     let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
@@ -195,7 +195,7 @@ fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptan
     }
 }
 
-fn history(context: &PageContext, message: &MessageStatus) -> Markup {
+fn history(context: &PageContext, message: &MessageStatus) -> Html {
     html! {
         ol.timeline {
             li.neutral {
@@ -223,7 +223,7 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
 }
 
 /// `tried` is the provider of the attempt that followed. A skip of that provider is only a note, as for a trial.
-fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderName>) -> Markup {
+fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderName>) -> Html {
     html! {
         @for skip in providers {
             li.neutral {
@@ -238,7 +238,7 @@ fn skipped(context: &PageContext, providers: &[Skip], tried: Option<&ProviderNam
     }
 }
 
-fn entry(context: &PageContext, entry: &HistoryEntry) -> Markup {
+fn entry(context: &PageContext, entry: &HistoryEntry) -> Html {
     let (severity, headline) = entry_headline(entry);
     let [code, detail, id_at_provider] =
         [&entry.code, &entry.detail, &entry.provider_message_id].map(|text| text.as_deref().unwrap_or_default());
@@ -278,7 +278,7 @@ fn entry_headline(entry: &HistoryEntry) -> (Severity, String) {
     }
 }
 
-fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. }: &RecordedEvent) -> Markup {
+fn delivery_entry(context: &PageContext, RecordedEvent { event, received_at, .. }: &RecordedEvent) -> Html {
     let (severity, headline) = delivery_event(event);
     html! {
         li.(severity.class()) {
@@ -303,14 +303,14 @@ fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
 }
 
 /// Renders the code and the text of a provider's reply.
-pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
+pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Html {
     html! {
         @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }
         (context.hide_from_monitor(text_after_code(code, detail)))
     }
 }
 
-fn recipients(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Markup {
+fn recipients(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Html {
     let rows = message.recipients.iter().zip(&result.recipients).zip(status::recipient_fates(message));
     html! {
         table.rows {

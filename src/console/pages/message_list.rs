@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
@@ -107,14 +107,14 @@ impl MessageList {
     }
 
     /// The number of messages in the whole list. Unless this page has them all, the script replaces a lower bound.
-    pub(crate) fn total(&self, parameters: &Parameters) -> Markup {
+    pub(crate) fn total(&self, parameters: &Parameters) -> Html {
         let rest = self.next.or_else(|| PageCursor::parse(parameters.get("page")));
         let count = format::list_count(ListCount { messages: self.messages.len() as u64, rest });
         html! { span.total data-count=[rest.map(|_| parameters.without(&["page"]).link("count"))] { (count) } }
     }
 
     /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
-    pub(crate) fn render(&self, context: &PageContext, rows: Rows) -> Markup {
+    pub(crate) fn render(&self, context: &PageContext, rows: Rows) -> Html {
         let page = context.input.page.as_str();
         let parameters = context.parameters();
         let next = self.next.map(PageCursor::token);
@@ -146,7 +146,7 @@ impl MessageList {
     }
 
     /// Renders the text for a search without results: what was searched for, in which fields, and how far back.
-    fn empty_search(&self, context: &PageContext, search: &SearchText) -> Markup {
+    fn empty_search(&self, context: &PageContext, search: &SearchText) -> Html {
         html! {
             p {
                 @if context.parameters().has("page") { "No further message" } @else { "No message" }
@@ -161,7 +161,7 @@ impl MessageList {
         }
     }
 
-    fn table(&self, context: &PageContext, rows: Rows) -> Markup {
+    fn table(&self, context: &PageContext, rows: Rows) -> Html {
         html! {
             table.messages {
                 thead { tr {
@@ -201,7 +201,7 @@ fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
-fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
+fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Html {
     let message = &row.summary;
     let way = row.status.as_ref().map(|status| way(status, None));
     let id = message.id.to_string();
@@ -245,7 +245,7 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Markup {
 }
 
 /// The link to a message. Without a subject, it shows the end of the ID.
-pub(super) fn subject(id: &str, subject: Option<&str>) -> Markup {
+pub(super) fn subject(id: &str, subject: Option<&str>) -> Html {
     html! {
         @match subject.map(str::trim) {
             None => { (format::message_link(id)) " " small { "Content removed" } }
@@ -256,7 +256,7 @@ pub(super) fn subject(id: &str, subject: Option<&str>) -> Markup {
 }
 
 /// The result, what Postrider is doing if the message is not finished, and whether it is a copy or has one.
-fn result(row: &ListRow) -> Markup {
+fn result(row: &ListRow) -> Html {
     let status = row.summary.status.filter(|status| row.headline().is_none() || !status.is_finished());
     let is_sent_again = row.recipients.get(row.deciding).is_some_and(|recipient| recipient.is_sent_again);
     html! {
@@ -271,7 +271,7 @@ fn result(row: &ListRow) -> Markup {
 }
 
 /// Shows the recipient whose result the row has, and counts the rest.
-fn recipients(row: &ListRow) -> Markup {
+fn recipients(row: &ListRow) -> Html {
     let Summary { recipients, matched, .. } = &row.summary;
     let shown = recipients.get(row.deciding);
     let name = matched.name.as_ref().filter(|_| shown == matched.address.as_ref());
@@ -284,7 +284,7 @@ fn recipients(row: &ListRow) -> Markup {
     }
 }
 
-fn reason(context: &PageContext, row: &ListRow) -> Markup {
+fn reason(context: &PageContext, row: &ListRow) -> Html {
     let role = row.recipients.get(row.deciding).map_or("", |recipient| recipient.role);
     let why = context.operator().reason(row, context.disclosure());
     html! {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::response::IntoResponse as _;
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{
     delivery::EmailResult,
     message::{EmailAddress, MessageId},
@@ -47,10 +47,10 @@ const COUNT_TIME_LIMIT: Duration = Duration::from_secs(1);
 #[derive(Default)]
 struct Results {
     /// The number of messages, which the open tab shows.
-    total: Markup,
+    total: Html,
     /// They stand beside the filters.
-    buttons: Markup,
-    list: Markup,
+    buttons: Html,
+    list: Html,
 }
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
@@ -99,7 +99,7 @@ async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageE
     }
 }
 
-fn state_tabs(parameters: &Parameters, total: &Markup) -> Markup {
+fn state_tabs(parameters: &Parameters, total: &Html) -> Html {
     let others = parameters.without(&TAB_NAMES).without(&["canceled", "page", "id"]);
     html! {
         nav.tabs aria-label="State" {
@@ -123,7 +123,7 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
     let list = MessageList::find(context, &query).await?;
     let suppression = match searched_address(&query) {
         Some(searched) => address::summary(context, &searched).await?,
-        None => Markup::default(),
+        None => Html::default(),
     };
     let left_out = left_out::section(context, &query, parameters).await?;
     let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
@@ -154,7 +154,7 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
 }
 
 /// A resend takes no search, so this leads from a search among the emails that did not arrive to a filter.
-fn search_hint(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+fn search_hint(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let filter = context.parameters().without(&["page", "search"]);
     let search = query.search.as_ref().filter(|search| search.address().is_none() || filter.has("recipient"));
     let is_needed = query.filter.selects_unsent() && !list.is_empty() && context.may(Access::Operate);
@@ -180,7 +180,7 @@ fn lists_only_failed(query: &ListQuery) -> bool {
 }
 
 /// Says how a retry differs from a copy, and where copies are sent.
-fn retry_hint(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+fn retry_hint(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let others = context.parameters().without(&["status", "canceled", "page", "id"]);
     let tab = filter::NOT_ARRIVED.iter().fold(others, |tab, (name, value)| tab.with(name, value));
     html! {
@@ -194,8 +194,8 @@ fn retry_hint(context: &PageContext, query: &ListQuery, list: &MessageList) -> M
 }
 
 /// A search for an address shows the emails to it first. This link leads to the emails from it.
-fn sender_link(query: &ListQuery, parameters: &Parameters) -> Markup {
-    let Some(address) = query.search.as_ref().and_then(SearchText::address) else { return Markup::default() };
+fn sender_link(query: &ListQuery, parameters: &Parameters) -> Html {
+    let Some(address) = query.search.as_ref().and_then(SearchText::address) else { return Html::default() };
     let filter = parameters.without(&["search", "page", "sender"]).with("sender", address.as_str());
     html! { p { a href=(filter.link("messages")) { "Show the emails from " (address.as_str()) } } }
 }
@@ -209,12 +209,12 @@ fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
 
 /// The buttons for a bulk resend, which takes only a filter and no search text. A search for a complete address is
 /// turned into a recipient filter; any other search gets no button, and nor does a list without a filter.
-fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let parameters = context.parameters().without(&["page", "search"]);
     let filter = match query.search.as_ref().map(SearchText::address) {
         None if parameters.pairs().next().is_some() => parameters,
         Some(Some(address)) if !parameters.has("recipient") => parameters.with("recipient", address.as_str()),
-        _ => return Markup::default(),
+        _ => return Html::default(),
     };
     let (offers_unsent, offers_undelivered) = match query.filter.delivery {
         _ if query.filter.selects_unsent() => (!list.is_empty() || list.has_next_page(), false),
@@ -238,7 +238,7 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
 
 /// The bulk action buttons, each of which leads to a confirmation page. The style sheet hides "Retry selected…" and
 /// "Cancel selected…" until a message is selected.
-fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
+fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let statuses = &query.filter.statuses;
     let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
     let may_match_failed = statuses.is_empty() || statuses.iter().any(|status| status.is_failed());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, ProblemCode},
     wording,
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Some emails bounce on any day, so the figure has a colour only while a problem concerns such emails.
-pub(super) fn notice(context: &PageContext, counts: Option<NotArrivedCounts>, problems: &[Problem]) -> Markup {
+pub(super) fn notice(context: &PageContext, counts: Option<NotArrivedCounts>, problems: &[Problem]) -> Html {
     let count = counts.map(|counts| counts.not_arrived);
     let unknown = counts.map(|counts| counts.unknown).filter(|count| count.messages > 0);
     let unreported = unreported_links(context, problems);

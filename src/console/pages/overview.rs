@@ -1,7 +1,7 @@
 //! The overview page. Its first screen says whether email is going out, whether a backup would take over, and whether
 //! anybody did not get an email. Problems and statistics follow.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::wording;
 use postrider_operations::problems::Findings;
@@ -84,7 +84,7 @@ async fn default_period(
     Ok(if has_earlier_traffic { (Statistics::MAX_HOURS, day) } else { (1, last_hour.clone()) })
 }
 
-fn upgrade_notice(versions: &[RunningVersion]) -> Markup {
+fn upgrade_notice(versions: &[RunningVersion]) -> Html {
     let notice = wording::mixed_versions(versions.iter().map(|running| (running.version.as_str(), running.processes)));
     html! {
         @if let Some(notice) = notice {
@@ -93,7 +93,7 @@ fn upgrade_notice(versions: &[RunningVersion]) -> Markup {
     }
 }
 
-fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Markup {
+fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Html {
     html! {
         div.heading {
             h2 { "Messages by status" }

@@ -1,6 +1,6 @@
 //! Reads the time period that a page's charts cover, and renders the links that change it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{error::PageError, parameters::link, request::PageContext};
 
@@ -24,7 +24,7 @@ pub(crate) fn chosen_hours(context: &PageContext, periods: &[Period]) -> Result<
 }
 
 /// A heading with a link for each period. The links keep the parameter `client`.
-pub(crate) fn heading(context: &PageContext, title: Markup, hours: u32, periods: &[Period]) -> Markup {
+pub(crate) fn heading(context: &PageContext, title: Html, hours: u32, periods: &[Period]) -> Html {
     let client = context.parameters().get("client");
     html! {
         div #activity .heading {

@@ -1,6 +1,6 @@
 //! Shows on the overview whether email is going out, and a card for each incident, with buttons for the next steps.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::Status;
 use postrider_monitoring::problem::{self, Incident, Problem, ProblemCode, Situation, Span};
 use postrider_operations::{
@@ -31,7 +31,7 @@ pub(crate) fn headline(
     situation: &Situation,
     incidents: &[Incident<'_>],
     queues: &[Queue],
-) -> Markup {
+) -> Html {
     let untested = providers.iter().filter(|provider| provider.label() == ProviderLabel::Untested);
     let untested = untested.map(|provider| provider.name.as_str()).collect::<Vec<_>>().join(", ");
     let severity = match situation.severity {
@@ -51,7 +51,7 @@ pub(crate) fn headline(
     }
 }
 
-pub(crate) async fn list(context: &PageContext, incidents: &[Incident<'_>], queues: &[Queue]) -> Markup {
+pub(crate) async fn list(context: &PageContext, incidents: &[Incident<'_>], queues: &[Queue]) -> Html {
     let mut incidents = Vec::from_iter(incidents);
     incidents.sort_by_key(|incident| color(incident.lead));
     let mut cards = Vec::new();
@@ -102,7 +102,7 @@ fn is_same_kind(one: &Problem, other: &Problem) -> bool {
     one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
 }
 
-fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>) -> Markup {
+fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>) -> Html {
     let others = incident.problems().skip(MAX_PER_CARD).count();
     html! {
         li.notice.stack.(color(incident.lead).class()) {
@@ -115,7 +115,7 @@ fn card(context: &PageContext, incident: &Incident<'_>, recipients: Option<&str>
 }
 
 /// One problem. The sentences that have a command, its replies and its start are folded away, below the buttons.
-fn entry(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
+fn entry(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Html {
     let commands = Vec::from_iter(problem.next_step.sentences().filter(|step| step.command.is_some()));
     html! {
         div.heading {
@@ -136,7 +136,7 @@ fn entry(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> 
 }
 
 /// The title, the effect and the action.
-fn description(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Markup {
+fn description(context: &PageContext, problem: &Problem, recipients: Option<&str>) -> Html {
     html! {
         strong { (problem.summary) }
         p {
@@ -151,7 +151,7 @@ fn description(context: &PageContext, problem: &Problem, recipients: Option<&str
     }
 }
 
-fn replies_and_start(context: &PageContext, problem: &Problem) -> Markup {
+fn replies_and_start(context: &PageContext, problem: &Problem) -> Html {
     html! {
         @for reply in problem.reply.lines() {
             p { "Reply: " (context.hide_from_monitor(reply.trim_end_matches('.'))) "." }
@@ -161,11 +161,11 @@ fn replies_and_start(context: &PageContext, problem: &Problem) -> Markup {
 }
 
 /// A problem on the card of its provider.
-pub(crate) fn notice(context: &PageContext, problem: &Problem) -> Markup {
+pub(crate) fn notice(context: &PageContext, problem: &Problem) -> Html {
     html! { div.notice.(color(problem).class()) { (description(context, problem, None)) (replies_and_start(context, problem)) } }
 }
 
-fn with_code(spans: &[Span]) -> Markup {
+fn with_code(spans: &[Span]) -> Html {
     html! {
         @for span in spans {
             @if span.is_code() { code { (span.text()) } } @else { (span.text()) }
@@ -174,8 +174,8 @@ fn with_code(spans: &[Span]) -> Markup {
 }
 
 /// Counts the problems of one kind that are not shown, and links to their list if there is one.
-fn overflow_entry(rest: &[&Problem]) -> Markup {
-    let Some(first) = rest.first() else { return Markup::default() };
+fn overflow_entry(rest: &[&Problem]) -> Html {
+    let Some(first) = rest.first() else { return Html::default() };
     let status = first.subject.status.as_deref();
     let (noun, list) = match first.code {
         ProblemCode::MessagesFailed => ("more group", status.map(|status| link("messages", &[("status", status)]))),
@@ -198,7 +198,7 @@ fn overflow_entry(rest: &[&Problem]) -> Markup {
     }
 }
 
-fn buttons(context: &PageContext, problem: &Problem) -> Markup {
+fn buttons(context: &PageContext, problem: &Problem) -> Html {
     let selected = problem.messages.as_ref().map(|messages| filter::write(&messages.filter)).unwrap_or_default();
     html! {
         @if problem.messages.as_ref().is_some_and(|messages| filter::is_allowed(context, &messages.filter)) {
@@ -247,7 +247,7 @@ fn buttons(context: &PageContext, problem: &Problem) -> Markup {
     }
 }
 
-fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Parameters) -> Markup {
+fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Parameters) -> Html {
     // A partly sent message is finished, so it can be neither retried nor canceled.
     if problem.subject.status.as_deref() == Some(Status::SuccessSent.as_str()) {
         return bulk_resend::unsent_button(context, selected);

@@ -1,7 +1,7 @@
 //! Shows whether providers work: the failed attempts on each provider's card, and the page that tests a provider.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::delivery::StepResult;
 use postrider_operations::operator::ProviderTest;
 use postrider_store::FailedAttempt;
@@ -16,7 +16,7 @@ use crate::{
     session::random_token,
 };
 
-pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
+pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Html {
     html! {
         @if !attempts.is_empty() {
             h3 { "Last failed attempts" }
@@ -93,7 +93,7 @@ fn severity(result: StepResult) -> Severity {
     }
 }
 
-fn steps(test: &ProviderTest) -> Markup {
+fn steps(test: &ProviderTest) -> Html {
     html! {
         h2 { (test.provider) }
         ol.timeline {

@@ -1,7 +1,7 @@
 //! A provider's buttons, and the actions that turn it on or off, or drain it. A draining provider gets only messages
 //! that it may already have accepted.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_operations::{
     providers::{ProviderLabel, ProviderSummary},
     routes::{Assumption, ChainRoute},
@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Turns on a provider that is not, and tests any other.
-pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode) -> Markup {
+pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode) -> Html {
     html! {
         @if context.may(Access::Operate) {
             @if mode == ProviderMode::On {
@@ -32,16 +32,16 @@ pub(crate) fn main_button(context: &PageContext, name: &str, mode: ProviderMode)
 }
 
 /// Clears a provider's problems, so that the waiting emails are offered to it again.
-pub(crate) fn reset_button(context: &PageContext, name: &str) -> Markup {
+pub(crate) fn reset_button(context: &PageContext, name: &str) -> Html {
     let reset = mode_parameters(name, ProviderMode::On).with("only_if_on", "1");
     mode_form(context, &reset, html! { button { "Try it again" } })
 }
 
-fn test_button(name: &str) -> Markup {
+fn test_button(name: &str) -> Html {
     html! { a.button href=(link("test-provider", &[("provider", name)])) { "Test…" } }
 }
 
-pub(crate) fn other_buttons(context: &PageContext, provider: &ProviderSummary) -> Markup {
+pub(crate) fn other_buttons(context: &PageContext, provider: &ProviderSummary) -> Html {
     use ProviderLabel::{AtLimit, Available, Untested};
     let name = &provider.name;
     let mode = provider.mode;
@@ -61,7 +61,7 @@ fn mode_parameters(provider: &str, mode: ProviderMode) -> Parameters {
     Parameters::from_pairs(&[("provider", provider), ("mode", mode.as_str())])
 }
 
-fn mode_form(context: &PageContext, hidden: &Parameters, button: Markup) -> Markup {
+fn mode_form(context: &PageContext, hidden: &Parameters, button: Html) -> Html {
     forms::post(&context.session, "provider-mode", hidden, button)
 }
 
@@ -95,7 +95,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-fn without_provider(route: &ChainRoute<'_>, name: &str) -> Markup {
+fn without_provider(route: &ChainRoute<'_>, name: &str) -> Html {
     let (severity, effect) = match route.assuming(&[name], Assumption::IsOff).senders(&DemotionScope::default()) {
         None => (Severity::Bad, "has no other provider that can send. Its messages will wait".to_owned()),
         Some(senders) if senders.are_ready() => (Severity::Good, format!("continues with {senders}")),

@@ -1,6 +1,6 @@
 //! Renders the table "Totals and limits" of the Providers page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_operations::{operator::ProviderUsage, providers::ProviderSummary};
 use postrider_shared_health::LimitUsage;
 use postrider_store::SendingCounts;
@@ -8,7 +8,7 @@ use postrider_store::SendingCounts;
 use crate::format::{self, Severity};
 
 /// `usage` has an entry for each provider, in the same order.
-pub(super) fn section(providers: &[ProviderSummary], usage: &[ProviderUsage]) -> Markup {
+pub(super) fn section(providers: &[ProviderSummary], usage: &[ProviderUsage]) -> Html {
     html! {
         details.card {
             summary { "Totals and limits" }
@@ -25,7 +25,7 @@ pub(super) fn section(providers: &[ProviderSummary], usage: &[ProviderUsage]) ->
     }
 }
 
-fn rows(provider: &ProviderSummary, usage: &ProviderUsage) -> Markup {
+fn rows(provider: &ProviderSummary, usage: &ProviderUsage) -> Html {
     html! {
         tr {
             td rowspan="3" data-label="Provider" { strong { (provider.name) } }
@@ -40,7 +40,7 @@ fn rows(provider: &ProviderSummary, usage: &ProviderUsage) -> Markup {
     }
 }
 
-fn period_cells(period: &str, counts: SendingCounts) -> Markup {
+fn period_cells(period: &str, counts: SendingCounts) -> Html {
     html! {
         td data-label="Period" { (period) }
         td.number data-label="Sent" { (format::number(counts.sent)) }
@@ -56,7 +56,7 @@ fn event_count(count: u64) -> String {
     if count == 0 { "–".to_owned() } else { format::number(count) }
 }
 
-fn limit_bar(usage: &LimitUsage) -> Markup {
+fn limit_bar(usage: &LimitUsage) -> Html {
     let severity = Severity::for_limit(usage);
     let effect = match severity {
         Severity::Bad => ": it gets no more emails",

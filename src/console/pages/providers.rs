@@ -1,6 +1,6 @@
 //! The Providers page. It shows each provider's state, limits and calls.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_config::{self as config, WhenBusy};
 use postrider_monitoring::problem::Problem;
 use postrider_operations::{
@@ -61,7 +61,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     Ok(Page::live("Providers", body).into())
 }
 
-fn gaps(coverage: &BackupCoverage) -> Markup {
+fn gaps(coverage: &BackupCoverage) -> Html {
     html! {
         p {
             "Not all emails of chain " strong { (coverage.chain) } " had a backup."
@@ -73,7 +73,7 @@ fn gaps(coverage: &BackupCoverage) -> Markup {
 }
 
 /// The table of each provider's attempts in the period; nothing if there were none.
-fn attempts(statistics: &Statistics) -> Markup {
+fn attempts(statistics: &Statistics) -> Html {
     let all = statistics.providers.keys().map(|name| (name, statistics.provider_totals(name)));
     let called = Vec::from_iter(all.filter(|(_, totals)| totals.attempts > 0));
     html! {
@@ -101,7 +101,7 @@ fn card(
     usage: &ProviderUsage,
     problem: Option<&Problem>,
     failed: &[FailedAttempt],
-) -> Markup {
+) -> Html {
     let badge = format::provider_badge(provider);
     html! {
         section.card aria-label=(provider.name) {
@@ -133,7 +133,7 @@ fn card(
 }
 
 /// The part of a card that is folded away.
-fn details(context: &PageContext, provider: &ProviderSummary) -> Markup {
+fn details(context: &PageContext, provider: &ProviderSummary) -> Html {
     html! {
         div.buttons {
             a.button href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" }
@@ -159,11 +159,11 @@ fn details(context: &PageContext, provider: &ProviderSummary) -> Markup {
     }
 }
 
-fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Markup {
+fn time_or(context: &PageContext, time: Option<OffsetDateTime>, fallback: &str) -> Html {
     time.map_or_else(|| html! { (fallback) }, |time| format::time_and_age(time, context.now))
 }
 
-fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
+fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Html {
     let severity = if demotion.is_outage() { Severity::Bad } else { Severity::Warning };
     html! {
         div.notice.(severity.class()) {
@@ -183,7 +183,7 @@ fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
     }
 }
 
-fn limits(settings: &config::Provider) -> Markup {
+fn limits(settings: &config::Provider) -> Html {
     let rate = settings.rate_per_second.map_or("no rate limit".to_owned(), |rate| format!("{rate} per second"));
     html! {
         (dl_item("Limits", &format!("{} at a time, {rate}", settings.concurrency)))

@@ -1,7 +1,7 @@
 //! Lists refused emails: on a page of their own, and above the messages that a search finds. Operators can mark
 //! them as seen.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_operations::operator::{MAX_PAGE_SIZE, input};
 use postrider_store::{Filter, ListQuery, RefusedEmail};
 use uuid::Uuid;
@@ -56,8 +56,8 @@ pub(crate) async fn mark_seen(context: &PageContext) -> Result<PageReply, PageEr
 /// What a list of messages shows of the refused emails.
 pub(crate) enum MatchingRefusals {
     None,
-    Link(Markup),
-    Table(Markup),
+    Link(Html),
+    Table(Html),
 }
 
 /// The newest matching refusals, if the query looks for a certain email. Their count, if it is for a subject, a sender
@@ -115,7 +115,7 @@ async fn count_link(
     }))
 }
 
-fn table(context: &PageContext, emails: &[RefusedEmail]) -> Markup {
+fn table(context: &PageContext, emails: &[RefusedEmail]) -> Html {
     html! {
         table.messages {
             thead { tr {
@@ -126,7 +126,7 @@ fn table(context: &PageContext, emails: &[RefusedEmail]) -> Markup {
     }
 }
 
-fn row(context: &PageContext, email: &RefusedEmail) -> Markup {
+fn row(context: &PageContext, email: &RefusedEmail) -> Html {
     let recipients = email.recipients.join(", ");
     let detail = context.hide_from_monitor(&email.detail);
     html! {
@@ -149,7 +149,7 @@ fn row(context: &PageContext, email: &RefusedEmail) -> Markup {
     }
 }
 
-fn state(email: &RefusedEmail) -> Markup {
+fn state(email: &RefusedEmail) -> Html {
     html! {
         @if let Some(id) = email.accepted_as {
             @let label = if email.is_key_reused() { "Accepted earlier" } else { "Accepted later" };

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{
     delivery::{ProviderName, Status, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId, RecipientIndex},
@@ -54,7 +54,7 @@ struct ResendForm<'a> {
     later_emails: Vec<(EmailAddress, MessageId)>,
     /// The suppression entries of the recipients, and of the address under "Send to another address instead", if any.
     suppressions: Vec<SuppressionEntry>,
-    provider_choice: Markup,
+    provider_choice: Html,
     /// Why the last submit of the form sent nothing, or why the next submit would be refused.
     form_error: Option<FormError>,
 }
@@ -185,7 +185,7 @@ fn dry_run_request(context: &PageContext, id: MessageId, to: Option<EmailAddress
 
 /// Renders the dropdown `not_through`, which names a provider that the copy must avoid. `default` is the text of its
 /// first option. With a single provider there is no dropdown.
-pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Result<Markup, PageError> {
+pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Result<Html, PageError> {
     let providers = context.store().cluster.provider_states().await?;
     let selected_name = context.parameters().get("not_through");
     Ok(html! {
@@ -276,7 +276,7 @@ fn refusal_page(id: MessageId, refusal: &ResendRefusal) -> Page {
 }
 
 impl ResendForm<'_> {
-    fn render(&self) -> Markup {
+    fn render(&self) -> Html {
         let invalid = if let Some(FormError::Invalid(field)) = &self.form_error { Some(field) } else { None };
         let fields = Fields { values: self.context.parameters(), invalid };
         let recipients = status::recipients(&self.first);
@@ -310,9 +310,9 @@ impl ResendForm<'_> {
         forms::post(&self.context.session, "resend", &hidden, controls)
     }
 
-    fn form_error(&self) -> Markup {
+    fn form_error(&self) -> Html {
         match &self.form_error {
-            None => Markup::default(),
+            None => Html::default(),
             Some(FormError::Invalid(field)) => field.notice(),
             Some(FormError::Refused(refusal)) => html! {
                 p.notice.bad role="alert" {
@@ -332,7 +332,7 @@ impl ResendForm<'_> {
         }
     }
 
-    fn choice(&self, recipients: &[Recipient<'_>]) -> Markup {
+    fn choice(&self, recipients: &[Recipient<'_>]) -> Html {
         html! {
             fieldset {
                 legend { "Send to" }
@@ -351,7 +351,7 @@ impl ResendForm<'_> {
         }
     }
 
-    fn counts_for(&self) -> Markup {
+    fn counts_for(&self) -> Html {
         let parameters = self.context.parameters();
         let (value, text) = match &self.first.recipients[..] {
             [only] => (only.as_str(), only.as_str()),
@@ -376,7 +376,7 @@ impl ResendForm<'_> {
 
     /// Renders a recipient's address, with a badge that says whether the email has reached it. After a correction, the
     /// badge is about the other address.
-    fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
+    fn recipient(&self, recipient: &Recipient<'_>) -> Html {
         let mut persons = self.first.recipients.iter().zip(self.copies.result(&self.first).recipients);
         let person = persons.find(|(address, _)| *address == recipient.address).map(|(_, one)| one);
         let copy = person.as_ref().and_then(|one| one.copy.as_ref()).filter(|copy| copy.address != *recipient.address);
@@ -418,7 +418,7 @@ impl ResendForm<'_> {
 
     /// Describes the effects of the resend. The text must hold for any choice of recipient, since the page does not
     /// change with the choice.
-    fn consequences(&self) -> Markup {
+    fn consequences(&self) -> Html {
         let possibly_reached = self.possibly_reached();
         html! {
             @if !possibly_reached.is_empty() {
@@ -463,7 +463,7 @@ impl ResendForm<'_> {
         self.suppressions.iter().any(|entry| entry.address == address.key())
     }
 
-    fn buttons(&self) -> Markup {
+    fn buttons(&self) -> Html {
         let may_operate = self.context.may(Access::Operate);
         let has_entries = !self.suppressions.is_empty();
         let are_all_suppressed = self.first.recipients.iter().all(|address| self.is_suppressed(address));
@@ -491,7 +491,7 @@ impl ResendForm<'_> {
     }
 }
 
-fn suppression(entry: &SuppressionEntry) -> Markup {
+fn suppression(entry: &SuppressionEntry) -> Html {
     html! {
         div.notice.warning {
             p {

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::message::MessageId;
 use postrider_operations::operator::{
     BulkResendPage, MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient,
@@ -14,7 +14,7 @@ use crate::{error::PageError, format, parameters::link, request::PageContext};
 
 type Summaries = HashMap<MessageId, Summary>;
 
-pub(super) async fn tables(context: &PageContext, plan: &BulkResendPage) -> Result<Markup, PageError> {
+pub(super) async fn tables(context: &PageContext, plan: &BulkResendPage) -> Result<Html, PageError> {
     let ids = Vec::from_iter(plan.resent.iter().map(|to| to.id).chain(plan.skipped.iter().map(|to| to.id)));
     let summaries = context.outbox().summaries(&ids).await?;
     Ok(
@@ -22,11 +22,11 @@ pub(super) async fn tables(context: &PageContext, plan: &BulkResendPage) -> Resu
     )
 }
 
-fn subject(id: MessageId, summaries: &Summaries) -> Markup {
+fn subject(id: MessageId, summaries: &Summaries) -> Html {
     message_list::subject(&id.to_string(), summaries.get(&id).and_then(|summary| summary.subject.as_deref()))
 }
 
-fn resent(recipients: &[ResentRecipient], summaries: &Summaries) -> Markup {
+fn resent(recipients: &[ResentRecipient], summaries: &Summaries) -> Html {
     html! {
         @if !recipients.is_empty() {
             h2 { "Will be sent" }
@@ -50,7 +50,7 @@ fn resent(recipients: &[ResentRecipient], summaries: &Summaries) -> Markup {
     }
 }
 
-fn skipped(recipients: &[SkippedRecipient], summaries: &Summaries) -> Markup {
+fn skipped(recipients: &[SkippedRecipient], summaries: &Summaries) -> Html {
     html! {
         h2 { "Skipped" }
         table #skipped .rows {
@@ -73,7 +73,7 @@ fn skipped(recipients: &[SkippedRecipient], summaries: &Summaries) -> Markup {
     }
 }
 
-fn later_email(id: Option<MessageId>) -> Markup {
+fn later_email(id: Option<MessageId>) -> Html {
     html! {
         @if let Some(id) = id {
             div { strong { "A later email with this subject was delivered: " } (format::message_link(&id.to_string())) }
@@ -81,7 +81,7 @@ fn later_email(id: Option<MessageId>) -> Markup {
     }
 }
 
-fn step(recipient: &SkippedRecipient) -> Markup {
+fn step(recipient: &SkippedRecipient) -> Html {
     let id = recipient.id.to_string();
     let not_through = recipient.not_through.as_deref().unwrap_or_default();
     let resend =
@@ -103,7 +103,7 @@ fn step(recipient: &SkippedRecipient) -> Markup {
     html! { a href=(url) { (text) } }
 }
 
-fn limit_note(listed: usize) -> Markup {
+fn limit_note(listed: usize) -> Html {
     html! {
         @if listed == MAX_LISTED_RECIPIENTS {
             p.muted { "These are the newest " (listed) ". Narrow the filter to see any others." }

@@ -1,6 +1,6 @@
 //! The steps of a new installation: their list on the overview, and the page with the settings that they need.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_operations::providers::ProviderSummary;
 use postrider_shared_health::ChainCondition;
 
@@ -36,7 +36,7 @@ const SETTINGS: [(&str, &str, &str, &str); 3] = [
 
 /// Lists the steps for users who can act on them; nothing once all are done. A step asks what has ever worked, so an
 /// outage does not bring it back.
-pub(crate) fn steps(context: &PageContext, providers: &[ProviderSummary]) -> Markup {
+pub(crate) fn steps(context: &PageContext, providers: &[ProviderSummary]) -> Html {
     let working = Vec::from_iter(providers.iter().filter(|one| has_worked(one)).map(|one| one.name.as_str()));
     let has_sent = providers.iter().any(|provider| provider.evidence.accepted_at().is_some());
     let chains = context.operator().chains(providers);
@@ -55,7 +55,7 @@ pub(crate) fn steps(context: &PageContext, providers: &[ProviderSummary]) -> Mar
     ];
     let done = steps.iter().filter(|(_, is_done, _)| *is_done).count();
     if done == steps.len() || !context.may(Access::Operate) {
-        return Markup::default();
+        return Html::default();
     }
     html! {
         // The last step may stay open for good, so it gets only a line.

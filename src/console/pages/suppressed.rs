@@ -2,7 +2,7 @@
 //! action that removes the recipients from the suppression list and retries the message.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{delivery::Status, message::MessageId};
 use postrider_operations::{
     operator::{self, BulkRequest, Selection, SuppressedOnRetry},
@@ -24,10 +24,10 @@ use crate::{
 const PAGE: &str = "remove-and-retry";
 
 /// The banner on the page of a message that has failed because a recipient was suppressed.
-pub(crate) async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Markup, PageError> {
+pub(crate) async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Html, PageError> {
     let applies = message.status.is_failed() && status::recipients(message).iter().any(Recipient::is_suppressed);
     if !applies || !context.may(Access::Inspect) {
-        return Ok(Markup::default());
+        return Ok(Html::default());
     }
     let suppressed = context.operator().suppressed_on_retry(message).await?;
     let is_only_cause = status::recipients(message).iter().all(Recipient::is_suppressed);
@@ -38,17 +38,17 @@ pub(crate) async fn notice(context: &PageContext, message: &MessageStatus) -> Re
 }
 
 /// The warning about suppressed recipients before a retry. Empty unless exactly one message is selected by ID.
-pub(crate) async fn retry_warning(context: &PageContext, selection: &Selection) -> Result<Markup, PageError> {
-    let Selection::Ids(ids) = selection else { return Ok(Markup::default()) };
-    let [id] = ids[..] else { return Ok(Markup::default()) };
+pub(crate) async fn retry_warning(context: &PageContext, selection: &Selection) -> Result<Html, PageError> {
+    let Selection::Ids(ids) = selection else { return Ok(Html::default()) };
+    let [id] = ids[..] else { return Ok(Html::default()) };
     let message = match context.operator().message(id).await {
-        Err(operator::Error::NotFound(_)) => return Ok(Markup::default()),
+        Err(operator::Error::NotFound(_)) => return Ok(Html::default()),
         found => found?,
     };
     Ok(warning(context, &message, &context.operator().suppressed_on_retry(&message).await?))
 }
 
-fn warning(context: &PageContext, message: &MessageStatus, suppressed: &SuppressedOnRetry) -> Markup {
+fn warning(context: &PageContext, message: &MessageStatus, suppressed: &SuppressedOnRetry) -> Html {
     html! {
         @if !suppressed.recipients.is_empty() && !message.forbids_retry {
             div.notice.warning.heading {
@@ -69,7 +69,7 @@ fn warning(context: &PageContext, message: &MessageStatus, suppressed: &Suppress
     }
 }
 
-fn entries(suppressed: &SuppressedOnRetry) -> Markup {
+fn entries(suppressed: &SuppressedOnRetry) -> Html {
     html! {
         @for entry in suppressed.recipients.iter().flat_map(|(_, entries)| entries) {
             p {
@@ -86,7 +86,7 @@ fn entries(suppressed: &SuppressedOnRetry) -> Markup {
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["id"])?;
     let (message, suppressed) = find(context).await?;
-    Ok(confirmation_page(context, message.id, &suppressed, Markup::default()).into())
+    Ok(confirmation_page(context, message.id, &suppressed, Html::default()).into())
 }
 
 pub(crate) async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageError> {
@@ -142,7 +142,7 @@ fn entry_count(suppressed: &SuppressedOnRetry) -> usize {
     suppressed.recipients.iter().map(|(_, entries)| entries.len()).sum()
 }
 
-fn confirmation_page(context: &PageContext, id: MessageId, suppressed: &SuppressedOnRetry, notice: Markup) -> Page {
+fn confirmation_page(context: &PageContext, id: MessageId, suppressed: &SuppressedOnRetry, notice: Html) -> Page {
     let id = id.to_string();
     let controls = html! {
         div.stack {

@@ -1,7 +1,7 @@
 //! The suppression list: searching it, adding an address and removing one.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::{
     delivery::{ProviderName, SuppressionEntry, SuppressionReason, text_after_code},
     message::ClientId,
@@ -26,7 +26,7 @@ const LABELS: [(&str, &str); 5] =
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let (status, invalid, results) = match search(context).await {
         Ok(found) => (StatusCode::OK, None, table(context, found)),
-        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(LABELS)), Markup::default()),
+        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(LABELS)), Html::default()),
     };
     let fields = Fields { values: context.parameters(), invalid: invalid.as_ref() };
     let body = html! {
@@ -60,7 +60,7 @@ async fn search(context: &PageContext) -> Result<ListPage<SuppressionEntry>, Pag
         .await?)
 }
 
-fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
+fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Html {
     html! {
         section.card {
             @if found.entries.is_empty() {
@@ -84,7 +84,7 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
 }
 
 /// The table of one address's entries, for the page of that address. A removal redirects back to that page.
-pub(crate) fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Markup {
+pub(crate) fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Html {
     html! {
         table.rows {
             thead { tr { (headings()) } }
@@ -93,11 +93,11 @@ pub(crate) fn table_of_address(context: &PageContext, entries: &[SuppressionEntr
     }
 }
 
-fn headings() -> Markup {
+fn headings() -> Html {
     html! { th { "Client" } th { "Reason" } th { "Since" } th { "Message" } th { span.visually-hidden { "Action" } } }
 }
 
-fn cells(context: &PageContext, entry: &SuppressionEntry, back: &str) -> Markup {
+fn cells(context: &PageContext, entry: &SuppressionEntry, back: &str) -> Html {
     let provider = entry.provider.as_ref().map_or("", ProviderName::as_str);
     let remove =
         link("remove-suppression", &[("address", &entry.address), ("client", client_name(entry)), ("back", back)]);
@@ -201,7 +201,7 @@ pub(crate) async fn confirm_removal(context: &PageContext) -> Result<PageReply, 
 }
 
 /// The warning and the checkbox that all removal forms share.
-pub(super) fn removal_options() -> Markup {
+pub(super) fn removal_options() -> Html {
     html! {
         p { "Email to an address that bounces or has complained harms your reputation as a sender." }
         label { input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers" }

@@ -1,7 +1,7 @@
 //! Lists the webhook requests that have failed, and lets operators retry them.
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_email::message::ClientId;
 use postrider_operations::operator::input;
 use postrider_store::{EventId, FailedWebhook, FailedWebhookCount};
@@ -34,7 +34,7 @@ fn count_text(failed: &FailedWebhookCount) -> String {
     format!("{}{}", if failed.has_more { "At least " } else { "" }, format::count(failed.count, "webhook"))
 }
 
-fn form(context: &PageContext, invalid: Option<&InvalidField>) -> Markup {
+fn form(context: &PageContext, invalid: Option<&InvalidField>) -> Html {
     let fields = Fields { values: context.parameters(), invalid };
     html! {
         h1 { (TITLE) }
@@ -49,7 +49,7 @@ fn form(context: &PageContext, invalid: Option<&InvalidField>) -> Markup {
     }
 }
 
-async fn results(context: &PageContext) -> Result<Markup, PageError> {
+async fn results(context: &PageContext) -> Result<Html, PageError> {
     let parameters = context.parameters();
     parameters.allow_only(&["client", "page"])?;
     let client = input::client("client", parameters.get("client"))?;
@@ -65,7 +65,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     })
 }
 
-fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
+fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Html {
     let client = failed.first().map_or("", |first| first.client.as_str());
     html! {
         section.card {
@@ -86,7 +86,7 @@ fn client_section(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
     }
 }
 
-fn row(context: &PageContext, webhook: &FailedWebhook) -> Markup {
+fn row(context: &PageContext, webhook: &FailedWebhook) -> Html {
     let hidden = Parameters::from_pairs(&[("client", &webhook.client), ("event", &webhook.event_id.to_string())]);
     html! {
         tr {

@@ -162,7 +162,7 @@ impl Callers {
             async move {
                 // Takes the next email number atomically, unless the load is over.
                 let take = move |number| should_send(number).then_some(number + 1);
-                while let Ok(number) = next.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take) {
+                while let Ok(number) = next.try_update(Ordering::Relaxed, Ordering::Relaxed, take) {
                     call(&mut client, || request(number)).await?;
                 }
                 Ok(())

@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use maud::Markup;
+use maud::Html;
 use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::{
@@ -144,7 +144,7 @@ pub struct Mail {
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
     pub content: MailContent,
     /// What the inbox page shows above the email. It is kept, since the page is rendered twice a second.
-    pub(super) shown_headers: OnceLock<Option<Markup>>,
+    pub(super) shown_headers: OnceLock<Option<Html>>,
 }
 
 impl Mail {

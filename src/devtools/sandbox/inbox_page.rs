@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use postrider_console::format::Severity;
 use postrider_monitoring::wording::capitalized;
@@ -45,7 +45,7 @@ pub(super) struct InboxPage<'a> {
 }
 
 impl InboxPage<'_> {
-    pub(super) fn render(&self) -> Markup {
+    pub(super) fn render(&self) -> Html {
         let is_selected = |entry: &Entry<'_>| entry.keys().any(|key| Some(key) == self.selected);
         let selected = self.entries.iter().position(is_selected).unwrap_or(0);
         let first = self.switches.first().map(|switch| switch.name());
@@ -97,7 +97,7 @@ impl InboxPage<'_> {
         self.recipient().map(|recipient| format!("?recipient={}", percent_encoded(recipient))).unwrap_or_default()
     }
 
-    fn provider_card(&self, switch: &dyn FaultSwitch) -> Markup {
+    fn provider_card(&self, switch: &dyn FaultSwitch) -> Html {
         let (name, fault) = (switch.name(), switch.current());
         let chosen = Choice::ALL.into_iter().find(|choice| switch.fault_for(*choice) == fault);
         let provider = self.providers.iter().find(|provider| provider.name == name);
@@ -128,7 +128,7 @@ impl InboxPage<'_> {
         }
     }
 
-    fn row(&self, entry: &Entry<'_>, is_selected: bool) -> Markup {
+    fn row(&self, entry: &Entry<'_>, is_selected: bool) -> Html {
         let query = self.query();
         let separator = if query.is_empty() { "?" } else { "&" };
         let link = format!("./{query}{separator}email={}#email", entry.keys().next().unwrap_or_default());
@@ -143,7 +143,7 @@ impl InboxPage<'_> {
         }
     }
 
-    fn totals(&self) -> Markup {
+    fn totals(&self) -> Html {
         let is_filtered = self.recipient().is_some();
         html! {
             small {
@@ -160,7 +160,7 @@ impl InboxPage<'_> {
         }
     }
 
-    fn email(&self, entry: &Entry<'_>) -> Markup {
+    fn email(&self, entry: &Entry<'_>) -> Html {
         let duplicates = entry.mail.map_or(0, |mail| mail.duplicates);
         html! {
             header {
@@ -198,7 +198,7 @@ impl InboxPage<'_> {
         }
     }
 
-    fn no_email(&self) -> Markup {
+    fn no_email(&self) -> Html {
         html! {
             p.empty {
                 @if let Some(recipient) = self.recipient() {
@@ -212,7 +212,7 @@ impl InboxPage<'_> {
 }
 
 /// The page of all faults.
-pub(super) fn faults(switches: &[Arc<dyn FaultSwitch>], sign_in_url: &Url) -> Markup {
+pub(super) fn faults(switches: &[Arc<dyn FaultSwitch>], sign_in_url: &Url) -> Html {
     let body = html! {
         h1 { "Faults" }
         p {
@@ -227,7 +227,7 @@ pub(super) fn faults(switches: &[Arc<dyn FaultSwitch>], sign_in_url: &Url) -> Ma
 }
 
 /// The page that says why a button has failed. `root` is the URL of the inbox page, relative to this one.
-pub(super) fn failure(root: &str, heading: &str, cause: &str) -> Markup {
+pub(super) fn failure(root: &str, heading: &str, cause: &str) -> Html {
     let body = html! {
         section.card.dialog {
             h1 { (heading) }
@@ -238,7 +238,7 @@ pub(super) fn failure(root: &str, heading: &str, cause: &str) -> Markup {
     layout(root, heading, None, &body)
 }
 
-fn layout(root: &str, title: &str, sign_in_url: Option<&Url>, body: &Markup) -> Markup {
+fn layout(root: &str, title: &str, sign_in_url: Option<&Url>, body: &Html) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -280,13 +280,13 @@ fn subject<'a>(entry: &Entry<'a>) -> &'a str {
     if entry.subject.trim().is_empty() { "(no subject)" } else { entry.subject }
 }
 
-fn outcome(entry: &Entry<'_>) -> Markup {
+fn outcome(entry: &Entry<'_>) -> Html {
     let (text, class) = entry.outcome();
     html! { span.badge.(class) { (text) } }
 }
 
 /// The script converts it to the browser's time zone.
-fn time(at: OffsetDateTime) -> Markup {
+fn time(at: OffsetDateTime) -> Html {
     let text = at.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"));
     html! { time datetime=[rfc3339::milliseconds(at).ok()] { (text.unwrap_or_default()) } }
 }
@@ -304,7 +304,7 @@ fn on_this_port(link: &Url) -> &str {
     link[Position::BeforePath..].trim_start_matches('/')
 }
 
-fn faults_card(switch: &dyn FaultSwitch) -> Markup {
+fn faults_card(switch: &dyn FaultSwitch) -> Html {
     let (name, current) = (switch.name(), switch.current());
     let has_button = switch.button_faults().iter().any(|(fault, _)| *fault == current);
     let unlisted = (!has_button).then_some((current.as_str(), "A script or the inbox page has set this fault."));

@@ -1,7 +1,7 @@
 //! Shows a received email: its addresses, its attachments, and its body as an HTML document that runs no scripts.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use maud::{Markup, html};
+use maud::{Html, html};
 use postrider_console::preview::{self, Links};
 use postrider_email::{
     eml,
@@ -25,7 +25,7 @@ pub(super) fn framed(mail: &Mail) -> Option<String> {
 }
 
 /// The addresses and the attachments, as the items of a description list.
-pub(super) fn headers(mail: &Mail) -> Option<&Markup> {
+pub(super) fn headers(mail: &Mail) -> Option<&Html> {
     mail.shown_headers.get_or_init(|| read(mail).map(|email| render_headers(mail, &email))).as_ref()
 }
 
@@ -33,7 +33,7 @@ pub(super) fn attachment(mail: &Mail, index: usize) -> Option<DraftAttachment> {
     read(mail)?.attachments.into_iter().nth(index)
 }
 
-fn render_headers(mail: &Mail, email: &Draft) -> Markup {
+fn render_headers(mail: &Mail, email: &Draft) -> Html {
     // Only the envelope has the blind copies.
     let mut bcc = mail.recipients.clone();
     bcc.retain(|address| !email.to.iter().chain(&email.cc).any(|named| named.address.eq_ignore_ascii_case(address)));
@@ -107,7 +107,7 @@ fn read_json(request: &Value) -> Draft {
     }
 }
 
-fn text_with_links(text: &str) -> Markup {
+fn text_with_links(text: &str) -> Html {
     html! {
         pre style="white-space: pre-wrap" {
             @for word in text.split_inclusive(char::is_whitespace) {

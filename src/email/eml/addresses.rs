@@ -1,7 +1,6 @@
 //! Reads the lists of addresses in the headers of a MIME email (RFC 5322, section 3.4).
 //!
-//! `mail_parser` is not used here because it guesses at a malformed list: it joins `<a@b><.c>`
-//! into one address, and mistakes an encoded word (RFC 2047) for an address. An original is sent unchanged, so here an
+//! `mail_parser` is not used here because it guesses at a malformed list. An original is sent unchanged, so here an
 //! address counts only if every program would read it the same way.
 
 use std::iter;

@@ -3,7 +3,7 @@
 //! In an .eml file, text that cannot be decoded is an error. An email that came in by SMTP is decoded leniently, as by
 //! a mail client.
 
-use mail_parser::decoders::charsets::map::charset_decoder;
+use mail_parser::Charset;
 
 /// Decodes text in this charset. Without a charset, the text is read as UTF-8, or as ISO-2022-JP if it has the escape
 /// sequences by which old Japanese programs switch to that (RFC 1468).
@@ -94,7 +94,7 @@ fn is_utf8(charset: &str) -> bool {
 const OTHER_CHARSET_NAMES: [(&str, &str); 11] = [
     ("big5", "cp950 ms950 x-windows-950"),
     ("euc-jp", "cp51932 euc-jp-ms eucjp eucjp-ms eucjp-win"),
-    ("euc-kr", "cp949 ms949 uhc x-windows-949"),
+    ("euc-kr", "ms949 x-windows-949"),
     ("iso-2022-jp", "cp50220 cp50221 cp50222 iso-2022-jp-ms"),
     ("iso-8859-1", "latin-1"),
     ("iso-8859-15", "latin9"),
@@ -114,29 +114,5 @@ fn read_lossy(bytes: &[u8], charset: &str) -> Option<String> {
     let lower = charset.to_ascii_lowercase();
     let alias = OTHER_CHARSET_NAMES.iter().find(|(_, names)| names.split(' ').any(|name| name == lower));
     let name = alias.map_or(charset, |(known, _)| known).as_bytes();
-    let decode = charset_decoder(name)?;
-    let is_iso_2022_jp = encoding_rs::Encoding::for_label(name) == Some(encoding_rs::ISO_2022_JP);
-    Some(if is_iso_2022_jp { decode(&without_unused_escapes(bytes)) } else { decode(bytes) })
-}
-
-/// Removes each escape sequence of ISO-2022-JP that another one follows immediately. .NET writes such pairs, and the
-/// decoder, which is made for web pages, reads them as an error.
-fn without_unused_escapes(mut bytes: &[u8]) -> Vec<u8> {
-    let mut kept = Vec::with_capacity(bytes.len());
-    while let Some((first, rest)) = bytes.split_first() {
-        if let Some(next) = after_escape(bytes).filter(|next| after_escape(next).is_some()) {
-            bytes = next;
-        } else {
-            kept.push(*first);
-            bytes = rest;
-        }
-    }
-    kept
-}
-
-fn after_escape(bytes: &[u8]) -> Option<&[u8]> {
-    match bytes {
-        [0x1b, b'(', b'B' | b'I' | b'J', rest @ ..] | [0x1b, b'$', b'@' | b'B', rest @ ..] => Some(rest),
-        _ => None,
-    }
+    Some(Charset::from_label(name)?.decode(bytes).into_owned())
 }

@@ -1,7 +1,7 @@
 //! Parses the `Content-` headers of a part of a MIME email. If mail clients read a header in different ways, it is
 //! refused, or all its interpretations are kept for the policy to check.
 
-use mail_parser::{ContentType, Encoding, HeaderValue, parsers::MessageStream};
+use mail_parser::{Encoding, HeaderForm};
 use percent_encoding::percent_decode;
 
 use super::{
@@ -79,14 +79,14 @@ impl ContentHeaders {
             return Err(HeaderError::UnsupportedEncoding);
         }
 
-        let content_type = parse(declared, decoder);
-        let content_disposition = parse(disposition, decoder);
+        let parameters = read_parameters(declared, decoder);
+        let disposition_parameters = read_parameters(disposition, decoder);
         let declared_names = [
-            content_disposition.attribute("filename"),
-            content_type.attribute("name"),
+            find(&disposition_parameters, "filename"),
+            find(&parameters, "name"),
             // Some mail clients also take each parameter from the other header.
-            content_type.attribute("filename"),
-            content_disposition.attribute("name"),
+            find(&parameters, "filename"),
+            find(&disposition_parameters, "name"),
         ];
         let mut filenames: Vec<String> = declared_names.into_iter().flatten().map(str::to_owned).collect();
         // Some mail clients also decode the encoded words in a percent-encoded name.
@@ -99,7 +99,6 @@ impl ContentHeaders {
         let boundary = if has_boundary { Some(boundary(declared)?) } else { None };
         // An unknown disposition means an attachment (RFC 2183, section 2.8).
         let is_attachment = !matches!(first_word(disposition).as_str(), "" | "inline");
-        let parameters = content_type.attributes.into_iter().flatten();
         Ok(Self {
             boundary,
             encoding: match encoding.as_str() {
@@ -112,7 +111,7 @@ impl ContentHeaders {
             is_file: is_attachment || !filenames.is_empty(),
             is_inline: first_word(disposition) == "inline" || section.all("Content-ID").next().is_some(),
             filenames,
-            parameters: parameters.map(|parameter| (parameter.name.into(), parameter.value.into())).collect(),
+            parameters,
             content_id: url_value(section, "Content-ID", decoder),
             location: url_value(section, "Content-Location", decoder),
             essence,
@@ -120,7 +119,7 @@ impl ContentHeaders {
     }
 
     pub(super) fn parameter(&self, name: &str) -> Option<&str> {
-        self.parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+        find(&self.parameters, name)
     }
 
     pub(super) fn has_parameter(&self, name: &str, value: &str) -> bool {
@@ -234,7 +233,7 @@ pub(super) fn lenient_multipart(declared: &[u8], decoder: &Decoder<'_>) -> Optio
     // The semicolon after the type may be missing.
     let parameters = declared.get(essence.len()..)?.iter().filter(|byte| !b"\r\n".contains(byte));
     let unfolded: Vec<u8> = b"multipart/mixed;".iter().chain(parameters).copied().collect();
-    let boundary = parse(&unfolded, decoder).attribute("boundary")?.trim_end().to_owned();
+    let boundary = find(&read_parameters(&unfolded, decoder), "boundary")?.trim_end().to_owned();
     is_unambiguous_boundary(&boundary).then_some((essence, boundary))
 }
 
@@ -259,12 +258,16 @@ fn is_unambiguous_boundary(boundary: &str) -> bool {
     is_plain && !boundary.is_empty() && !boundary.ends_with(' ') && !boundary.contains("=?")
 }
 
-fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {
+/// The decoded parameters of a Content-Type or a Content-Disposition, with their names in lower case.
+fn read_parameters(value: &[u8], decoder: &Decoder<'_>) -> Vec<(String, String)> {
     let decoded = decoder.parameters(value) + "\r\n";
-    match MessageStream::new(decoded.as_bytes()).parse_content_type().into_owned() {
-        HeaderValue::ContentType(parsed) => parsed,
-        _ => ContentType { c_type: "".into(), c_subtype: None, attributes: None },
-    }
+    let parsed = HeaderForm::ContentType.parse(decoded.as_bytes());
+    let Some(header) = parsed.value().as_content_type() else { return Vec::new() };
+    header.attributes().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
+
+fn find<'a>(parameters: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
 }
 
 /// Every file name that follows `name=` or `name*=` in a header. That includes a duplicate parameter, the plain

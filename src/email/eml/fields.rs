@@ -125,8 +125,7 @@ pub(super) fn line_ends(text: &[u8]) -> impl Iterator<Item = Range<usize>> {
 
 /// The byte range of `slice` within `text`. `slice` must be a subslice of `text`.
 pub(super) fn range_in(text: &[u8], slice: &[u8]) -> Range<usize> {
-    let start = slice.as_ptr().addr() - text.as_ptr().addr();
-    start..start + slice.len()
+    text.subslice_range(slice).expect("the slice was cut from this text").into()
 }
 
 /// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.

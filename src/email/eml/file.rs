@@ -9,6 +9,7 @@ use bytes::Bytes;
 use mail_parser::Encoding;
 
 use super::{
+    MALFORMED,
     addresses::{Entry, entries, repair_list, with_punctuation_encoded},
     bodies, charset,
     content::{self, DecodedContent},
@@ -57,7 +58,7 @@ pub struct EmlError(String);
 /// A panic of a decoder is returned as an error. The panic hook of the process still runs.
 pub fn read(file: Vec<u8>) -> Result<EmlFile, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
-    panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
+    panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(MALFORMED.to_owned())).map_err(EmlError)
 }
 
 /// Reads an email that has been delivered, as a mail client shows it. Unlike [`read`], it accepts a damaged text.
@@ -81,7 +82,7 @@ pub fn is_sensitive(file: Vec<u8>) -> bool {
 
 fn parse(source: &Source) -> Result<EmlFile, String> {
     // The reader of parts does not look into forwarded emails.
-    if let Err(error @ Unreadable::TooDeep) = parser::check_nesting(&source.bytes) {
+    if let Err(error @ Unreadable::TooDeep) = parser::parse(&source.bytes) {
         return Err(error.to_string());
     }
     let data = with_crlf(&source.bytes);
@@ -93,7 +94,7 @@ fn parse(source: &Source) -> Result<EmlFile, String> {
     show_named_text(&mut parts);
     let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source, &decoder)).collect::<Result<_, _>>()?;
     let section = HeaderSection::read(&email, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
-    let draft = draft(&section, &parts, &decoder).ok_or_else(|| Unreadable::Malformed.to_string())?;
+    let draft = draft(&section, &parts, &decoder).ok_or(MALFORMED)?;
     Ok(EmlFile { draft, warnings: address_warnings(&section, &decoder) })
 }
 

@@ -7,12 +7,12 @@ pub(super) fn unwrap(text: &str, delsp: bool) -> String {
     // The quote depth of the previous line, if that line continues on this one.
     let mut continued_depth = None;
     for line in text.split_terminator('\n') {
-        let line = line.strip_suffix('\r').unwrap_or(line);
+        let line = line.trim_suffix('\r');
         let unquoted = line.trim_start_matches('>');
         let depth = line.len() - unquoted.len();
         // Undo space-stuffing: the sender adds a space before a line that begins with `>` or `From ` (RFC 3676, section
         // 4.4).
-        let content = unquoted.strip_prefix(' ').unwrap_or(unquoted);
+        let content = unquoted.trim_prefix(' ');
         let is_signature = content == "-- ";
         if continued_depth != Some(depth) || is_signature {
             if continued_depth.is_some() {

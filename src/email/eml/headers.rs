@@ -1,15 +1,15 @@
 //! Decodes the values of headers.
 //!
 //! Mail programs split long text into encoded words (RFC 2047) and long file names into sections (RFC 2231), sometimes
-//! in the middle of a character. The crate `mail_parser` ("the parser") decodes each piece alone, so the pieces are
-//! joined first.
+//! in the middle of a character. The pieces are joined and decoded here, because `mail_parser` ("the parser") lacks
+//! some names of charsets, and does not say when a text is not in its charset.
 
 use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap, fmt::Write, iter};
 
-use mail_parser::decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode};
+use mail_parser::Encoding;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{charset, fields::Field};
+use super::{charset, fields::Field, transfer_encoding::decode_strictly};
 
 /// How many of an email's declared charsets are tried for a header that declares none.
 const MAX_CHARSETS: usize = 8;
@@ -155,8 +155,10 @@ fn next_word(text: &str) -> Option<(&str, EncodedWord<'_>, &str)> {
         let (charset, rest) = text[start + mark.len()..].split_once('?')?;
         let (encoding, rest) = rest.split_once('?')?;
         let decode: fn(&str) -> Option<Vec<u8>> = match encoding {
-            "b" | "B" => |encoded| base64_decode(encoded.as_bytes()),
-            "q" | "Q" => |encoded| quoted_printable_decode(encoded.replace(['_', ' '], "=20").as_bytes()),
+            "b" | "B" => |encoded| decode_strictly(encoded.as_bytes(), Encoding::Base64),
+            "q" | "Q" => {
+                |encoded| decode_strictly(encoded.replace(['_', ' '], "=20").as_bytes(), Encoding::QuotedPrintable)
+            }
             _ => return None,
         };
         // The encoded text should contain no "?", but a few are tolerated. Without a limit, many unterminated words
@@ -292,7 +294,7 @@ fn section(part: &str) -> Option<(String, u32, Section)> {
         None => (number, number.is_empty()),
     };
     let text = text.trim();
-    let quoted = text.strip_prefix('"').map(|text| text.strip_suffix('"').unwrap_or(text));
+    let quoted = text.strip_prefix('"').map(|text| text.trim_suffix('"'));
     let text = quoted.map_or_else(|| text.to_owned(), |text| text.replace("\\\"", "\"").replace("\\\\", "\\"));
     let number = if number.is_empty() { 0 } else { number.parse().ok()? };
     Some((name.to_ascii_lowercase(), number, Section { text, is_encoded }))
@@ -310,6 +312,7 @@ mod tests {
             ("Re: =?utf-8*de?Q?Gr=C3=BC=C3=9Fe aus?=", "Re: Grüße aus"),
             ("=?cp932?B?kL8=?==?Shift-JIS?B?i4GPkQ==?=", "請求書"),
             ("=?iso-2022-jp?B?GyRCQEEbKEI=?= =?iso-2022-jp?B?GyRCNWEbKEI=?=", "請求"),
+            ("=?utf-8?B?S8O2bG4?=", "Köln"),
             ("=?a?= =?utf-8?Q?=3D=3F?=", "=?a?= =?"),
         ] {
             assert_eq!(join_words(value, read).as_deref(), Ok(expected), "{value}");

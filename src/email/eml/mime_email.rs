@@ -16,6 +16,7 @@ use memchr::memmem;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
+    MALFORMED,
     addresses::{Entry, entries, repair_lists},
     fields::{Field, HeaderSection, with_crlf},
     header_end::{self, read_header_section},
@@ -28,8 +29,7 @@ use super::{
 use crate::{
     message::{
         AddressError, Email, EmailAddress, MAX_FILENAME_BYTES, Mailbox, MessageId, Origin, Original, Priority, Repair,
-        Repairs, Requirement, header_section, is_invalid_pdf, mime, on_one_line, parser::Unreadable, quoted,
-        removed_headers,
+        Repairs, Requirement, header_section, is_invalid_pdf, mime, on_one_line, quoted, removed_headers,
     },
     policy::{
         DraftPart, EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT_CHARS, MimeDraft, MimeRequest,
@@ -82,7 +82,7 @@ pub fn read_mime(
     policy: &Policy,
 ) -> Result<MimeDraft, Violations> {
     catch_unwind(AssertUnwindSafe(|| read(request, id, now, policy)))
-        .unwrap_or_else(|_| Err(Violation::new("email", format!("cannot be read: {}", Unreadable::Malformed))))
+        .unwrap_or_else(|_| Err(Violation::new("email", format!("cannot be read: {MALFORMED}"))))
         .map_err(|Violation { field, description }| Violations::one(field, description))
 }
 

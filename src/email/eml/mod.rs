@@ -41,6 +41,9 @@ pub use self::{
     sender::{has_dkim_signature, has_other_sender, with_sender},
 };
 
+/// Why an email is refused whose parts could not be read, or made a decoder panic.
+const MALFORMED: &str = "it is malformed: its parts cannot be told apart";
+
 /// Decodes the encoded words (RFC 2047) in the value of a header.
 pub fn decode_words(value: &str) -> String {
     headers::Decoder::new(b"").text(value.as_bytes())

@@ -117,7 +117,7 @@ impl<'a> PartHeaders<'a> {
     pub(super) fn add_charset(&mut self, charset: &str) {
         let declared = self.values(TYPE).into_iter().find(|value| !value.is_empty()).unwrap_or("text/plain".into());
         if !contains(&declared, "charset") {
-            let declared = declared.strip_suffix(b";").unwrap_or(&declared);
+            let declared = declared.trim_suffix(b";");
             self.set(TYPE, [declared, b"; charset=", charset.as_bytes()].concat());
         }
     }

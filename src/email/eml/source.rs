@@ -89,8 +89,8 @@ pub(super) fn split_headers(text: &[u8]) -> Result<(Vec<u8>, &[u8]), String> {
                 break;
             }
         } else if name(line).is_some() || is_continuation(line) {
-            headers.extend([line.strip_suffix(b"\r\n").unwrap_or(line), b"\r\n"].concat());
-        } else if !is_from_line(line.strip_prefix(b">").unwrap_or(line)) {
+            headers.extend([line.trim_suffix(b"\r\n"), b"\r\n"].concat());
+        } else if !is_from_line(line.trim_prefix(b">")) {
             let line: String = String::from_utf8_lossy(line.trim_ascii_end()).chars().take(60).collect();
             return Err(format!("{line:?} is not a header; there must be an empty line before the text"));
         }

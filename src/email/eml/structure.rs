@@ -2,9 +2,8 @@
 //! conversion to fields both read these parts, so a converted email cannot contain anything that the policy has not
 //! checked.
 //!
-//! `mail_parser` is not used for this: it decodes every part, and treats a boundary in the middle of a line as a
-//! delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts, even after
-//! the repairs of `part_repair.rs`.
+//! `mail_parser` is not used for this: it settles on one reading of a malformed email. Here an email is refused if mail
+//! clients could disagree about its parts, even after the repairs of `part_repair.rs`.
 
 use std::borrow::Cow;
 
@@ -161,7 +160,7 @@ impl<'a> Reader<'a> {
                 _ => part.content()?,
             };
             // Add the files inside a forwarded email to the drafts. The policy also looks into that email itself, but
-            // with `mail_parser`, which misses some parts.
+            // with `mail_parser`, which sees only one reading of it.
             if part.is_email() {
                 let inside = self.read_forwarded(&part, &content, budget)?;
                 stack.extend(inside.into_iter().rev().map(|part| (part, true)));
@@ -494,7 +493,7 @@ impl<'t> Pieces<'t> {
                 continue;
             };
             let piece = &body[start..at];
-            parts.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
+            parts.push(piece.trim_suffix(b"\r\n"));
             (start, is_closed) = (body.len() - next_line.len(), closes);
             // Stop just past the limit, so that the caller notices it and refuses the email.
             if is_closed || parts.len() > MAX_PARTS {

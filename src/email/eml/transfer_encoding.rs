@@ -1,9 +1,6 @@
 //! Decodes the transfer encodings of the parts of a MIME email.
 
-use mail_parser::{
-    Encoding,
-    decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
-};
+use mail_parser::Encoding;
 
 /// Decodes a body. Returns `None` if it is not in that encoding.
 pub(super) fn decode(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
@@ -15,7 +12,12 @@ pub(super) fn decode(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
             for line in body.split_inclusive(|byte| *byte == b'\n') {
                 escape_equals_signs(&mut encoded, line);
             }
-            quoted_printable_decode(&encoded)
+            // The decoder drops blanks at the end of a part, unless a soft line break follows them.
+            let last_line = encoded.rsplit(|byte| *byte == b'\n').next().unwrap_or_default();
+            if !last_line.trim_ascii_end().ends_with(b"=") {
+                encoded.push(b'=');
+            }
+            Some(Encoding::QuotedPrintable.decode(&encoded).into_owned())
         }
     }
 }
@@ -39,20 +41,15 @@ fn escape_equals_signs(email: &mut Vec<u8>, line: &[u8]) {
     email.extend_from_slice(&line[copied..]);
 }
 
-/// Decodes base64 as leniently as the parser does. Mail libraries write whole groups of four characters on each line,
-/// and SIMD decodes such lines several times faster.
+/// Decodes base64, in which blanks may stand anywhere and the padding may be missing.
 pub(super) fn decode_base64(body: &[u8]) -> Option<Vec<u8>> {
-    let mut decoded = Vec::with_capacity(body.len() / 4 * 3);
-    let mut start = 0;
-    for end in memchr::memchr_iter(b'\n', body).chain([body.len()]) {
-        let line = &body[start..end];
-        if base64_simd::STANDARD.decode_append(line.strip_suffix(b"\r").unwrap_or(line), &mut decoded).is_err() {
-            drop(decoded);
-            return base64_decode(body);
-        }
-        start = end + 1;
-    }
-    Some(decoded)
+    decode_strictly(body, Encoding::Base64)
+}
+
+/// Like [`decode`], but a stray `=` in quoted-printable is an error.
+pub(super) fn decode_strictly(body: &[u8], encoding: Encoding) -> Option<Vec<u8>> {
+    let (decoded, is_malformed) = encoding.decode_checked(body);
+    (!is_malformed).then(|| decoded.into_owned())
 }
 
 /// Decodes the lines between `begin` and `end` (POSIX, `uuencode`). Returns `None` if they are not uuencoded.
@@ -78,8 +75,6 @@ pub(super) fn uudecode(body: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::{prelude::*, test_runner::RngSeed};
-
     use super::*;
 
     #[test]
@@ -97,14 +92,29 @@ mod tests {
         }
     }
 
-    proptest! {
-        #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #[test]
+    fn quoted_printable_keeps_stray_equals_signs_and_the_blanks_at_its_end() {
+        for (body, expected) in [
+            ("a==C3=BC", "a=ü"),
+            ("===\r\nb", "===\r\nb"),
+            ("a \r\nb \t", "a\r\nb \t"),
+            ("a= ", "a"),
+            ("a=\r\n ", "a "),
+        ] {
+            assert_eq!(decode(body.as_bytes(), Encoding::QuotedPrintable), Some(expected.into()), "{body:?}");
+        }
+    }
 
-        #[test]
-        fn base64_is_decoded_as_the_parser_does(
-            body in "(([A-Za-z0-9+/]{4}){0,20}(QQ==|QUI=)?\r?\n){0,3}(QUJD|QR==|Q|=|[ \t\r\n\x0c_ü]){0,3}"
-        ) {
-            prop_assert_eq!(decode_base64(body.as_bytes()), base64_decode(body.as_bytes()));
+    #[test]
+    fn base64_is_decoded_whole_without_its_padding() {
+        for (body, expected) in [
+            ("QUJD\r\nQQ==\r\n", Some("ABCA")),
+            ("QUJD\r\nQQ\r\n", Some("ABCA")),
+            ("QU JD\tQUI", Some("ABCAB")),
+            ("QQ==\r\nQUI=", Some("AAB")),
+            ("QUJD\r\n-- footer", None),
+        ] {
+            assert_eq!(decode_base64(body.as_bytes()), expected.map(Vec::from), "{body:?}");
         }
     }
 }

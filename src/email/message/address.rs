@@ -192,7 +192,7 @@ fn find_invalid(part: &str, is_allowed: fn(char) -> bool) -> Option<char> {
 fn parse_local(text: &str) -> Result<String, AddressError> {
     // ASCII is always in normal form.
     let local: String = if text.is_ascii() { text.to_owned() } else { text.nfc().collect() };
-    let quoted = local.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    let quoted = local.strip_circumfix('"', '"');
     match quoted {
         Some(inside) => requote(inside),
         None if is_dot_atom(&local) => Ok(local),

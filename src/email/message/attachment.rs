@@ -215,7 +215,7 @@ pub(crate) fn is_content_id(id: &str) -> bool {
 /// A Content-ID as HTML refers to it: without angle brackets, the spaces inside them, and the `cid:` of Postmark's API.
 pub(crate) fn bare_content_id(id: &str) -> &str {
     let id = id.trim();
-    let id = id.strip_prefix('<').and_then(|id| id.strip_suffix('>')).unwrap_or(id).trim();
+    let id = id.strip_circumfix('<', '>').unwrap_or(id).trim();
     match id.split_once(':') {
         Some((scheme, bare)) if scheme.eq_ignore_ascii_case("cid") => bare.trim_start(),
         _ => id,

@@ -16,9 +16,8 @@ pub(crate) mod html_urls;
 mod id;
 mod marks;
 pub mod mime;
-mod nesting;
 mod origin;
-pub mod parser;
+pub(crate) mod parser;
 mod repair;
 mod structured;
 

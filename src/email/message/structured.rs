@@ -72,7 +72,7 @@ pub(crate) fn split_name(value: &str) -> Option<(&str, &str)> {
     let start = value.rfind('<').filter(|_| value.ends_with('>'))?;
     let (name, identifier) = value.split_at(start);
     let name = name.trim_end();
-    let name = name.strip_prefix('"').and_then(|name| name.strip_suffix('"')).unwrap_or(name);
+    let name = name.strip_circumfix('"', '"').unwrap_or(name);
     (!name.contains(['<', '>', '"'])).then_some((name, identifier))
 }
 

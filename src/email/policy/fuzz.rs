@@ -76,11 +76,11 @@ fn no_repaired_value_adds_a_header() {
         let accepted_at = time::macros::datetime!(2026-12-01 12:00 UTC);
         let rendered = mime::render(&Message::new(ClientId::new("c"), accepted_at, email)).expect("it is rendered");
         let parsed = MessageParser::new().parse(&rendered).expect("it is an email");
-        prop_assert_eq!(parsed.parts.len(), 3);
+        prop_assert_eq!(parsed.parts().len(), 3);
         prop_assert_eq!(parsed.body_html(0).unwrap_or_default(), "<p>");
-        for header in parsed.parts.iter().flat_map(|part| &part.headers) {
+        for header in parsed.parts().flat_map(|part| part.headers()) {
             let mut expected = OWN_HEADERS.split(' ').chain([header_name]);
-            prop_assert!(expected.any(|name| name.eq_ignore_ascii_case(header.name())), "{}", header.name());
+            prop_assert!(expected.any(|name| name.eq_ignore_ascii_case(header.raw_name())), "{}", header.raw_name());
         }
         Ok(())
     });

@@ -133,7 +133,7 @@ pub fn is_refused_header(name: &str) -> bool {
 pub fn refusal_of_header(name: &str) -> String {
     let field = name.to_ascii_lowercase().replace('-', "_");
     let field = match field.strip_prefix("x_postrider_") {
-        Some(field) => Some(field).filter(|_| is_listed(name, &own_headers::ALL, &[])),
+        Some(field) => is_listed(name, &own_headers::ALL, &[]).then_some(field),
         None => Some(field.trim_start_matches("apparently_")).filter(|field| REFUSED_HEADERS.contains(field)),
     };
     let advice = field.map_or("leave it out".to_owned(), |field| format!("use the field {field}"));

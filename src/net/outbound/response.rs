@@ -119,7 +119,7 @@ pub fn json_object(body: &[u8]) -> Option<Value> {
 
 /// Like [`json_object`], for JSON of any type.
 pub fn json_value(body: &[u8]) -> Option<Value> {
-    let body = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body);
+    let body = body.trim_prefix(b"\xef\xbb\xbf");
     serde_json::from_str(&String::from_utf8_lossy(body)).ok()
 }
 

@@ -186,7 +186,7 @@ async fn read<const N: usize, T>(
 }
 
 fn read_line(line: &[u8], syntax: Syntax) -> Result<String, LineError> {
-    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    let line = line.trim_suffix(b"\r");
     let is_text = syntax == Syntax::Lenient || str::from_utf8(line).is_ok();
     if !is_text || memchr::memchr3(b'\r', b'\n', b'\0', line).is_some() {
         return Err(LineError::Malformed);

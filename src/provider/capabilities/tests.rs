@@ -88,8 +88,8 @@ fn missing_capabilities_are_found() {
         (email(|e| e.to[1].name = Some("eleven long".to_owned())), Some(Name(10))),
         (email(|e| e.reply_to = ["a@b.example", "A@b.example"].map(mailbox).to_vec()), None),
         (email(|e| e.reply_to = ["a@b.example", "c@b.example"].map(mailbox).to_vec()), Some(ReplyTo(1))),
-        (email(|e| e.cc = e.to.drain(..).collect()), Some(NoTo)),
-        (email(|e| e.bcc = e.to.drain(..).collect()), None),
+        (email(|e| e.cc = std::mem::take(&mut e.to)), Some(NoTo)),
+        (email(|e| e.bcc = std::mem::take(&mut e.to)), None),
         (email(|e| e.subject = " ".to_owned()), Some(NoSubject)),
     ];
     for (email, expected) in table {

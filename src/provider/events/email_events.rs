@@ -191,7 +191,7 @@ impl<'a> RecipientStatus<'a> {
     fn supplementary_reply(&self) -> Option<&'a str> {
         let (_, status_and_reply) = self.fields.get("x-supplementary-info")?.split_once('#')?;
         let (_, reply) = status_and_reply.split_once(';')?;
-        Some(reply.strip_suffix('>').unwrap_or(reply).trim())
+        Some(reply.trim_suffix('>').trim())
     }
 }
 

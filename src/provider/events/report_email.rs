@@ -4,13 +4,7 @@
 //! Anyone can send such an email, and it may be cut off. So it is not parsed as a whole: the returned message is read
 //! only to the end of its headers, and nesting is followed only to a fixed depth.
 
-use mail_parser::{
-    ContentType, MessageParser, MimeHeaders as _,
-    decoders::{
-        base64::base64_decode, charsets::map::charset_decoder, html::html_to_text,
-        quoted_printable::quoted_printable_decode,
-    },
-};
+use mail_parser::{Charset, ContentType, Encoding, HeaderForm, html_to_text};
 
 /// The media type of a request whose body is such an email.
 pub(crate) const EMAIL_TYPE: &str = "message/rfc822";
@@ -86,9 +80,8 @@ impl ReportEmail {
         let (header_section, body) =
             part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n"))?;
         let headers = Fields::parse(header_section);
-        let header = format!("Content-Type: {}\n\n", headers.get("content-type").unwrap_or("text/plain"));
-        let header = MessageParser::new().parse_headers(&header)?;
-        let media_type = header.content_type()?;
+        let header = HeaderForm::ContentType.parse(headers.get("content-type").unwrap_or("text/plain").as_bytes());
+        let media_type = &header.value().as_content_type()?;
         let text = || decode(&headers, media_type, body);
         match (media_type.ctype(), media_type.subtype().unwrap_or_default()) {
             ("multipart", _) if depth < MAX_NESTING => self.read_multipart(part, body, media_type, depth),
@@ -257,20 +250,17 @@ fn begins_returned_message(line: &str) -> bool {
 }
 
 fn decode(headers: &Fields, media_type: &ContentType<'_>, body: &str) -> Option<String> {
-    let bytes = match headers.keyword("content-transfer-encoding").as_deref() {
-        Some("base64") => base64_decode(body.as_bytes())?,
-        Some("quoted-printable") => quoted_printable_decode(body.as_bytes())?,
+    let encoding = match headers.keyword("content-transfer-encoding").as_deref() {
+        Some("base64") => Encoding::Base64,
+        Some("quoted-printable") => Encoding::QuotedPrintable,
         // `parse` has already read the whole email as UTF-8 and replaced invalid bytes, so the part's own charset
         // cannot be applied any more.
         _ if !body.is_ascii() => return Some(body.to_owned()),
-        _ => body.into(),
+        _ => Encoding::None,
     };
-    let decoder = media_type.attribute("charset").and_then(|name| charset_decoder(name.as_bytes()));
-    let decoded = match decoder {
-        Some(decode) => decode(&bytes).into_bytes(),
-        None => bytes,
-    };
-    Some(with_line_feeds(&decoded))
+    let (bytes, is_malformed) = encoding.decode_checked(body.as_bytes());
+    let charset = media_type.attribute("charset").and_then(|name| Charset::from_label(name.as_bytes()));
+    (!is_malformed).then(|| with_line_feeds(charset.unwrap_or_default().decode(&bytes).as_bytes()))
 }
 
 fn with_line_feeds(bytes: &[u8]) -> String {

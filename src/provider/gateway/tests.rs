@@ -244,7 +244,7 @@ fn published_examples() -> Vec<(u16, String, String)> {
     let mut examples = Vec::new();
     let (mut status, mut expected) = (0, String::new());
     for line in include_str!("../../../deploy/gateway/openapi.yaml").lines() {
-        if let Some(code) = line.strip_prefix("        '").and_then(|rest| rest.strip_suffix("':")) {
+        if let Some(code) = line.strip_circumfix("        '", "':") {
             status = code.parse().expect("a status");
         } else if let Some(text) = line.trim().strip_prefix("x-postrider: ") {
             expected = text.to_owned();

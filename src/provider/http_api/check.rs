@@ -84,21 +84,21 @@ impl HttpApiProvider {
     }
 
     /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.
-    async fn renew_credentials(&self, deadline: Instant) -> Result<Option<(&'static str, String)>, CheckFinding> {
+    async fn renew_credentials(&self, deadline: Instant) -> Result<Option<(&'static str, String)>, Box<CheckFinding>> {
         let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
         match timeout_at(deadline, renewal).await {
             Ok(Ok(())) => Ok(Some(("token", "issued".to_owned()))),
-            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason)),
-            Err(_) => Err(classify_failure(RequestFailure::Timeout)),
+            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason).into()),
+            Err(_) => Err(classify_failure(RequestFailure::Timeout).into()),
         }
     }
 
-    async fn authorize_check(&self, mut request: Request, deadline: Instant) -> Result<Request, CheckFinding> {
+    async fn authorize_check(&self, mut request: Request, deadline: Instant) -> Result<Request, Box<CheckFinding>> {
         request.headers.insert(CHECK_HEADER, HeaderValue::from_static("true"));
         match timeout_at(deadline, self.api.authorize(request)).await {
             Ok(Ok(request)) => Ok(request),
-            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason)),
-            Err(_) => Err(classify_failure(RequestFailure::Timeout)),
+            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason).into()),
+            Err(_) => Err(classify_failure(RequestFailure::Timeout).into()),
         }
     }
 

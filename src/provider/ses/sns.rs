@@ -148,7 +148,7 @@ fn parse_url_at_origin(origin: &Origin, text: &str) -> Option<Url> {
 /// Whether the URL is that of a signing certificate. Other SNS URLs are API calls, whose responses may echo text that
 /// the caller chose.
 fn is_certificate_url(url: &Url) -> bool {
-    let name = url.path().strip_prefix("/SimpleNotificationService-").and_then(|name| name.strip_suffix(".pem"));
+    let name = url.path().strip_circumfix("/SimpleNotificationService-", ".pem");
     let is_plain = name.is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric()));
     is_plain && url.query().is_none() && url.fragment().is_none()
 }

@@ -46,7 +46,7 @@ fn split(content: &[u8]) -> (&[u8], &[u8]) {
 fn fields(header: &[u8]) -> Vec<Field<'_>> {
     let mut fields = Vec::new();
     for field in header_section::fields(header) {
-        let field = field.strip_suffix(b"\r\n").unwrap_or(field);
+        let field = field.trim_suffix(b"\r\n");
         if let Some(colon) = memchr(b':', field) {
             fields.push(Field { name: field[..colon].trim_ascii_end(), value: &field[colon + 1..] });
         }

@@ -77,7 +77,7 @@ impl MessageData {
 
     /// The value of the header Message-ID, without its angle brackets.
     pub(super) fn internet_message_id(&self) -> Option<String> {
-        MessageParser::new().with_message_ids().parse_headers(&self.content[..])?.message_id().map(str::to_owned)
+        MessageParser::new().parse_headers(&self.content[..])?.message_id().map(str::to_owned)
     }
 
     /// Returns the bytes to send after DATA: the added headers, the content and the final dot. The parts are not copied

@@ -320,7 +320,7 @@ fn display_name(text: &str) -> Option<String> {
 
 /// The content of a quoted string (RFC 5322, section 3.2.4). Returns `None` if the text is not exactly one.
 fn unquoted(text: &str) -> Option<String> {
-    let mut chars = text.strip_prefix('"')?.strip_suffix('"')?.chars();
+    let mut chars = text.strip_circumfix('"', '"')?.chars();
     let mut content = String::new();
     while let Some(next) = chars.next() {
         match next {

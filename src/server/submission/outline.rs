@@ -1,8 +1,8 @@
 //! Remembers the envelope and the headers of an email, so that its refusal can say which email it was.
 
-use mail_parser::{Address, MessageParser};
+use mail_parser::MessageParser;
 use memchr::memmem;
-use postrider_email::{eml, message::parser, policy::own_headers};
+use postrider_email::{eml, policy::own_headers};
 use postrider_intake::EmailSummary;
 use postrider_net::smtp::{Path, Syntax};
 
@@ -43,14 +43,16 @@ impl Outline {
         let mut head: Vec<u8> = self.head.iter().copied().filter(|byte| *byte != b'\r').collect();
         head.truncate(memmem::find(&head, b"\n\n").unwrap_or(head.len()));
         head.extend_from_slice(b"\n\n");
-        let Ok(Some(email)) = parser::parse(&MessageParser::default(), &head) else { return self.envelope.clone() };
+        let Some(email) = MessageParser::new().parse_headers(&head) else { return self.envelope.clone() };
 
-        let header = |name: &'static str| email.header_raw(name).map(|value| EmailSummary::name(value.trim()));
+        let raw = |name: &'static str| str::from_utf8(email.headers().get(name)?.raw_value()).ok();
+        let header = |name| raw(name).map(|value| EmailSummary::name(value.trim()));
         let headers = [email.from(), email.reply_to(), email.to(), email.cc(), email.bcc()];
-        let named = headers.into_iter().flatten().flat_map(Address::iter).filter_map(|mailbox| mailbox.address());
-        let from = email.from().and_then(Address::first).and_then(|mailbox| mailbox.address());
+        let named =
+            headers.into_iter().flatten().flat_map(|list| list.mailboxes()).filter_map(|mailbox| mailbox.address());
+        let from = email.from().and_then(|list| list.first()).and_then(|mailbox| mailbox.address());
         // The parser's own decoding is left for bytes that are not UTF-8.
-        let subject = email.header_raw("Subject").map(eml::decode_words);
+        let subject = raw("Subject").map(eml::decode_words);
         let envelope_sender = self.envelope.sender.as_str();
         EmailSummary {
             sender: EmailSummary::name(from.unwrap_or(envelope_sender)),

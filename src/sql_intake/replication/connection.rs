@@ -174,7 +174,7 @@ async fn negotiate_tls(
     // In the URL that sqlx builds, the path of a certificate file has the prefix "file: ".
     let [root, certificate, key] = ["sslrootcert", "sslcert", "sslkey"].map(|parameter| {
         let (_, value) = url.query_pairs().find(|(name, _)| name == parameter)?;
-        Some(CertificateInput::from(value.strip_prefix("file: ").unwrap_or(&value).to_owned()))
+        Some(CertificateInput::from(value.trim_prefix("file: ").to_owned()))
     });
     let config = TlsConfig {
         accept_invalid_certs: !matches!(mode, PgSslMode::VerifyCa | PgSslMode::VerifyFull),

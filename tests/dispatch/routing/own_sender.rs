@@ -44,10 +44,10 @@ async fn a_mailbox_takes_over_in_an_outage_and_the_history_names_the_change() {
         let content = mailbox.seen().stored.remove(index);
         let email = MessageParser::default().parse(&content).unwrap();
         for (header, address) in [(email.from(), OFFICE), (email.reply_to(), "billing@shop.example")] {
-            let mailboxes: Vec<_> = header.unwrap().iter().map(|one| (one.name(), one.address())).collect();
+            let mailboxes: Vec<_> = header.unwrap().mailboxes().map(|one| (one.name(), one.address())).collect();
             assert_eq!(mailboxes, [(Some("Shop"), Some(address))]);
         }
-        assert_eq!(email.header_raw("Message-ID").unwrap().trim(), message_ids[index]);
+        assert_eq!(email.headers().get("Message-ID").unwrap().raw_value().trim_ascii(), message_ids[index].as_bytes());
     }
     drop(client);
     app.finish().await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use mail_parser::{Address, MessageParser, MimeHeaders};
+use mail_parser::{AddressList, MessageParser};
 use postrider_devtools::sandbox::events::{EventEndpoint, random_secret};
 use postrider_email::message::MessageId;
 use postrider_proto::v1::{GetTestDeliveryRequest, ProviderCondition::Working, ProviderTest, TestProviderRequest};
@@ -29,8 +29,8 @@ fn details(test: &ProviderTest, name: &str) -> String {
     test.steps.iter().filter(|step| step.name == name).map(|step| step.detail.as_str()).collect()
 }
 
-fn only_mailbox<'a>(header: Option<&'a Address<'a>>) -> (Option<&'a str>, &'a str) {
-    let [mailbox] = header.unwrap().as_list().unwrap() else { panic!("not one mailbox") };
+fn only_mailbox<'a>(header: Option<AddressList<'a>>) -> (Option<&'a str>, &'a str) {
+    let [mailbox] = Vec::from_iter(header.unwrap().mailboxes())[..] else { panic!("not one mailbox") };
     (mailbox.name(), mailbox.address().unwrap())
 }
 
@@ -53,9 +53,9 @@ async fn every_field_reaches_the_operator_alone_also_through_another_process() {
         [email.from(), email.to(), email.cc(), email.reply_to()].map(only_mailbox),
         [(name, FROM), (name, TO), (name, TO), (None, TO)]
     );
-    assert!(email.bcc().is_none() && email.header("X-Full-Test").is_some());
+    assert!(email.bcc().is_none() && email.headers().contains("X-Full-Test"));
     let file = |name: &str| email.attachments().find(|file| file.attachment_name() == Some(name)).unwrap();
-    assert_eq!(file("postrider.txt").contents(), "Postrider Grüße".as_bytes());
+    assert_eq!(file("postrider.txt").decoded(), "Postrider Grüße".as_bytes());
     assert!(email.body_html(0).unwrap().contains(&format!("cid:{}", file("square.png").content_id().unwrap())));
 
     let request = GetTestDeliveryRequest { message_id: tested.full_email_id };

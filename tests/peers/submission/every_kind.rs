@@ -5,7 +5,7 @@
 use std::{process::Stdio, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use mail_parser::{MessageParser, MimeHeaders};
+use mail_parser::MessageParser;
 use postrider_config::KeyHash;
 use postrider_devtools::sandbox::smtp::SmtpServer;
 use postrider_test_support::{
@@ -210,10 +210,10 @@ impl Arrived {
     fn from_mime(bytes: &[u8]) -> Self {
         assert!(bytes.split(|byte| *byte == b'\n').all(|line| line.len() < 1000), "a line is too long for SMTP");
         let email = MessageParser::new().parse(bytes).unwrap();
-        let files = email.attachments().map(|file| (file.attachment_name().unwrap().into(), file.contents().into()));
+        let files = email.attachments().map(|file| (file.attachment_name().unwrap().into(), file.decoded().into()));
         Self {
             subject: email.subject().unwrap().to_owned(),
-            body: email.html_part(0).unwrap().text_contents().unwrap().to_owned(),
+            body: email.html_body().next().unwrap().text().unwrap().into_owned(),
             files: files.collect(),
         }
     }
@@ -252,6 +252,6 @@ fn form_file(request: &Received) -> Vec<u8> {
     let head = format!("Content-Type: {}\r\n\r\n", request.header("content-type").unwrap());
     let bytes = [head.as_bytes(), &request.body].concat();
     let form = MessageParser::new().parse(&bytes).unwrap();
-    let file = form.parts.iter().find(|part| part.attachment_name().is_some()).unwrap();
-    bytes[file.raw_body_offset() as usize..file.raw_end_offset() as usize].to_vec()
+    let file = form.parts().find(|part| part.attachment_name().is_some()).unwrap();
+    file.raw_body().to_vec()
 }

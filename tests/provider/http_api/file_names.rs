@@ -1,7 +1,7 @@
 //! File names of attachments in any script, as each provider gets them and a recipient reads them.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use mail_parser::{MessageParser, MimeHeaders};
+use mail_parser::MessageParser;
 use postrider_test_support::{providers::subject::SUBJECTS, specimen::attachment};
 
 use super::{sent, to_one};
@@ -9,7 +9,7 @@ use super::{sent, to_one};
 /// The name of the first file of an email, as a mail program reads it.
 fn name_in(email: &[u8]) -> Option<String> {
     let email = MessageParser::new().parse(email)?;
-    email.attachment(0)?.attachment_name().map(str::to_owned)
+    email.attachments().next()?.attachment_name().map(str::to_owned)
 }
 
 #[tokio::test]

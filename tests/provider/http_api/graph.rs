@@ -9,7 +9,7 @@ use base64::{
     Engine,
     prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD},
 };
-use mail_parser::{Address, MessageParser};
+use mail_parser::{AddressList, MessageParser};
 use postrider_email::message::mime;
 use postrider_test_support::{
     providers::{
@@ -48,7 +48,8 @@ fn permitted() -> String {
 fn recipients(request: &Received) -> [String; 3] {
     let bytes = BASE64_STANDARD.decode(&request.body).unwrap();
     let email = MessageParser::new().parse(&bytes).unwrap();
-    let addresses = |list: &Address<'_>| list.iter().filter_map(|one| one.address()).collect::<Vec<_>>().join(" ");
+    let addresses =
+        |list: AddressList<'_>| list.mailboxes().filter_map(|one| one.address()).collect::<Vec<_>>().join(" ");
     [email.to(), email.cc(), email.bcc()].map(|list| list.map(addresses).unwrap_or_default())
 }
 

@@ -1,6 +1,6 @@
 //! The adapter for Mailgun: its requests, and the outcomes of responses.
 
-use mail_parser::{MessageParser, MimeHeaders};
+use mail_parser::MessageParser;
 use postrider_config::{ApiService, MailgunRegion};
 use postrider_email::message::{Message, mime};
 use postrider_test_support::{
@@ -23,13 +23,11 @@ pub(super) fn fields(request: &Received) -> Vec<(String, String)> {
     let mut mail = format!("Content-Type: {}\r\n\r\n", request.header("content-type").unwrap()).into_bytes();
     mail.extend_from_slice(&request.body);
     let form = MessageParser::default().parse(&mail).unwrap();
-    let part = |part: &mail_parser::MessagePart<'_>| {
+    let part = |part: mail_parser::MessagePart<'_>| {
         let name = part.content_disposition()?.attribute("name")?.to_owned();
-        // A part that is a message was parsed too: its bytes are taken from the whole.
-        let bytes = &form.raw_message[part.raw_body_offset() as usize..part.raw_end_offset() as usize];
-        Some((name, String::from_utf8_lossy(bytes).trim_end_matches("\r\n").to_owned()))
+        Some((name, String::from_utf8_lossy(part.raw_body()).trim_end_matches("\r\n").to_owned()))
     };
-    form.parts.iter().filter_map(part).collect()
+    form.parts().filter_map(part).collect()
 }
 
 pub(super) fn of<'a>(fields: &'a [(String, String)], name: &str) -> Vec<&'a str> {

@@ -124,7 +124,7 @@ fn incompressible() -> (SendEmailRequest, Vec<u8>) {
 
 fn first_attachment(mime: &[u8]) -> Vec<u8> {
     let email = mail_parser::MessageParser::default().parse(mime).expect("an email");
-    email.attachment(0).expect("an attachment").contents().to_vec()
+    email.attachments().next().expect("an attachment").decoded().to_vec()
 }
 
 async fn show(caller: &Caller, id: &str) -> Result<GetMessageResponse, tonic::Status> {

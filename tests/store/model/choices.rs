@@ -138,7 +138,7 @@ fn actor(setup: &Setup, action: Action) -> Option<usize> {
         Action::Cancel => Some(SENDERS),
         Action::Claim { by, .. } => Some(by),
         // After a late acceptance of a recipient, two statements are necessary.
-        Action::Do { by, operation: Operation::HandOver { .. } } => Some(by).filter(|_| setup.recipients == 1),
+        Action::Do { by, operation: Operation::HandOver { .. } } => (setup.recipients == 1).then_some(by),
         Action::Do { by, operation: Operation::Settle { .. } | Operation::Release | Operation::Renew } => Some(by),
         _ => None,
     }

@@ -123,7 +123,7 @@ impl Sender {
     /// The provider to ask first, then the others in the order of the chain, then those that were asked again without a
     /// known outcome; each once.
     pub fn next_provider(&self, setup: &Setup) -> Option<Provider> {
-        let first = Some(self.claimed.provider).filter(|_| self.claimed.try_first);
+        let first = self.claimed.try_first.then_some(self.claimed.provider);
         let others = Provider::ALL.into_iter().filter(|_| !self.holds_unknown(setup));
         let try_last = self.claimed.unknown_at;
         let (last, others): (Vec<_>, Vec<_>) = others.partition(|one| try_last == Some(*one));

@@ -184,7 +184,7 @@ impl Record {
     pub fn end(&mut self, setup: &Setup, mut row: Row, fate: Status) {
         if fate.is_finished() {
             self.row = None;
-            self.finished = Some(fate).filter(|_| !setup.is_broken(Broken::FinishedWithoutAWord));
+            self.finished = (!setup.is_broken(Broken::FinishedWithoutAWord)).then_some(fate);
             return;
         }
         row.status = fate;

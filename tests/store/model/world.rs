@@ -202,7 +202,7 @@ impl World {
             Operation::HandOver { is_answered } => {
                 let Some(to) = sender.next_provider(setup) else { return Response::Nothing };
                 let held = self.record.hand_over(setup, now, token, sender.hand_over(to));
-                sender.hear_of_hand_over(Some(held).filter(|_| is_answered), to);
+                sender.hear_of_hand_over(is_answered.then_some(held), to);
                 response = Response::Held(held);
             }
             Operation::Settle { is_answered } => {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use postrider_monitoring::telemetry;
 use postrider_shared_health::ProviderMode;
 use tokio::time::advance;
-use tracing::{Dispatch, Instrument as _};
+use tracing::Dispatch;
 use tracing_subscriber::layer::SubscriberExt;
 
 use super::*;

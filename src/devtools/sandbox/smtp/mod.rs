@@ -7,7 +7,7 @@ mod session;
 use std::{error::Error, sync::Arc};
 
 use bytes::Bytes;
-use mail_parser::{HeaderName, MessageParser};
+use mail_parser::MessageParser;
 use postrider_primitives::boxed;
 use rustls::ServerConfig;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
@@ -80,12 +80,7 @@ impl SmtpServer {
         let server = ServerState::open(&options.name, options.inbox.clone(), scheme, "")?;
         let tls = options.tls.as_ref().map(acceptor).transpose();
         let tls = tls.map_err(|error| SandboxError::Certificate(error.to_string()))?;
-        let headers = MessageParser::new()
-            .header_id(HeaderName::MessageId)
-            .header_text(HeaderName::Subject)
-            .header_raw(POSTRIDER_ID_HEADER)
-            .default_header_ignore();
-        let shared = Arc::new(Shared { server: server.clone(), options, tls, headers });
+        let shared = Arc::new(Shared { server: server.clone(), options, tls });
         let accepting =
             AcceptLoop::start(&server.listener, move |stream, _| session::serve(shared.clone(), Box::new(stream)));
         Ok(Self::new(server, accepting))
@@ -100,8 +95,6 @@ struct Shared {
     server: Arc<ServerState<Fault>>,
     options: SmtpOptions,
     tls: Option<TlsAcceptor>,
-    /// Reads only the headers that the inbox needs.
-    headers: MessageParser,
 }
 
 #[derive(Debug, Default)]
@@ -121,11 +114,11 @@ impl SmtpOptions {
 impl Shared {
     /// Stores an email, and returns the provider's ID for it.
     fn store_email(&self, envelope: Envelope, data: Bytes) -> String {
-        let headers = self.headers.parse_headers(&data);
+        let headers = MessageParser::new().parse_headers(&data);
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();
-        let postrider_id =
-            headers.as_ref().and_then(|headers| headers.header_raw(POSTRIDER_ID_HEADER)).unwrap_or_default().trim();
+        let postrider_id = headers.as_ref().and_then(|headers| headers.headers().value(POSTRIDER_ID_HEADER)?.as_text());
+        let postrider_id = postrider_id.unwrap_or_default().trim();
         // Deduplicate by Postrider's ID if there is one, because clients may give several emails the same Message-ID.
         let identity = if postrider_id.is_empty() { &message_id } else { postrider_id };
         let mail = Mail {

@@ -1,6 +1,5 @@
 //! Properties of the repairs, on generated emails.
 
-use mail_parser::{MessageParser, MimeHeaders as _};
 use postrider_config as config;
 use postrider_test_base::generated;
 use proptest::{collection::vec, prelude::*, sample::select, test_runner::TestCaseResult};
@@ -154,11 +153,16 @@ fn check_for_relay(draft: &MimeDraft) -> TestCaseResult {
     prop_assert!(mime.split(|byte| *byte == b'\n').all(|line| line.len() < 1_000));
 
     // Another parser finds no Bcc and no program.
-    if let Ok(Some(parsed)) = crate::message::parser::parse(&MessageParser::default(), mime) {
+    if let Ok(Some(parsed)) = crate::message::parser::parse(mime) {
         prop_assert!(parsed.bcc().is_none());
-        for file in parsed.attachments().filter(|file| !file.contents().is_empty()) {
+        for file in parsed
+            .root()
+            .parts()
+            .filter(|part| part.is_attachment() || !part.is_text())
+            .filter(|file| !file.is_multipart() && file.decoded_len() > 0)
+        {
             let name = file.attachment_name().unwrap_or_default();
-            prop_assert!(!is_program(name) && !file.contents().starts_with(b"MZ\x90\0"), "{name}");
+            prop_assert!(!is_program(name) && !file.decoded().starts_with(b"MZ\x90\0"), "{name}");
         }
     }
 

@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, path::Path};
 
 use bytes::Bytes;
-use mail_parser::{Address, HeaderForm, MessageParser, MimeHeaders, PartType};
+use mail_parser::{AddressList, HeaderForm, MessageParser};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use time::macros::datetime;
 
@@ -264,8 +264,8 @@ fn as_parsed<'a>(mime: &str, name: &str, value: &'a str) -> &'a str {
     if mime.contains(&format!("\r\n{name}: {value}\r\n")) { value.trim_matches(' ') } else { value }
 }
 
-fn addresses(header: Option<&Address<'_>>) -> Vec<(Option<String>, String)> {
-    let each = header.into_iter().flat_map(Address::iter);
+fn addresses(header: Option<AddressList<'_>>) -> Vec<(Option<String>, String)> {
+    let each = header.into_iter().flat_map(|list| list.mailboxes());
     each.filter_map(|a| Some((a.name().map(str::to_owned), a.address()?.to_owned()))).collect()
 }
 
@@ -277,9 +277,14 @@ fn assert_headers(mime: &str, parsed: &mail_parser::Message<'_>, headers: &[Emai
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for header in headers {
         let index = counts.entry(&header.name).or_default();
-        let values = parsed.header_as(header.name.as_str(), HeaderForm::Text);
-        let value = values.get(*index).and_then(|v| v.as_text()).unwrap_or_default();
-        assert_eq!(value, as_parsed(mime, &header.name, &header.value), "{}", header.name);
+        let found = parsed.headers().all(header.name.as_str()).nth(*index).expect("the header is there");
+        let found = found.parse_as(HeaderForm::Text);
+        assert_eq!(
+            found.value().as_text().unwrap_or_default(),
+            as_parsed(mime, &header.name, &header.value),
+            "{}",
+            header.name
+        );
         *index += 1;
     }
 }
@@ -287,10 +292,10 @@ fn assert_headers(mime: &str, parsed: &mail_parser::Message<'_>, headers: &[Emai
 fn assert_parts(parsed: &mail_parser::Message<'_>, email: &Email) {
     let normal = |text: &str| text.replace("\r\n", "\n").replace('\r', "\n").replace('\n', "\r\n");
     let (files, bodies): (Vec<_>, Vec<_>) =
-        parsed.parts.iter().filter(|p| !p.is_multipart()).partition(|p| p.content_disposition().is_some());
+        parsed.parts().filter(|p| !p.is_multipart()).partition(|p| p.content_disposition().is_some());
     // A body that is the whole message gets a final line end, because SMTP data ends with one.
-    let alone = |text: String| if parsed.parts.len() == 1 { text.trim_end_matches("\r\n").to_owned() } else { text };
-    let found = bodies.iter().map(|p| alone(p.text_contents().unwrap_or_default().to_owned()));
+    let alone = |text: String| if parsed.parts().len() == 1 { text.trim_end_matches("\r\n").to_owned() } else { text };
+    let found = bodies.iter().map(|p| alone(p.text().unwrap_or_default().into_owned()));
     let sent = [&email.text, &email.html].into_iter().flatten().map(|t| alone(normal(t)));
     assert_eq!(found.collect::<Vec<_>>(), sent.collect::<Vec<_>>());
 
@@ -303,7 +308,7 @@ fn assert_parts(parsed: &mail_parser::Message<'_>, email: &Email) {
         .collect();
     assert_eq!(files.len(), order.len());
     for (file, sent) in files.into_iter().zip(order) {
-        assert!(file.contents() == sent.content, "the bytes of {:?} differ", sent.filename);
+        assert!(*file.decoded() == *sent.content, "the bytes of {:?} differ", sent.filename);
         assert_eq!(file.attachment_name(), Some(sent.filename.as_str()));
         assert_eq!(file.content_id(), sent.content_id.as_deref());
         let read_type = file.content_type().expect("has a type");
@@ -312,7 +317,7 @@ fn assert_parts(parsed: &mail_parser::Message<'_>, email: &Email) {
         assert_eq!(read_type.attribute("name"), Some(sent.filename.as_str()));
         let inline = file.content_disposition().is_some_and(|d| d.is_inline());
         assert_eq!(inline, is_inline_image(&sent));
-        assert!(!matches!(file.body, PartType::Message(_)));
+        assert!(!file.is_message());
     }
 }
 
@@ -391,8 +396,8 @@ fn header_values_for_providers_are_ascii_on_one_line() {
         let folded = value.replace("?= =?", "?=\r\n =?");
         let bytes = format!("X-A: {folded}\r\n\r\n");
         let parsed = MessageParser::default().parse(bytes.as_bytes()).expect("is a message");
-        let found = parsed.header_as("X-A", HeaderForm::Text);
-        assert_eq!(found[0].as_text().map(str::trim_end), Some(text.trim_end()));
+        let found = parsed.headers().get("X-A").expect("the header is there").parse_as(HeaderForm::Text);
+        assert_eq!(found.value().as_text().map(str::trim_end), Some(text.trim_end()));
     }
 }
 
@@ -441,7 +446,7 @@ fn a_forwarded_email_is_not_encoded_if_possible() {
     };
     let text = rendered("Subject: one\nFrom: a@b.example\n\nHello\n");
     let parsed = MessageParser::default().parse(text.as_bytes()).expect("is a message");
-    let inside = parsed.attachment(0).and_then(|part| part.message()).expect("is a message inside");
+    let inside = parsed.attachments().next().and_then(|part| part.nested()).expect("is a message inside");
     assert_eq!(inside.subject(), Some("one"));
     assert!(text.contains("\r\n\r\nSubject: one\r\nFrom: a@b.example\r\n\r\nHello\r\n\r\n--"), "{text}");
 
@@ -450,7 +455,7 @@ fn a_forwarded_email_is_not_encoded_if_possible() {
         let text = rendered(content);
         assert!(text.contains("Content-Type: application/octet-stream;\r\n name=\"a.eml\""), "{text}");
         let parsed = MessageParser::default().parse(text.as_bytes()).expect("is a message");
-        assert_eq!(parsed.attachment(0).map(|part| part.contents()), Some(content.as_bytes()));
+        assert_eq!(parsed.attachments().next().map(|part| part.decoded()), Some(content.as_bytes().into()));
     }
 }
 

@@ -1,6 +1,9 @@
 //! Checks the files inside attached emails.
 
-use mail_parser::{Message, MessageParser, MessagePart, MimeHeaders, parsers::MessageStream};
+use std::iter;
+
+use mail_parser::{HeaderForm, MessagePart, PartKind};
+use memchr::memmem;
 
 use super::{AllowedTypes, OCTET_STREAM, check, is_executable};
 use crate::message::{
@@ -18,39 +21,64 @@ pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: 
     if depth == MAX_DEPTH {
         return Some(format!("emails attached inside each other more than {MAX_DEPTH} levels deep"));
     }
-    let email = match parser::parse(&MessageParser::new().with_mime_headers(), content) {
+    let email = match parser::parse(content) {
         Ok(email) => email?,
         Err(Unreadable::TooDeep) => return Some(format!("emails nested more than {} levels deep", parser::MAX_DEPTH)),
         Err(Unreadable::TooManyParts) => return Some("too many parts, or parts that never end".to_owned()),
-        Err(Unreadable::Malformed) => return Some("parts with unclear boundaries".to_owned()),
     };
-    let mut emails: Vec<&Message<'_>> = vec![&email];
-    while let Some(email) = emails.pop() {
-        for part in email.attachments() {
-            if let Some(inside) = part.message() {
-                emails.push(inside);
-            } else if let Some(refused) = refused_file(part, allowed, depth) {
-                return Some(refused);
-            }
-        }
+    let mut files = email.parts().filter(|part| !part.is_multipart() && !part.is_message() && !is_body(part));
+    // Nothing may be nested in a hidden part, since its bytes are also read as those of the part around it.
+    let mut hidden = email.parts().flat_map(hidden_parts);
+    files
+        .find_map(|part| refused_file(&part, allowed, depth))
+        .or_else(|| hidden.find_map(|text| first_refused_part(text, allowed, (depth + 1).max(MAX_DEPTH - 1))))
+}
+
+/// Some mail clients also begin a part at a delimiter that is not on a line of its own. Returns what they take for parts
+/// in the body of a leaf, or before the first part of a multipart.
+fn hidden_parts(part: MessagePart<'_>) -> Vec<&[u8]> {
+    let first_child = part.children().next();
+    let end = first_child.map_or(part.offset_end(), |child| child.offset_header());
+    let text = part.raw_body().get(..end.saturating_sub(part.offset_body()) as usize).filter(|_| !part.is_message());
+    let boundary = iter::once(part).chain(parser::enclosing(part)).find_map(|multipart| multipart.boundary());
+    let Some((text, boundary)) = text.zip(boundary) else { return Vec::new() };
+    let delimiter = format!("--{boundary}");
+    let starts = Vec::from_iter(memmem::find_iter(text, &delimiter).chain([text.len()]));
+    let pieces = starts.array_windows().map(|[start, end]| text[start + delimiter.len()..*end].trim_ascii_start());
+    pieces.filter(|piece| !piece.is_empty()).collect()
+}
+
+/// Whether mail clients show a part as the text of its email. Some programs give such a text a file name.
+fn is_body(part: &MessagePart<'_>) -> bool {
+    if part.attachment_name().is_none() {
+        return part.is_text();
     }
-    None
+    let is_plain = part.content_type().is_none() || part.is_content_type("text", "plain");
+    if !part.is_text() || !(is_plain || matches!(part.kind(), PartKind::Html)) {
+        return false;
+    }
+    let is_in = |subtype| part.parent().is_some_and(|parent| parent.is_content_type("multipart", subtype));
+    if is_in("alternative") {
+        return true;
+    }
+    let is_attachment = part.content_disposition().is_some_and(|disposition| disposition.is_attachment());
+    let is_first =
+        part.parent().and_then(|parent| parent.children().next()).is_none_or(|first| first.id() == part.id());
+    let has_name_in_type = part.content_type().is_some_and(|declared| declared.has_attribute("name"));
+    !is_attachment && (is_first || !(is_in("related") || has_name_in_type))
 }
 
 fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) -> Option<String> {
-    let name = match part.attachment_name() {
-        Some(name) => with_decoded_words(name),
-        // A text without a name is an alternative body.
-        None if part.is_text() => return None,
-        None => String::new(),
-    };
+    let name = part.attachment_name().map(with_decoded_words).unwrap_or_default();
     // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
     // unless it is the type of a program or a script.
     let declared = part
         .content_type()
         .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
         .filter(|declared| is_executable(declared.essence()));
-    let checked = check(part.contents(), &name, declared.as_ref(), allowed, depth + 1);
+    let text = part.text();
+    let content = text.as_ref().map_or_else(|| part.decoded(), |text| text.as_bytes().into());
+    let checked = check(&content, &name, declared.as_ref(), allowed, depth + 1);
     let is_refused = !checked.content_allowed && checked.detected != OCTET_STREAM;
     match (checked.refused_extension, checked.refused_part) {
         (_, Some(inside)) => Some(inside),
@@ -59,13 +87,12 @@ fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) ->
     }
 }
 
-/// Decodes the encoded words that were split over the sections of a file name, which the parser leaves as they are. The
-/// parser puts spaces around encoded words, even within the extension, so such a name loses all its spaces.
+/// Decodes the encoded words that were split over the sections of a file name, which the parser leaves as they are.
+/// Mail clients differ in which blanks around such words they keep, so the name loses all its spaces.
 fn with_decoded_words(name: &str) -> String {
     if !name.contains("=?") {
         return name.to_owned();
     }
-    let line = format!("{}\n", name.replace(['\r', '\n'], ""));
-    let decoded = MessageStream::new(line.as_bytes()).parse_unstructured();
-    decoded.as_text().unwrap_or(name).replace(' ', "")
+    let line = name.replace(['\r', '\n'], "");
+    HeaderForm::Text.parse(line.as_bytes()).value().as_text().unwrap_or(name).replace(' ', "")
 }

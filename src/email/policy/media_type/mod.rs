@@ -590,7 +590,7 @@ enum Detected {
 fn detect(content: &[u8]) -> Detected {
     // Look for a PDF first: it may consist only of text, and would then be taken for a text file. Some programs write
     // an empty line or a byte-order mark before `%PDF-`.
-    let beginning = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content).trim_ascii_start();
+    let beginning = content.trim_prefix(b"\xef\xbb\xbf").trim_ascii_start();
     if beginning.strip_prefix(b"%PDF-").is_some_and(|version| version.first().is_some_and(u8::is_ascii_digit)) {
         return Detected::Known("application/pdf");
     }

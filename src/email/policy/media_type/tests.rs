@@ -518,6 +518,13 @@ fn files_in_a_forwarded_email_are_checked() {
     for (content, expected) in [
         ((0..5_000).map(in_files).collect(), Some("emails attached inside each other more than 10 levels deep")),
         (email("Content-Type: text/html\r\n\r\n<script>"), None),
+        (email("Content-Type: text/html; name=a.html\r\n\r\n<script>"), None),
+        (email("\r\na\r\n--x\r\nContent-Type: text/html; name=a.html\r\n\r\n<script>"), Some("a file \".html\"")),
+        (
+            email("\r\na\r\n--x\r\nContent-Type: text/html; name=a.html\r\n\r\n<p>").replace("mixed", "alternative"),
+            None,
+        ),
+        (email("\r\na\r\n--x\r\nContent-Type: image/png; name=a.exe\r\n\r\na"), Some("a file \".exe\"")),
         (email(&file("a.pdf", "%PDF-1.7")), None),
         (email(&file("smime.p7s", "\0\x01")), None),
         (
@@ -534,6 +541,13 @@ fn files_in_a_forwarded_email_are_checked() {
         (email("Content-Type: message/delivery-status\r\n\r\nReporting-MTA: dns; a.example"), None),
         (email("Content-Type: text/javascript; name=a.txt\r\n\r\nrun()"), Some("text/javascript")),
         (program.clone(), Some("text/x-shellscript")),
+        (email(&format!("\r\nHello--x\r\n{}", file("a.exe", "a"))), Some("a file \".exe\"")),
+        (email(&format!("\r\nHello\r\n--x.\r\n{}", file("a.exe", "a"))), Some("a file \".exe\"")),
+        (
+            email("\r\nHello").replacen("--x", &format!("--x.\r\n{}\r\n--x", file("a.exe", "a")), 1),
+            Some("a file \".exe\""),
+        ),
+        (email(&format!("\r\nHello--x\r\n{}", file("a.pdf", "%PDF-1.7"))), None),
         (email(&file("a.pdf.exe", "a")), Some("a file \".exe\"")),
         (email(&split("=?utf-8?Q?a=2Ee", "xe?=")), Some("a file \".exe\"")),
         (email(&split("=?utf-8?Q?a", "=2Eex?= =?utf-8?Q?e?=")), Some("a file \".exe\"")),

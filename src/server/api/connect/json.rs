@@ -85,7 +85,7 @@ impl JsonRequest {
     /// Appends the request to the buffer, as protobuf. An empty text is an empty request, as it is in protobuf.
     pub(super) fn encode(self, buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
         let Self { text, message, send_call, resend_call, .. } = self;
-        let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
+        let json = text.trim_prefix(BYTE_ORDER_MARK);
         let json = if json.is_empty() { "{}" } else { json };
         if let Some(call) = resend_call {
             return Ok(match message.full_name() {

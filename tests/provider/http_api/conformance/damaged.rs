@@ -273,7 +273,8 @@ fn assert_is_taken(subject: &Subject, request: &Received, shown: &str) {
             let mime = mime(subject, request).unwrap();
             assert_is_plain_mime(&mime, shown);
             let (email, mut seen) = (MessageParser::default().parse(&mime).unwrap(), HashSet::new());
-            let mut names = email.headers().iter().map(|header| header.name()).filter(|name| !name.starts_with("X-"));
+            let mut names =
+                email.headers().iter().map(|header| header.name()).filter(|name| !name.as_str().starts_with("X-"));
             assert!(names.all(|name| seen.insert(name)), "{shown}");
             assert!(!String::from_utf8_lossy(&mime).contains("name=debug.tmp"), "{shown}");
         }
@@ -304,5 +305,5 @@ fn assert_is_mime(mime: &[u8], shown: &str) {
     assert!(mime.split(|byte| *byte == b'\n').all(|line| line.len() < 1_000), "{shown}");
     let email = MessageParser::default().parse(mime).unwrap();
     assert!(email.body_text(0).unwrap().contains(GREETING), "{shown}");
-    assert!(email.attachments().any(|file| file.contents() == PDF), "{shown}");
+    assert!(email.attachments().any(|file| file.decoded() == PDF), "{shown}");
 }

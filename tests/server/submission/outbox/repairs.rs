@@ -1,7 +1,9 @@
 //! Emails with the mistakes of real programs arrive at a relay as a mail client shows them.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use mail_parser::{Address, Message, MessageParser, MimeHeaders as _};
+use std::borrow::Cow;
+
+use mail_parser::{AddressList, Message, MessageParser};
 use postrider_proto::v1::Status;
 use postrider_test_support::smtp_client::queued_id;
 
@@ -34,12 +36,12 @@ fn text(email: &Message<'_>) -> String {
     email.body_text(0).unwrap().trim_end().replace('\r', "")
 }
 
-fn files<'a>(email: &'a Message<'_>) -> Vec<(&'a str, &'a [u8])> {
-    email.attachments().map(|file| (file.attachment_name().unwrap(), file.contents())).collect()
+fn files<'a>(email: &'a Message<'_>) -> Vec<(&'a str, Cow<'a, [u8]>)> {
+    email.attachments().map(|file| (file.attachment_name().unwrap(), file.decoded())).collect()
 }
 
-fn mailboxes(list: Option<&Address<'_>>) -> Vec<String> {
-    let mailboxes = list.into_iter().flat_map(Address::iter);
+fn mailboxes(list: Option<AddressList<'_>>) -> Vec<String> {
+    let mailboxes = list.into_iter().flat_map(|list| list.mailboxes());
     mailboxes.map(|it| format!("{}|{}", it.name().unwrap_or_default(), it.address().unwrap_or_default())).collect()
 }
 
@@ -50,7 +52,7 @@ async fn doubled_line_ends_do_not_turn_headers_into_text() {
     for line_end in ["\r\r\n", "\r\r\r\n", "\r\n\r\n"] {
         let email = system.relayed(email.replace("\r\n", line_end)).await;
         assert_eq!((email.subject(), text(&email).as_str()), (Some("Order"), "Hello\n\n.\nAda"), "{line_end:?}");
-        assert!(!String::from_utf8_lossy(&email.raw_message).contains("eve@"));
+        assert!(!String::from_utf8_lossy(email.raw()).contains("eve@"));
     }
     system.app.finish().await;
 }
@@ -84,7 +86,7 @@ async fn mistakes_in_the_structure_are_repaired_and_hide_no_program() {
     ] {
         let data = format!("{HEADERS}{headers}\r\n\r\n{body}");
         let email = system.relayed(&data).await;
-        assert_eq!((text(&email).as_str(), files(&email)), ("Hello", vec![("a.pdf", &b"%PDF-1.4"[..])]), "{data}");
+        assert_eq!((text(&email).as_str(), files(&email)), ("Hello", vec![("a.pdf", b"%PDF-1.4".into())]), "{data}");
 
         let reply = system.client().await.try_send(FROM, &[ADA], data.replace("a.pdf", "a.exe")).await;
         assert!(reply.starts_with("554 ") && reply.contains("may be run as a program"), "{reply}");
@@ -95,7 +97,7 @@ async fn mistakes_in_the_structure_are_repaired_and_hide_no_program() {
             BASE64_STANDARD.encode(plain)
         ))
         .await;
-    assert_eq!(files(&email), [("a.pdf", &b"%PDF-1.4"[..])]);
+    assert_eq!(files(&email), [("a.pdf", b"%PDF-1.4".into())]);
     system.app.finish().await;
 }
 
@@ -128,7 +130,7 @@ async fn a_file_without_an_encoding_keeps_its_bytes() {
     {
         let body = parts(&format!("{PDF}\r\nContent-Transfer-Encoding: {encoding}"), pdf);
         let email = system.relayed(format!("{HEADERS}{MIXED}\r\n\r\n{body}")).await;
-        assert_eq!(files(&email), [("a.pdf", pdf.as_bytes())]);
+        assert_eq!(files(&email), [("a.pdf", pdf.as_bytes().into())]);
     }
 
     // curl doubles a dot only after CRLF.
@@ -139,7 +141,7 @@ async fn a_file_without_an_encoding_keeps_its_bytes() {
     system.app.wait_for(&id, Status::SuccessSent).await;
     let mail = system.relay.inbox().all().pop().unwrap();
     let email = MessageParser::default().parse(mail.content.bytes().unwrap()).unwrap();
-    assert_eq!(files(&email), [("a.pdf", pdf.as_bytes())]);
+    assert_eq!(files(&email), [("a.pdf", pdf.as_bytes().into())]);
     drop(client);
     system.app.finish().await;
 }
@@ -173,7 +175,7 @@ async fn only_the_part_with_a_long_line_is_encoded_again() {
         let part = format!("Content-Type: text/html\r\nContent-Transfer-Encoding: {encoding}\r\n\r\n{content}");
         let email = system.relayed(format!("{headers}{MIXED}\r\n\r\n--a b\r\n{part}{file}")).await;
         assert_eq!(email.body_html(0).unwrap(), html);
-        let whole = String::from_utf8_lossy(&email.raw_message);
+        let whole = String::from_utf8_lossy(email.raw());
         assert!(whole.contains(&headers) && whole.ends_with(&file), "{whole}");
     }
     system.app.finish().await;
@@ -193,7 +195,7 @@ async fn data_files_in_plain_text_pass_under_their_own_types() {
         let data = |content| {
             format!("{HEADERS}{MIXED}\r\n\r\n{}", parts(&format!("Content-Type: {essence}; name={name}"), content))
         };
-        assert_eq!(files(&system.relayed(data(content)).await), [(name, content.as_bytes())]);
+        assert_eq!(files(&system.relayed(data(content)).await), [(name, content.as_bytes().into())]);
         for other in ["#!/bin/sh", "\x01\x02"] {
             assert!(system.client().await.try_send(FROM, &[ADA], data(other)).await.starts_with("554 "), "{essence}");
         }
@@ -214,7 +216,7 @@ async fn a_bcc_that_goes_on_without_indentation_does_not_become_text() {
     ] {
         let email = system.relayed(format!("{HEADERS}{rest}")).await;
         assert_eq!((email.subject(), text(&email).as_str()), (Some("Order"), expected));
-        assert!(!String::from_utf8_lossy(&email.raw_message).contains("eve@"), "{rest}");
+        assert!(!String::from_utf8_lossy(email.raw()).contains("eve@"), "{rest}");
     }
     system.app.finish().await;
 }

@@ -116,7 +116,7 @@ impl SearchText {
 
 /// Removes the quotation marks around a text, unless there is only whitespace between them.
 fn unquote(text: &str) -> &str {
-    let unquoted = text.strip_prefix(['"', '“', '„']).and_then(|rest| rest.strip_suffix(['"', '”', '“']));
+    let unquoted = text.strip_circumfix(['"', '“', '„'], ['"', '”', '“']);
     match unquoted {
         Some(unquoted) if !unquoted.trim().is_empty() => unquoted,
         _ => text,
@@ -127,7 +127,7 @@ fn unquote(text: &str) -> &str {
 fn bare_address(text: &str) -> &str {
     let address = match text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')) {
         Some((_, address)) => address.trim(),
-        None => text.strip_prefix("mailto:").unwrap_or(text),
+        None => text.trim_prefix("mailto:"),
     };
     if address.is_empty() { text } else { address }
 }
@@ -145,7 +145,7 @@ fn words(text: &str) -> Vec<String> {
 fn trim_address(text: &str) -> &str {
     let text = text.trim_start_matches('(').trim_end_matches(['.', ',', ';', ':', '!', '?', ')']);
     // An address can begin with an apostrophe, but cannot end with one.
-    text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
+    text.strip_circumfix('\'', '\'').unwrap_or(text)
 }
 
 /// Parses the last digits of a message ID, with or without the ellipsis that the console puts before them.
