@@ -113,9 +113,9 @@ fn install_folders() -> Vec<PathBuf> {
 
 /// Where `.ci/postgres` unpacks Postgres for a user who is not root. Only a program in Cargo's build folder looks there.
 fn unpacked_folder(program: &Path) -> Option<PathBuf> {
-    let folder = program.parent()?;
-    let profile = if folder.ends_with("deps") { folder.parent()? } else { folder };
-    profile.join(".cargo-lock").is_file().then_some(profile.parent()?.join("postgres/bin"))
+    // A test program lies in a folder below that of its profile.
+    let profile = program.ancestors().find(|folder| folder.join(".cargo-lock").is_file())?;
+    Some(profile.parent()?.join("postgres/bin"))
 }
 
 fn major_version(folder: &Path) -> Option<u32> {
@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn only_a_program_in_the_build_folder_uses_an_unpacked_postgres() {
         let test = env::current_exe().expect("its path");
-        let profile = test.ancestors().nth(2).expect("the folder of the profile");
+        let profile = test.ancestors().find(|folder| folder.ends_with("debug")).expect("the folder of the profile");
         let expected = Some(profile.with_file_name("postgres").join("bin"));
         assert_eq!(unpacked_folder(&test), expected);
         assert_eq!(unpacked_folder(&profile.join("postrider")), expected);
