@@ -275,18 +275,17 @@ impl Admission {
         call: CallContext<'_>,
         deadline: Instant,
     ) -> Result<T, Unavailable> {
-        let mut changes = self.health.changes();
         let mut limit = pin!(limit);
         loop {
+            let change = self.health.next_change();
             self.admits(call)?;
             if call.has_alternative && self.health.rank(call) == Rank::Failing {
                 return Err(Unavailable::recheck_at(Instant::now(), reason));
             }
             tokio::select! {
                 biased;
-                // First, because a call that hangs both changes the health and frees a spare slot. It cannot fail:
-                // `self.health` holds the sender.
-                _ = changes.changed() => {}
+                // First, because a call that hangs both changes the health and frees a spare slot.
+                () = change => {}
                 permit = &mut limit => return Ok(permit),
                 () = sleep_until(deadline) => return Err(Unavailable::recheck_at(Instant::now(), reason)),
             }

@@ -13,7 +13,7 @@ use postrider_email::{
 };
 use postrider_shared_health::{ProviderMode, Rank, registry::ProviderRegistry};
 use tokio::{
-    sync::{Notify, watch},
+    sync::{Notify, futures::Notified},
     time::Instant,
 };
 
@@ -50,7 +50,7 @@ pub(super) struct HealthPermit {
 struct TrackerInner {
     provider: ProviderName,
     context: TrackerContext,
-    changes: watch::Sender<()>,
+    changes: Notify,
     state: Mutex<TrackerState>,
 }
 
@@ -81,7 +81,7 @@ impl HealthTracker {
 
     fn start(provider: ProviderName, health: ProviderHealth, log: HealthLog, context: TrackerContext) -> Self {
         let state = Mutex::new(TrackerState { health, log, is_retired: false });
-        let tracker = Self(Arc::new(TrackerInner { provider, context, changes: watch::Sender::new(()), state }));
+        let tracker = Self(Arc::new(TrackerInner { provider, context, changes: Notify::new(), state }));
         // A health begins with effects, which publish it.
         tracker.apply(|_, _| ());
         tracker
@@ -130,7 +130,7 @@ impl HealthTracker {
             context.changed.notify_one();
         }
         if effects.is_failing || transition.is_some() {
-            changes.send_replace(());
+            changes.notify_waiters();
         }
         if let Some(transition) = transition.filter(|_| !is_retired) {
             transition.log(provider, now.instant);
@@ -149,10 +149,11 @@ impl HealthTracker {
         Ok(HealthPermit { tracker: self.clone(), call: Some(started) })
     }
 
-    /// Signals each change. Calls that wait for a rate or concurrency limit use it to stop waiting if the provider
-    /// becomes unavailable.
-    pub(super) fn changes(&self) -> watch::Receiver<()> {
-        self.0.changes.subscribe()
+    /// Completes at the next change, even if it is polled only later. Calls that wait for a rate or concurrency limit
+    /// use it to stop waiting if the provider becomes unavailable. They are woken in a fixed order, which a `watch`
+    /// channel would shuffle, so that a generated history runs the same way each time.
+    pub(super) fn next_change(&self) -> Notified<'_> {
+        self.0.changes.notified()
     }
 
     /// Records that a message was sent through another provider. Returns whether it is the first one of this outage.

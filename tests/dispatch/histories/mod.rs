@@ -5,8 +5,6 @@
 //!
 //! `make fingerprints` writes a hash of the calls and results of each of 2,000 histories to a file. To show that a
 //! change keeps the behaviour, run it before and after, and compare the two files with `diff`.
-//! About 1 in 400 differs between two runs of the same code: tokio wakes the emails that queue for a provider in a
-//! random order, and takes no seed.
 
 mod comparisons;
 mod copies;
