@@ -476,7 +476,7 @@ impl FailoverRound {
                 self.offer.attempt_log.after_takeover(&attempt);
             }
         }
-        self.offer.copy_limit.copies.add_attempts(slice::from_ref(&attempt));
+        self.offer.copy_limit.copies = self.offer.copy_limit.copies.with_attempts(slice::from_ref(&attempt));
         self.round.attempts.push(attempt);
         self.offer.attempt_log.after_attempt(&self.round.attempts);
     }

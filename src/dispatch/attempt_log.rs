@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{
-        Attempt, Outcome, OutcomeClass, OutcomeScope, PossibleCopies, ProviderName, ProviderSignal, Round, Skip,
+        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip,
         SkipEnd, SkipReason, Verdict,
     },
     message::RecipientIndex,
@@ -16,7 +16,11 @@ use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage
 use postrider_store::AttemptStart;
 use time::OffsetDateTime;
 
-use super::{leases::LeaseState, sender::Sender};
+use super::{
+    leases::LeaseState,
+    round_rules::{Recorded, RoundRules},
+    sender::Sender,
+};
 use postrider_chain::{AttemptLog, Chain, Proceed};
 
 /// If a message has waited longer since its claim, as at a rate limit or for memory, its first attempt is preceded by a
@@ -40,19 +44,7 @@ pub(crate) enum StopReason {
 pub(crate) struct LeasedAttemptLog {
     pub(crate) sender: Arc<Sender>,
     pub(crate) lease: Arc<LeaseState>,
-    pub(crate) chain: Chain,
-    pub(crate) round: u32,
-    pub(crate) expire_at: Option<OffsetDateTime>,
-    /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
-    pub(crate) recorded_provider: Option<ProviderName>,
-    /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
-    /// called. A retry after a crash then leaves out the same recipients, so the provider gets the same request again.
-    pub(crate) rejection: Option<Attempt>,
-    /// The providers that the last round has set aside. Their further failures are not counted as failed attempts,
-    /// since that number would only say how often we ask.
-    pub(crate) set_aside: Vec<Skip>,
-    /// The attempts of earlier rounds that may have sent the message.
-    pub(crate) earlier_copies: PossibleCopies,
+    pub(crate) rules: RoundRules,
     pub(crate) progress: RoundProgress,
 }
 
@@ -81,11 +73,6 @@ struct AttemptInFlight {
 }
 
 impl RoundProgress {
-    /// How many attempts of the round are already in the history.
-    pub(crate) fn recorded_count(&self) -> usize {
-        self.0.lock().recorded_count
-    }
-
     pub(crate) fn stopped(&self) -> Option<StopReason> {
         self.0.lock().stopped
     }
@@ -174,7 +161,8 @@ impl AttemptLog for LeasedAttemptLog {
         // Wake the claim loop: the provider has capacity again, even if this message goes on to the next provider.
         self.sender.slots.notify();
         if let Some(attempt) = finished.last() {
-            let was_set_aside = self.set_aside.iter().any(|skip| attempt.used_provider(&skip.provider));
+            // The number of further failures at a provider that was set aside would only say how often we ask.
+            let was_set_aside = self.rules.claimed.state.set_aside().any(|skip| attempt.used_provider(&skip.provider));
             if was_set_aside && !attempt.has_class(OutcomeClass::Accepted) {
                 self.sender.statistics.record_failure(self.lease.lease.id, attempt);
             } else {
@@ -243,6 +231,10 @@ impl AttemptLog for LeasedAttemptLog {
 }
 
 impl LeasedAttemptLog {
+    pub(crate) fn recorded(&self) -> Recorded {
+        Recorded { attempts: self.progress.0.lock().recorded_count, cancel_requested: self.lease.cancel_requested() }
+    }
+
     async fn record_attempt_start(
         &self,
         finished: &[Attempt],
@@ -251,22 +243,17 @@ impl LeasedAttemptLog {
     ) -> Result<(), StopReason> {
         self.ensure_round_may_continue().await?;
 
-        let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
-        let unwritten = &finished[self.progress.recorded_count()..];
-        if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
+        let Some((unwritten, possible_copies)) = self.rules.to_record(finished, next, self.recorded()) else {
             if self.lease.held_since.elapsed() <= LONGEST_UNCHECKED_WAIT {
                 return Ok(());
             }
             self.sender.leases.refresh(&self.lease).await;
             return self.ensure_round_may_continue().await;
-        }
-
-        let mut possible_copies = self.earlier_copies.clone();
-        possible_copies.add_attempts(&finished);
+        };
         let start = AttemptStart {
-            account_hash: self.chain.account_hash(next),
+            account_hash: self.rules.chain.account_hash(next),
             possible_copies: Some(&possible_copies),
-            ..AttemptStart::new(self.round, unwritten, open, next)
+            ..AttemptStart::new(self.rules.round_number(), &unwritten, open, next)
         };
         let status = match self.sender.outbox.record_attempt_start(&self.lease.lease, &start).await {
             Ok(status) => status,
@@ -283,7 +270,7 @@ impl LeasedAttemptLog {
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);
         }
-        self.progress.0.lock().recorded_count = finished.len();
+        self.progress.0.lock().recorded_count += unwritten.len();
         // Checked again, since the statement took time and may have reported a cancellation.
         self.ensure_round_may_continue().await
     }
@@ -292,7 +279,7 @@ impl LeasedAttemptLog {
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);
         }
-        if self.lease.cancel_requested() || self.expire_at.is_some_and(|at| at <= self.sender.outbox.clock().now()) {
+        if self.rules.has_ended(self.recorded(), self.sender.outbox.clock().now()) {
             return Err(StopReason::Ended);
         }
         if self.sender.stop.is_cancelled() {

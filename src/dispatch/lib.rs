@@ -1,7 +1,7 @@
 //! The dispatcher: claims due messages from the outbox, sends each through its chain, and writes back the result.
 //! Start reading at `ClaimLoop::claim` and `Sender::send_round`.
 //!
-//! [`postrider_email::delivery::next`] decides what happens to a message, [`postrider_chain`] which provider is
+//! [`RoundRules`] decides what happens to a message, and [`postrider_chain`] which provider is
 //! tried. No database connection is held while a provider is called.
 
 mod attempt_log;
@@ -18,7 +18,7 @@ mod lane_waits;
 mod leases;
 mod poll_schedule;
 mod refusals;
-mod reported;
+mod round_rules;
 mod send;
 mod sender;
 mod settler;
@@ -43,6 +43,8 @@ use postrider_chain::Chains;
 pub use self::{
     block_reasons::BlockReasonTracker,
     express::{ExpressPath, ExpressReceiver, ExpressSlot},
+    round_rules::{Recorded, RoundRules, RoundSetup},
+    suppression::CheckedRecipients,
     trials::Trials,
 };
 use self::{

@@ -4,13 +4,12 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_email::{
-    delivery::{self, Attempt, CopyLimit, DeliveryState, Next, ProviderName, Round, Status, SuppressedRecipients},
-    message::{Message, MessageId, Priority, RecipientIndex},
+    delivery::{Next, Round, Status, SuppressedRecipients},
+    message::{Message, MessageId, Priority},
 };
 use postrider_monitoring::telemetry;
 use postrider_shared_health::SenderAnswer;
-use postrider_store::{ClaimedMessage, ContentFault, MessageRead, Settlement, StoreError};
-use time::OffsetDateTime;
+use postrider_store::{ClaimedMessage, ContentFault, EarlierAttempts, MessageRead, Settlement, StoreError};
 use tokio::time::{Instant, sleep};
 use tower::ServiceExt as _;
 use tracing::{Instrument as _, Span};
@@ -21,12 +20,12 @@ use super::{
     content_memory::{ContentMemoryPermit, Demand},
     content_wait::Postponement,
     leases::RenewalGuard,
+    round_rules::{RoundRules, RoundSetup},
     sender::Sender,
     settler::SendTiming,
     stuck,
-    suppression::CheckedRecipients,
 };
-use postrider_chain::{CapacityReservation, Chain, MessageTimes, Offer};
+use postrider_chain::{CapacityReservation, Chain, Offer};
 
 /// How long a send slot stays in use after its message was postponed for lack of memory.
 const POSTPONEMENT_INTERVAL: Duration = Duration::from_millis(250);
@@ -48,7 +47,7 @@ impl Sender {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
             // message's id decides which is first. With `try_first`, the claim instead names the provider that may have
             // the message, and that choice stands.
-            let first_provider = if claimed.try_first { None } else { chain.first_for(claimed.lease.id) };
+            let first_provider = claimed.state.try_first.clone().or_else(|| chain.first_for(claimed.lease.id));
             chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
         });
         self.reserved_job(claimed, slot, reservation)
@@ -149,7 +148,8 @@ impl Sender {
 
     /// Releases a message for which a statement has failed. If the database works, the message is postponed, since it
     /// would otherwise be claimed and released nonstop.
-    pub(crate) async fn release_after_error(&self, claimed: &ClaimedMessage, error: &StoreError) {
+    async fn release_after_error(&self, claimed: &ClaimedMessage, unread: &str, error: &StoreError) {
+        tracing::warn!(message_id = %claimed.lease.id, %error, "{unread} not read; the message is released");
         if stuck::is_about_messages(&self.outbox, error).await {
             self.postpone_stuck(claimed, error).await;
         } else {
@@ -212,100 +212,54 @@ impl Sender {
 
         let recipients = match self.check_recipients(&claimed, &message, known).await {
             Ok(recipients) => recipients,
-            Err(error) => return self.release_after_error(&claimed, &error).await,
+            Err(error) => return self.release_after_error(&claimed, "suppression list", &error).await,
         };
         // A reload may have removed the chain since the claim.
         let Some(chain) = self.chains.get().get(&claimed.chain).cloned() else {
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
-        let Some(window) = self.ensure_safe_to_send(&chain, &claimed, &recipients).await else { return };
-        let Some(lost_replies) = self.lost_replies(&chain, &claimed).await else { return };
-
-        let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));
-        let offer = self.offer(
-            &claimed,
-            message.clone(),
-            recipients.allowed.clone(),
-            window,
-            lost_replies,
-            attempt_log.clone(),
-        );
+        let rules = RoundRules { claimed, message, recipients, chain, retry: self.retry.clone() };
+        let lease = renewal.lease().clone();
+        let log = Arc::new(LeasedAttemptLog { sender: self.clone(), lease, rules, progress: RoundProgress::default() });
+        let claimed = &log.rules.claimed;
+        let earlier = match self.read_earlier_attempts(&log.rules).await {
+            Ok(Some(earlier)) => earlier,
+            Ok(None) => return self.settler.release(claimed.lease, claimed.lane).await,
+            Err(error) => return self.release_after_error(claimed, "earlier attempts", &error).await,
+        };
+        let setup = RoundSetup {
+            may_hand_over: self.may_hand_over(claimed.lease.id),
+            demotion_policy: self.trials.policy(),
+            started_at: Instant::now(),
+            round_timeout: self.round_timeout,
+            attempt_log: log.clone(),
+        };
+        let offer = match log.rules.offer(earlier, setup, self.outbox.clock().now()) {
+            Ok(offer) => offer,
+            Err(failure) => return self.settler.settle(*failure, claimed.lane, None).await,
+        };
         // The reservation can go: from here on, the chain counts the message against the provider's capacity.
         drop(reservation);
-        match self.run_round(&attempt_log.chain, offer, &attempt_log.progress).await {
-            Some(round) => self.settle_round(claimed, &message, recipients, round, &attempt_log).await,
+        match self.run_round(&log.rules.chain, offer, &log.progress).await {
+            Some(round) => self.settle_round(round, &log).await,
             // Release the message as if it had never been claimed. If the lease really is lost, this has no effect.
             None => self.settler.release(claimed.lease, claimed.lane).await,
         }
     }
 
-    /// Guards against a needless or forbidden duplicate after an unknown outcome. Returns for how long the message may
-    /// be sent, or `None` after it has settled, failed or released the message.
-    async fn ensure_safe_to_send(
-        &self,
-        chain: &Chain,
-        claimed: &ClaimedMessage,
-        recipients: &CheckedRecipients,
-    ) -> Option<Duration> {
-        if !self.ensure_not_reported(chain, claimed).await {
-            return None;
+    /// Returns `None` if delivery events have settled a recipient, so that the claim is out of date. Runs no SQL
+    /// statement for a message that was never tried.
+    async fn read_earlier_attempts(&self, rules: &RoundRules) -> Result<Option<EarlierAttempts>, StoreError> {
+        let id = rules.claimed.lease.id;
+        if let Some(partial) = rules.reports_to_settle(self.outbox.clock().now())
+            && self.outbox.settle_reported(&[id.as_uuid()], partial).await?
+        {
+            return Ok(None);
         }
-        if !claimed.state.is_bound() {
-            return Some(Duration::MAX);
+        if !rules.needs_earlier_attempts() {
+            return Ok(Some(EarlierAttempts::default()));
         }
-        let Some(window) = resend_window(chain, claimed, self.outbox.clock().now()) else {
-            self.fail(claimed, Status::FailedOutcomeUnknown, recipients.open.clone()).await;
-            return None;
-        };
-        match self.outbox.recorded_account(claimed.lease.id).await {
-            // Another account does not know the message's idempotency key.
-            Ok(Some(account)) if chain.account_hash(&claimed.provider) != Some(account.as_slice()) => {
-                tracing::warn!(
-                    message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
-                    "the account that may have the message was replaced; the message fails"
-                );
-                self.fail(claimed, Status::FailedOutcomeUnknown, recipients.open.clone()).await;
-            }
-            Ok(_) if recipients.rejection.is_some() => self.hold_for_operator(claimed, recipients).await,
-            Ok(_) => return Some(window),
-            Err(error) => {
-                tracing::warn!(
-                    message_id = %claimed.lease.id, %error,
-                    "the account of the last attempt could not be read; the message is released"
-                );
-                self.release_after_error(claimed, &error).await;
-            }
-        }
-        None
-    }
-
-    fn offer(
-        &self,
-        claimed: &ClaimedMessage,
-        message: Arc<Message>,
-        open: Vec<RecipientIndex>,
-        window: Duration,
-        lost_replies: Vec<ProviderName>,
-        attempt_log: Arc<LeasedAttemptLog>,
-    ) -> Offer {
-        let due_since = self.due_since(claimed, &message);
-        Offer {
-            message,
-            open,
-            is_untried: claimed.state.untried,
-            unknown_before: claimed.state.unknown_since.is_some(),
-            lost_replies,
-            try_first: claimed.try_first.then(|| claimed.provider.clone()),
-            try_last: claimed.state.unknown_provider.clone(),
-            only_first: claimed.state.is_bound(),
-            earlier_refusals: claimed.set_aside.clone(),
-            copy_limit: CopyLimit::new(&claimed.state, &self.retry),
-            may_hand_over: self.may_hand_over(claimed.lease.id),
-            times: MessageTimes { due_since, expire_at: claimed.state.expire_at, wait_ends_at: claimed.wait_ends_at },
-            demotion_policy: self.trials.policy(),
-            deadline: Instant::now() + self.round_timeout.min(window),
-            attempt_log,
-        }
+        self.outbox.earlier_attempts(id).await.map(Some)
     }
 
     /// Whether other processes get the message next if a provider refuses this one.
@@ -343,18 +297,12 @@ impl Sender {
         }
     }
 
-    /// Decides what happens to the message after this round, and has the settler write that to the outbox.
-    async fn settle_round(
-        &self,
-        claimed: ClaimedMessage,
-        message: &Message,
-        recipients: CheckedRecipients,
-        round: Round,
-        attempt_log: &LeasedAttemptLog,
-    ) {
+    /// Records what the round has shown, and has the settler write its result to the outbox.
+    async fn settle_round(&self, round: Round, log: &LeasedAttemptLog) {
+        let RoundRules { claimed, message, recipients, chain, .. } = &log.rules;
+        let id = claimed.lease.id;
         self.hanging_calls.record(&round);
-        self.refusals.record(claimed.lease.id, &round);
-        let chain = &attempt_log.chain;
+        self.refusals.record(id, &round);
         self.record_sender_answers(chain, message, &round);
         if !claimed.state.accepted_before
             && let Some(rehearsal) = chain.rehearse(message, &recipients.allowed, &round)
@@ -365,37 +313,21 @@ impl Sender {
         // is on the list.
         self.suppress_refused(message, &round).await;
 
-        let since = self.due_since(&claimed, message);
-        // Canceled messages are not claimed, so a cancel request can only have arrived during the send.
-        let state = DeliveryState { cancel_requested: attempt_log.lease.cancel_requested(), ..claimed.state };
-        let id = claimed.lease.id;
-        let is_reported = self.is_reported(id, &round, &recipients.allowed).await;
-        let round = Round { is_reported, may_hand_over: self.may_hand_over(id), ..round };
-        let now = self.outbox.clock().now();
-        let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
-        let round_spent = delivery::uses_up_round(&state, &round, &self.retry, now);
-        let is_handed_over = round.hands_over() && matches!(next, Next::Retry { .. });
-        let mut possible_copies = state.possible_copies;
-        possible_copies.add_attempts(&round.attempts);
-        let mut settlement = Settlement {
-            round_spent,
-            possible_copies,
-            ..Settlement::new(claimed.lease, state.rounds + 1, round, next)
+        // An error counts as no, since the store looks at the events again after it has stored a failure.
+        let is_reported = match log.rules.to_confirm(&round) {
+            Some(open) => self.outbox.is_reported(id, &open).await.unwrap_or(false),
+            None => false,
         };
-        recipients.add_rejection(&mut settlement);
-        settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.recorded_count()).collect();
-        if is_handed_over {
+        let round = Round { is_reported, may_hand_over: self.may_hand_over(id), ..round };
+        let hands_over = round.hands_over();
+        let settlement = log.rules.settlement(round, log.recorded(), self.outbox.clock().now(), rand::random());
+        if hands_over && matches!(settlement.next, Next::Retry { .. }) {
             self.refusals.record_handover(id);
             self.settler.hand_over(settlement, claimed.lane).await;
         } else {
-            let timing = SendTiming { priority: message.priority, since, span: Span::current() };
+            let timing = SendTiming { priority: message.priority, since: log.rules.due_since(), span: Span::current() };
             self.settler.settle(settlement, claimed.lane, Some(timing)).await;
         }
-    }
-
-    /// When the message was to be sent: later than its acceptance if it was scheduled, or if an operator retried it.
-    fn due_since(&self, claimed: &ClaimedMessage, message: &Message) -> OffsetDateTime {
-        claimed.state.wanted_at(&self.retry).max(message.accepted_at)
     }
 
     /// Completes when a send should be interrupted: on shutdown if the round has not started, otherwise at the drain
@@ -404,30 +336,6 @@ impl Sender {
         self.stop.cancelled().await;
         if progress.has_started() {
             self.abandon.cancelled().await;
-        }
-    }
-
-    fn attempt_log(
-        self: &Arc<Self>,
-        chain: Chain,
-        claimed: &ClaimedMessage,
-        renewal: &RenewalGuard,
-        rejection: Option<Attempt>,
-    ) -> LeasedAttemptLog {
-        LeasedAttemptLog {
-            sender: self.clone(),
-            lease: renewal.lease().clone(),
-            chain,
-            round: claimed.state.rounds + 1,
-            expire_at: claimed.state.expire_at,
-            // Normally the claim has already recorded the start of the first attempt. It has not done so with
-            // `UnknownOutcome::Hold` (the caller accepts no duplicate), or for a reclaimed message. Then even the first
-            // attempt must be recorded before it starts.
-            recorded_provider: claimed.is_start_recorded.then(|| claimed.provider.clone()),
-            rejection,
-            set_aside: claimed.set_aside.clone(),
-            earlier_copies: claimed.state.possible_copies.clone(),
-            progress: RoundProgress::default(),
         }
     }
 
@@ -457,7 +365,9 @@ impl Sender {
             _ => {
                 tracing::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
                 let open = claimed.open.clone().unwrap_or_default();
-                return self.fail(claimed, Status::FailedNotRetryable, open).await;
+                let next = Next::Failed { status: Status::FailedNotRetryable, open };
+                let settlement = Settlement::new(claimed.lease, claimed.state.rounds + 1, Round::default(), next);
+                return self.settler.settle(settlement, claimed.lane, None).await;
             }
         };
         if matches!(error, StoreError::ContentMissing(_) | StoreError::ContentStoreUnavailable(_)) {
@@ -465,23 +375,8 @@ impl Sender {
         }
         self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
     }
-
-    /// Fails a message without a round, since it would otherwise be claimed again and again.
-    async fn fail(&self, claimed: &ClaimedMessage, status: Status, open: Vec<RecipientIndex>) {
-        let next = Next::Failed { status, open };
-        let settlement = Settlement::new(claimed.lease, claimed.state.rounds + 1, Round::default(), next);
-        self.settler.settle(settlement, claimed.lane, None).await;
-    }
 }
 
 fn size_of_content(claimed: &ClaimedMessage) -> usize {
     usize::try_from(claimed.size_bytes).unwrap_or(0)
-}
-
-/// How long the provider that may have the message will still recognize its idempotency key; `None` if it will not.
-fn resend_window(chain: &Chain, claimed: &ClaimedMessage, now: OffsetDateTime) -> Option<Duration> {
-    let since = claimed.state.unknown_since?;
-    let window = chain.idempotency_window(&claimed.provider)?;
-    let remaining = Duration::try_from(since + window - now).ok()?;
-    if remaining.is_zero() { None } else { Some(remaining) }
 }

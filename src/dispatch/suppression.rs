@@ -2,20 +2,18 @@
 //! provider is offered an excluded recipient. Also suppresses addresses that a provider refuses as unknown.
 
 use postrider_email::{
-    delivery::{
-        Attempt, Next, OutcomeClass, Round, Skip, SkipEnd, SkipReason, Status, SuppressedRecipients, SuppressionEntry,
-        SuppressionReason,
-    },
+    delivery::{Attempt, Next, OutcomeClass, Round, SuppressedRecipients, SuppressionEntry, SuppressionReason},
     message::{Message, RecipientIndex},
 };
 use postrider_monitoring::telemetry;
 use postrider_provider::events::is_unknown_address;
 use postrider_store::{ClaimedMessage, Settlement, StoreError};
+use time::OffsetDateTime;
 
 use super::sender::Sender;
 
 /// The recipients of a round, after they were checked against the policy and the suppression list.
-pub(crate) struct CheckedRecipients {
+pub struct CheckedRecipients {
     /// All recipients that were open before the round.
     pub(crate) open: Vec<RecipientIndex>,
     /// The recipients that may be offered to a provider.
@@ -28,15 +26,36 @@ pub(crate) struct CheckedRecipients {
 }
 
 impl CheckedRecipients {
+    /// Divides the open recipients. `forbidden` are those that `policy.recipients` does not allow.
+    pub fn new(
+        open: Vec<RecipientIndex>,
+        suppressed: SuppressedRecipients,
+        forbidden: &[RecipientIndex],
+        now: OffsetDateTime,
+    ) -> Self {
+        let (suppressed, unsuppressed) = suppressed.partition(&open);
+        let (forbidden, allowed): (Vec<_>, _) = unsuppressed.into_iter().partition(|index| forbidden.contains(index));
+        let rejection = suppressed.rejection(&forbidden, now);
+        Self { open, allowed, rejection, suppressed, has_forbidden: !forbidden.is_empty() }
+    }
+
+    /// Why a recipient is excluded, if any is.
+    pub(crate) fn exclusion(&self) -> Option<&'static str> {
+        if self.has_forbidden {
+            return Some("a recipient is not in policy.recipients");
+        }
+        self.rejection.as_ref().map(|_| "a recipient is on the suppression list")
+    }
+
     /// Adds the rejection of the excluded recipients to `settlement`, the result of the round for the allowed ones.
-    pub(crate) fn add_rejection(self, settlement: &mut Settlement) {
-        let Some(rejection) = self.rejection else { return };
+    pub(crate) fn add_rejection(&self, settlement: &mut Settlement) {
+        let Some(rejection) = self.rejection.clone() else { return };
         match &mut settlement.next {
             // No provider was called, so do not record the rejection. It would be the last attempt, and so overwrite
             // the record of which provider may have accepted the message. The next round checks the
             // recipients again.
             Next::Retry { open, .. } if settlement.attempts.is_empty() => {
-                *open = self.open;
+                open.clone_from(&self.open);
                 return;
             }
             Next::Failed { .. } if self.allowed.is_empty() && !self.has_forbidden => {
@@ -66,55 +85,23 @@ impl Sender {
         } else if let Some(known) = known {
             known
         } else {
-            self.suppressions.suppressed(message).await.inspect_err(|error| {
-                tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
-            })?
+            self.suppressions.suppressed(message).await?
         };
 
         let open = claimed.open.clone().unwrap_or_else(|| message.email.recipients().map(|(index, _)| index).collect());
-        let (suppressed, mut allowed) = suppressed.partition(&open);
-        let forbidden = self.forbidden_recipients(message, &allowed);
-        allowed.retain(|index| !forbidden.contains(index));
-        Ok(CheckedRecipients {
-            open,
-            allowed,
-            rejection: suppressed.rejection(&forbidden, self.outbox.clock().now()),
-            suppressed,
-            has_forbidden: !forbidden.is_empty(),
-        })
+        Ok(CheckedRecipients::new(open, suppressed, &self.forbidden_recipients(message), self.outbox.clock().now()))
     }
 
-    /// The recipients in `open` that `policy.recipients` does not allow. The message may have been accepted under other
+    /// The recipients that `policy.recipients` does not allow. The message may have been accepted under other
     /// settings, as in a clone of a production database.
-    fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+    fn forbidden_recipients(&self, message: &Message) -> Vec<RecipientIndex> {
         let policies = self.policies.get();
         let policy = policies.for_client(&message.client);
         if !policy.limits_recipients() {
             return Vec::new();
         }
-
-        let mut forbidden = Vec::new();
-        for (index, mailbox) in message.email.recipients() {
-            if !policy.allows_recipient(&mailbox.address) && open.contains(&index) {
-                forbidden.push(index);
-            }
-        }
-        forbidden
-    }
-
-    /// Fails a message with an unknown outcome, so that an operator decides. A provider may have the message, which
-    /// must not be sent twice, and one of its recipients is suppressed or forbidden.
-    ///
-    /// No retry is safe. The same request could reach that recipient. A request without that recipient is a different
-    /// one, which the provider would not deduplicate.
-    pub(crate) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: &CheckedRecipients) {
-        let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
-        let reason = SkipReason::Other(format!("the request cannot be retried: a recipient {cause}"));
-        let skip = Skip { provider: claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
-        let round = Round { skipped: vec![skip], ..Round::default() };
-        let next = Next::Failed { status: Status::FailedOutcomeUnknown, open: recipients.open.clone() };
-        let settlement = Settlement::new(claimed.lease, claimed.state.rounds + 1, round, next);
-        self.settler.settle(settlement, claimed.lane, None).await;
+        let forbidden = message.email.recipients().filter(|(_, mailbox)| !policy.allows_recipient(&mailbox.address));
+        forbidden.map(|(index, _)| index).collect()
     }
 
     /// Adds addresses that a provider refused as unknown to the suppression list, if the settings enable that. An error

@@ -407,15 +407,12 @@ fn to_claimed_message(
         lane,
         chain: new.chain.clone(),
         provider: provider.clone(),
-        try_first: false,
         // Storing a claimed message also records the start of its first attempt. The exception is `Hold`, which forbids
         // resending after an unknown outcome: the start is then recorded separately.
         is_start_recorded: new.message.unknown_outcome != UnknownOutcome::Hold,
         open: None,
         state: DeliveryState::new(new.expire_at, new.give_up_at, new.message.unknown_outcome),
         size_bytes: size_bytes as u64,
-        wait_ends_at: None,
-        set_aside: Vec::new(),
         wait: None,
     }
 }

@@ -57,7 +57,7 @@ pub use events::{
 pub use intake_position::{IntakePosition, IntakePositions};
 pub use outbox::{
     AcceptResult, Acceptance, AttemptStart, Backlog, BacklogCache, BackoffPosition, ClaimRequest, ClaimResult,
-    ClaimedMessage, CommitError, ContentFault, ContentPurge, CopyKind, CopyLinks, CopyResult, CountFor, DeliveryFilter,
+    ClaimedMessage, CommitError, ContentFault, ContentPurge, CopyKind, CopyLinks, CopyResult, CountFor, DeliveryFilter, EarlierAttempts,
     ERASED_ADDRESS, EndedBackoffs, ErasureMode, FailedGroup, Filter, HISTORY_ENDS, HistoryEntry, HistoryKind,
     IdempotencyKey, LANE_WAIT_INTERVAL, LONG_HISTORIES_PER_READ, Lane, LaneBacklog, LaneClaim, LaneDue, LaneId,
     LaneMode, LaneResult, LastProvider, Lease, LeaseStatus, ListQuery, Listed, MessageRead, MessageStatus, Metadata,

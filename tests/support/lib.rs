@@ -32,6 +32,7 @@ pub mod nginx;
 pub mod original;
 pub mod other_version;
 pub mod outbox;
+pub mod outbox_row;
 pub mod own_server;
 pub mod pgbouncer;
 pub mod port;

@@ -63,14 +63,16 @@ pub struct HoldBack {
 }
 
 impl PossibleCopies {
-    /// Adds those of the attempts that may have sent the message.
-    pub fn add_attempts(&mut self, attempts: &[Attempt]) {
+    /// These, and those of the attempts that may have sent the message.
+    pub fn with_attempts(&self, attempts: &[Attempt]) -> Self {
+        let mut copies = self.clone();
         for attempt in attempts {
             let is_possible_copy = attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_possible_copy());
             if is_possible_copy && let Some(provider) = &attempt.provider {
-                self.add(provider, attempt.started_at, attempt.recognizes_key_for);
+                copies.add(provider, attempt.started_at, attempt.recognizes_key_for);
             }
         }
+        copies
     }
 
     /// Adds an attempt that may have sent the message, unless its provider has recognized it as a retry.

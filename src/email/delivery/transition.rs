@@ -19,7 +19,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Attempt, BlockReason, OutcomeClass, PossibleCopies, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd,
+    Attempt, BlockReason, OutcomeClass, PossibleCopies, ProviderName, ProviderSignal, RetryPolicy, Round, Skip, SkipEnd,
     Status, quick_retry, retry::DEFAULT_MAX_ROUNDS,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
@@ -38,7 +38,7 @@ const HANDOVER_DELAY: Duration = Duration::from_secs(2);
 /// When a message is claimed again if its process ends before the delivery events have settled it.
 const REPORTED_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
-/// The delivery state of a message when the round began.
+/// What a message remembers of its earlier rounds, as it was when this round began.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeliveryState {
     /// The number of earlier rounds that count towards the maximum. An operator's retry resets it.
@@ -50,6 +50,10 @@ pub struct DeliveryState {
     /// The provider of the last attempt before this round, if its outcome was unknown. It is asked after all others,
     /// unless it is to be tried first (see `provider_to_try_first`).
     pub unknown_provider: Option<ProviderName>,
+    /// The provider to try before the others, because it may have the message.
+    pub try_first: Option<ProviderName>,
+    /// The providers that the last round has skipped since its last attempt.
+    pub skipped: Vec<Skip>,
     /// The earlier attempts that may have sent it.
     pub possible_copies: PossibleCopies,
     /// Whether it was never tried (its status was NOT_YET_SENT before the claim).
@@ -384,6 +388,8 @@ impl DeliveryState {
             accepted_before: false,
             unknown_since: None,
             unknown_provider: None,
+            try_first: None,
+            skipped: Vec::new(),
             possible_copies: PossibleCopies::default(),
             untried: true,
             cancel_requested: false,
@@ -402,6 +408,22 @@ impl DeliveryState {
     /// Whether only the provider that may have the message may be asked, because the caller accepts no duplicate.
     pub fn is_bound(&self) -> bool {
         self.must_not_duplicate(Sent::new(self.accepted_before, self.unknown_since.is_some()))
+    }
+
+    /// The skips of the providers that the last round has set aside.
+    pub fn set_aside(&self) -> impl Iterator<Item = &Skip> {
+        self.skipped.iter().filter(|skip| skip.refusal().is_some())
+    }
+
+    /// For how much longer the provider that may have the message recognizes its key; `None` if it does not. `window`
+    /// is how long that provider keeps a key.
+    pub fn key_time_left(&self, window: Option<Duration>, now: OffsetDateTime) -> Option<Duration> {
+        Duration::try_from(self.unknown_since? + window? - now).ok().filter(|time| !time.is_zero())
+    }
+
+    /// For how long the message may be sent; `None` if any attempt could be a duplicate that the caller does not accept.
+    pub fn time_to_send(&self, key_window: Option<Duration>, now: OffsetDateTime) -> Option<Duration> {
+        if self.is_bound() { self.key_time_left(key_window, now) } else { Some(Duration::MAX) }
     }
 
     pub(super) fn is_bound_after(&self, round: &Round) -> bool {

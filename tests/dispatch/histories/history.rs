@@ -30,6 +30,10 @@ pub struct Account {
     pub refuses: Option<Feature>,
     /// The providers that have a weight share the first position.
     pub weight: Option<u32>,
+    /// It reports each delivery after this time.
+    pub reports_after: Option<Duration>,
+    /// While it answers with errors, it does so also for the emails that it would refuse.
+    pub errs_first: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -59,6 +63,10 @@ pub enum Fault {
     Errs {
         sends: bool,
         fails_checks: bool,
+    },
+    /// A gateway answers `200 {"ok": false}`.
+    AnswersForeign {
+        sends: bool,
     },
     /// It accepts each email after 25 seconds.
     Slow,
@@ -97,7 +105,7 @@ pub enum Fault {
     Blocked,
     /// It drops what it accepts, and has lost a test email.
     NeverDelivers,
-    /// An operator has set it to off. This is not generated.
+    /// An operator has set it to off, and sets it to on at the end.
     TurnedOff,
 }
 
@@ -117,7 +125,42 @@ pub struct Email {
     pub flaw: Option<Flaw>,
     /// Why one provider may refuse it.
     pub feature: Option<Feature>,
+    /// That of its first recipient.
     pub domain: Domain,
+    pub further_recipients: [Option<Recipient>; 2],
+    /// What an operator does to it, and how long after its arrival.
+    pub action: Option<(Action, Duration)>,
+    pub crash: Option<Crash>,
+}
+
+/// How relays answer a further recipient. An API accepts them all.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Recipient {
+    Ordinary,
+    /// The mailbox does not exist.
+    Unknown,
+    /// It is deferred for the first five minutes.
+    Deferred,
+    /// The first provider declines it.
+    Declined,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Action {
+    Cancel,
+    /// Retries it if it has failed, even if it may have been sent.
+    Retry,
+    /// Puts its last recipient on the suppression list.
+    Suppress,
+}
+
+/// The process crashes during a round of an email, and another starts.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Crash {
+    /// See [`Slot::steps_to_crash`](super::round::Slot::steps_to_crash).
+    pub after_steps: u8,
+    /// Whether the next process has other accounts at the providers. These do not know the earlier keys.
+    pub replaces_accounts: bool,
 }
 
 /// The domain of an email's recipient.
@@ -171,7 +214,7 @@ impl Fault {
 
 impl Account {
     pub fn healthy(kind: Kind) -> Self {
-        Self { kind, incidents: Vec::new(), limits: PlanLimits::default(), sent_before: 0, refuses: None, weight: None }
+        Self { kind, incidents: Vec::new(), limits: PlanLimits::default(), sent_before: 0, refuses: None, weight: None, reports_after: None, errs_first: false }
     }
 
     pub fn with(mut self, fault: Fault, during: Range<Duration>) -> Self {
@@ -207,11 +250,19 @@ impl Email {
             flaw: None,
             feature: None,
             domain: Domain::Customer,
+            further_recipients: [None; 2],
+            action: None,
+            crash: None,
         }
     }
 
     pub fn sign_in_code(at: Duration) -> Self {
         Self { priority: Priority::High, valid_for: Some(5 * MINUTE), ..Self::ordinary(at) }
+    }
+
+    /// How relays answer each recipient, apart from the domain of the first.
+    pub fn recipients(&self) -> impl Iterator<Item = Recipient> {
+        [Recipient::Ordinary].into_iter().chain(self.further_recipients.into_iter().flatten())
     }
 
     pub fn is_urgent(&self) -> bool {

@@ -10,12 +10,15 @@ mod comparisons;
 mod copies;
 mod history;
 mod long_outages;
+mod outbox;
 mod overview;
+mod process;
 mod promises;
 mod provider;
 mod records;
 mod refusals;
 mod reserve;
+mod round;
 mod world;
 
 use std::{collections::BTreeMap, env, ops::Range, time::Duration};

@@ -12,12 +12,15 @@ use postrider_email::{
         Check, CheckStep, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName,
         ProviderSignal as Signal, SenderDomains, StepResult, Verdict,
     },
-    message::UnknownOutcome,
+    message::{RecipientIndex, UnknownOutcome},
 };
 use postrider_provider::{Capabilities, Provider, SendRequest};
-use tokio::time::{Instant, sleep};
+use tokio::{
+    sync::mpsc::UnboundedSender,
+    time::{Instant, sleep},
+};
 
-use super::history::{Account, DAY, Domain, Email, Fault, Feature, Flaw, Kind, Limiter, MINUTE, SECOND};
+use super::history::{Account, DAY, Domain, Email, Fault, Feature, Flaw, Kind, Limiter, MINUTE, Recipient, SECOND};
 
 const LATENCY: Duration = Duration::from_millis(50);
 const FAILING: Signal = Signal::Failing { retry_after: None };
@@ -30,12 +33,26 @@ pub struct Call {
     pub email: usize,
     pub start: Duration,
     pub end: Duration,
+    /// The answer for the first recipient that it was offered.
     pub class: Class,
     pub fault: Option<Fault>,
     /// Whether the provider has read the email, and has not said clearly whether it sends it.
     pub is_unclear: bool,
-    /// Whether it has put the email into the inbox.
+    /// Whether it has put the email into any inbox.
     pub delivers: bool,
+    pub offered: Recipients,
+    /// Those into whose inbox it has put the email.
+    pub reached: Recipients,
+}
+
+/// Says for each recipient of an email whether it is meant.
+pub type Recipients = [bool; 3];
+
+/// A provider's report that an email was delivered.
+pub struct Delivery {
+    pub provider: ProviderName,
+    pub email: usize,
+    pub recipient: RecipientIndex,
 }
 
 pub struct Adapter {
@@ -45,13 +62,17 @@ pub struct Adapter {
     account: Account,
     emails: Vec<Email>,
     started_at: Instant,
+    reports: UnboundedSender<Delivery>,
     pub state: Mutex<State>,
 }
 
 #[derive(Default)]
 pub struct State {
     pub calls: Vec<Call>,
-    delivered: BTreeSet<usize>,
+    /// How often its account was replaced.
+    pub account: usize,
+    /// The requests that this account has sent. One for other recipients has another key.
+    keys: BTreeSet<(usize, Recipients)>,
     /// The incidents whose transient error is used up, by their start.
     used_transient_errors: BTreeSet<Duration>,
     /// When each email was first greylisted.
@@ -70,6 +91,7 @@ const SENDER_REFUSED: Answer =
     (Class::Misconfigured, Scope::SenderDomain, Signal::MisconfiguredForSenderDomain, LATENCY);
 const DECLINED: Answer = (Class::Declined, Scope::MessageAtProvider, Signal::Healthy, LATENCY);
 const DEFERRED: Answer = (Class::Deferred, Scope::RecipientAtProvider, Signal::Healthy, LATENCY);
+const FOREIGN: Answer = (Class::OutcomeUnknown, Scope::Message, Signal::Healthy, LATENCY);
 const THROTTLED: Answer = (Class::Throttled, Scope::Provider, COOLDOWN, LATENCY);
 
 fn after((class, scope, signal, _): Answer, duration: Duration) -> Answer {
@@ -77,11 +99,23 @@ fn after((class, scope, signal, _): Answer, duration: Duration) -> Answer {
 }
 
 impl Adapter {
-    pub fn new(index: usize, account: Account, emails: Vec<Email>) -> Self {
+    pub fn new(index: usize, account: Account, emails: Vec<Email>, reports: UnboundedSender<Delivery>) -> Self {
         let mut capabilities = Capabilities::unlimited();
         capabilities.idempotency = (account.kind == Kind::ApiWithKeys).then_some(DAY);
         let name = ProviderName::new(&format!("p{index}"));
-        Self { index, name, capabilities, account, emails, started_at: Instant::now(), state: Mutex::default() }
+        Self { index, name, capabilities, account, emails, started_at: Instant::now(), reports, state: Mutex::default() }
+    }
+
+    /// The process has crashed, so the replies to its running calls are lost.
+    pub fn cut_off(&self, replaces_account: bool) {
+        let (now, mut state) = (self.started_at.elapsed(), self.state.lock());
+        for call in state.calls.iter_mut().filter(|call| now < call.end) {
+            *call = Call { end: now, class: Class::OutcomeUnknown, is_unclear: true, ..*call };
+        }
+        if replaces_account {
+            state.account += 1;
+            state.keys.clear();
+        }
     }
 
     fn answer(&self, request: &SendRequest, email: usize, state: &mut State) -> (Answer, Option<Fault>) {
@@ -89,11 +123,35 @@ impl Adapter {
         // A relay looks at the recipient before it reads the email.
         let reads_email = matches!(answer.0, Class::Accepted | Class::OutcomeUnknown | Class::Throttled)
             || matches!(fault, Some(Fault::Errs { .. }));
-        match (self.account.kind, self.emails[email].domain) {
+        let has_first = request.recipients.contains(&RecipientIndex(0));
+        match (self.account.kind, if has_first { self.emails[email].domain } else { Domain::Customer }) {
+            _ if self.account.errs_first && matches!(fault, Some(Fault::Errs { .. })) => (answer, fault),
             _ if reads_email && !self.account.takes(&self.emails[email]) => (self.refusal(), None),
             (Kind::Relay, Domain::Dead) if reads_email => (DEFERRED, None),
             (Kind::Relay, Domain::Throttling) if reads_email => (THROTTLED, None),
             _ => (answer, fault),
+        }
+    }
+
+    /// A relay's own answer for a further recipient. It comes before the relay reads the email.
+    fn recipient_verdict(&self, email: &Email, index: RecipientIndex) -> Option<Verdict> {
+        let (class, scope) = match email.recipients().nth(index.0.into()).filter(|_| self.account.kind == Kind::Relay)? {
+            Recipient::Unknown => (Class::RecipientRejected, Scope::Recipient),
+            Recipient::Deferred if self.started_at.elapsed() < email.at + 5 * MINUTE => (DEFERRED.0, DEFERRED.1),
+            Recipient::Declined if self.index == 0 => (Class::Declined, Scope::RecipientAtProvider),
+            Recipient::Ordinary | Recipient::Deferred | Recipient::Declined => return None,
+        };
+        Some(Verdict { follows_login: true, ..Verdict::new(class, scope, "mock", "") })
+    }
+
+    fn report_later(&self, email: usize, reached: Recipients) {
+        let Some(delay) = self.account.reports_after else { return };
+        for recipient in (0..3).filter(|index| reached[usize::from(*index)]).map(RecipientIndex) {
+            let (reports, provider) = (self.reports.clone(), self.name.clone());
+            tokio::spawn(async move {
+                sleep(delay).await;
+                let _ = reports.send(Delivery { provider, email, recipient });
+            });
         }
     }
 
@@ -144,6 +202,7 @@ impl Adapter {
             }
             Fault::Silent => after(UNAVAILABLE, 10 * SECOND),
             Fault::LosesReplies { hangs, .. } => lost(hangs),
+            Fault::AnswersForeign { .. } => FOREIGN,
             Fault::Errs { .. } if !is_relay && request.message.unknown_outcome == UnknownOutcome::Hold => LOST,
             Fault::Errs { .. } => UNAVAILABLE,
             Fault::Slow
@@ -206,14 +265,29 @@ impl Provider for Adapter {
     fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
         let email = request.message.correlation_id.parse().unwrap();
         let mut state = self.state.lock();
-        let ((class, scope, signal, duration), fault) = self.answer(&request, email, &mut state);
+        let (mut answer, mut fault) = self.answer(&request, email, &mut state);
+        let reads_email = matches!(answer.0, Class::Accepted | Class::OutcomeUnknown)
+            || matches!(fault, Some(Fault::Errs { .. }));
+        let own_verdict = |index: &RecipientIndex| self.recipient_verdict(&self.emails[email], *index);
+        let own_verdicts = Vec::from_iter(request.recipients.iter().map(|one| own_verdict(one).filter(|_| reads_email)));
+        // Without a recipient, a relay does not read the email.
+        if let Some(first) = own_verdicts[0].as_ref().filter(|_| own_verdicts.iter().all(Option::is_some)) {
+            (answer, fault) = ((first.class, first.scope, Signal::Healthy, LATENCY), None);
+        }
+        let (class, scope, signal, duration) = answer;
         let sends = match fault {
             Some(Fault::DropsForQuota | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers) => false,
-            Some(Fault::LosesReplies { sends, .. } | Fault::Errs { sends, .. }) => sends,
+            Some(Fault::LosesReplies { sends, .. } | Fault::Errs { sends, .. } | Fault::AnswersForeign { sends }) => sends,
             Some(Fault::Slow | Fault::ConfirmsLate) => true,
             _ => matches!(class, Class::Accepted | Class::OutcomeUnknown),
         };
-        let delivers = sends && (state.delivered.insert(email) || self.account.kind != Kind::ApiWithKeys);
+        let offered = [0, 1, 2].map(|index| request.recipients.contains(&RecipientIndex(index)));
+        let delivers = sends && (state.keys.insert((email, offered)) || self.account.kind != Kind::ApiWithKeys);
+        let mut reached = Recipients::default();
+        for (recipient, own_verdict) in request.recipients.iter().zip(&own_verdicts) {
+            reached[usize::from(recipient.0)] = delivers && own_verdict.is_none();
+        }
+        self.report_later(email, reached);
         let duration = duration.min(request.deadline - Instant::now());
         let start = self.started_at.elapsed();
         let errs = matches!(fault, Some(Fault::Errs { .. }));
@@ -221,7 +295,7 @@ impl Provider for Adapter {
             fault.is_none() && class == Class::Unavailable && self.emails[email].flaw == Some(Flaw::CausesError);
         let is_unclear = class == Class::OutcomeUnknown || errs || causes_error;
         let end = start + duration;
-        state.calls.push(Call { provider: self.index, email, start, end, class, fault, is_unclear, delivers });
+        state.calls.push(Call { provider: self.index, email, start, end, class, fault, is_unclear, delivers, offered, reached });
         let call = state.calls.len() - 1;
         let awaits_greeting =
             self.account.kind == Kind::Relay && matches!(fault, Some(Fault::Silent | Fault::GreetsLate(_)));
@@ -238,7 +312,8 @@ impl Provider for Adapter {
                 () = alternative, if awaits_greeting => {
                     let mut state = self.state.lock();
                     let end = self.started_at.elapsed();
-                    state.calls[call] = Call { end, class: Class::Unavailable, delivers: false, ..state.calls[call] };
+                    let (class, reached) = (Class::Unavailable, Recipients::default());
+                    state.calls[call] = Call { end, class, delivers: false, reached, ..state.calls[call] };
                     UNAVAILABLE
                 }
             };
@@ -254,7 +329,11 @@ impl Provider for Adapter {
                 is_unconfirmed: is_relay && (class == Class::Throttled || refuses_sender),
                 ..Verdict::new(class, scope, if is_server_error { "500" } else { "mock" }, "")
             };
-            Outcome::uniform(&request.recipients, &verdict, signal)
+            let mut outcome = Outcome::uniform(&request.recipients, &verdict, signal);
+            for ((_, verdict), own_verdict) in outcome.verdicts.iter_mut().zip(own_verdicts) {
+                *verdict = own_verdict.unwrap_or(verdict.clone());
+            }
+            outcome
         })
     }
 

@@ -3,13 +3,12 @@
 
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
-use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use postrider_chain::{AttemptLog, ManagedProviders, Proceed};
+use postrider_chain::ManagedProviders;
 use postrider_config::{self as config, Events, LimitPeriod, PlanLimits};
 use postrider_email::{
     delivery::{Attempt, EventCause, OutcomeClass, ProviderName},
-    message::{Clock, MessageId, RecipientIndex},
+    message::{Clock, MessageId},
 };
 use postrider_operations::{checks::should_check, providers::ProviderSummary};
 use postrider_provider::Provider;
@@ -32,9 +31,12 @@ pub struct Records {
     pub accounts: Vec<Account>,
     pub providers: ManagedProviders,
     pub clock: Clock,
-    pub rows: Vec<Mutex<Row>>,
+    /// These outlive the process.
+    pub rows: Arc<[Mutex<Row>]>,
     /// Wakes the dispatcher.
     pub changed: Notify,
+    /// Ends the process.
+    pub crash: Notify,
 }
 
 #[derive(Default)]
@@ -45,6 +47,8 @@ pub struct Row {
     decision: DecisionState,
     trials: Vec<SentEmail>,
     version: i64,
+    mode: ProviderMode,
+    reenabled_at_version: i64,
     /// The recipients that were counted against its limits at each time.
     counted: BTreeMap<OffsetDateTime, u64>,
     dropped_at: Option<OffsetDateTime>,
@@ -145,7 +149,6 @@ impl Records {
         match self.accounts[index].incidents.first().filter(|(_, during)| during.start <= self.elapsed()) {
             Some((Fault::Suspended, during)) => row.decide(START + during.start, self.clock.now()),
             Some((Fault::Blocked, _)) if row.demotions.is_empty() => row.demotions.push(confirmed_block()),
-            Some((Fault::TurnedOff, _)) if row.version == 0 => self.publish(index, &mut row),
             Some((Fault::NeverDelivers, _)) => {
                 row.store(|stored| Observations { failed_delivery: Some(Failure::new(START, false)), ..stored })
             }
@@ -163,21 +166,37 @@ impl Records {
         }
     }
 
+    /// An operator's command.
+    pub fn set_mode(&self, index: usize, mode: ProviderMode) {
+        self.store_changes();
+        let mut row = self.rows[index].lock();
+        row.mode = mode;
+        if mode == ProviderMode::On {
+            (row.health, row.record) = Default::default();
+            row.reenabled_at_version = row.version + 1;
+        }
+        self.publish(index, &mut row);
+    }
+
+    /// What a process reads when it starts.
+    pub fn read_all(&self) {
+        self.rows.iter().enumerate().for_each(|(index, row)| self.publish(index, &mut row.lock()));
+    }
+
     fn publish(&self, index: usize, row: &mut Row) {
         row.version += 1;
         self.providers.merge(self.status(index, row));
     }
 
     fn status(&self, index: usize, row: &Row) -> ProviderStatus {
-        let is_off = matches!(self.accounts[index].incidents[..], [(Fault::TurnedOff, _)]);
         ProviderStatus {
             provider: self.adapters[index].0.name().clone(),
             kind: String::new(),
-            mode: if is_off { ProviderMode::Off } else { ProviderMode::On },
+            mode: row.mode,
             known: row.health.clone(),
             demotions: row.demotions.clone(),
             version: row.version,
-            reenabled_at_version: 0,
+            reenabled_at_version: row.reenabled_at_version,
         }
     }
 }
@@ -225,74 +244,46 @@ impl Row {
     }
 }
 
-/// The attempt log of one round.
-pub struct RoundLog {
-    pub records: Arc<Records>,
-    pub message: MessageId,
-    pub expire_at: Option<OffsetDateTime>,
-}
-
-impl AttemptLog for RoundLog {
-    fn before_attempt<'a>(
-        &'a self,
-        _: &'a [Attempt],
-        _: &'a [RecipientIndex],
-        _: &'a ProviderName,
-    ) -> BoxFuture<'a, Proceed> {
-        let has_expired = self.expire_at.is_some_and(|at| at <= self.records.clock.now());
-        Box::pin(async move { if has_expired { Proceed::Stop } else { Proceed::Continue } })
-    }
-
-    fn after_attempt(&self, finished: &[Attempt]) {
-        let attempt = finished.last().unwrap();
-        let mut row = self.records.row(attempt.provider.as_ref().unwrap()).lock();
+/// What the rounds write.
+impl Records {
+    pub fn record_attempt(&self, message: MessageId, attempt: &Attempt) {
+        let mut row = self.row(attempt.provider.as_ref().unwrap()).lock();
         row.record.evidence.record_attempt(attempt);
-        let fault = self.records.accounts[0].fault_at(self.records.elapsed()).map(|(fault, _)| fault);
-        if fault == Some(Fault::DropsForQuota) && attempt.provider.as_ref() == Some(self.records.adapters[0].0.name()) {
+        let fault = self.accounts[0].fault_at(self.elapsed()).map(|(fault, _)| fault);
+        if fault == Some(Fault::DropsForQuota) && attempt.provider.as_ref() == Some(self.adapters[0].0.name()) {
             row.dropped_at = Some(attempt.started_at);
         }
-        let id = self.message.as_uuid();
+        let id = message.as_uuid();
         let is_trial = row.demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| trial.id == id));
         if is_trial && attempt.has_class(OutcomeClass::Accepted) {
             let at = attempt.started_at;
             let facts = EmailFacts::new("shop.example".into(), "gmail.com".into(), 0, at, at);
             row.trials = vec![SentEmail { delivered_at: fault.is_none().then_some(at), ..SentEmail::new(id, facts) }];
         }
-        self.records.changed.notify_one();
+        self.changed.notify_one();
     }
 
-    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, _: &'a DemotionScope) -> BoxFuture<'a, bool> {
-        let mut row = self.records.row(provider).lock();
-        let is_trial = row.demotions[0].start_trial(self.message.as_uuid(), self.records.clock.now());
-        self.records.publish(0, &mut row);
-        Box::pin(async move { is_trial })
+    pub fn claim_trial(&self, message: MessageId, provider: &ProviderName) -> bool {
+        let mut row = self.row(provider).lock();
+        let is_trial = row.demotions[0].start_trial(message.as_uuid(), self.clock.now());
+        self.publish(0, &mut row);
+        is_trial
     }
 
-    fn charge_limits<'a>(
-        &'a self,
-        provider: &'a ProviderName,
-        charge: LimitCharge,
-    ) -> BoxFuture<'a, Option<LimitCount>> {
-        let (mut row, now) = (self.records.row(provider).lock(), self.records.clock.now());
+    pub fn charge_limits(&self, provider: &ProviderName, charge: LimitCharge) -> LimitCount {
+        let (mut row, now) = (self.row(provider).lock(), self.clock.now());
         let is_granted =
             row.usage(charge.max, now).iter().all(|usage| usage.recipients + charge.recipients <= usage.limit);
         if is_granted {
             *row.counted.entry(now).or_default() += charge.recipients;
         }
-        let count = LimitCount { granted_at: is_granted.then_some(now), usage: row.usage(charge.limits, now) };
-        Box::pin(async move { Some(count) })
+        LimitCount { granted_at: is_granted.then_some(now), usage: row.usage(charge.limits, now) }
     }
 
-    fn refund_limits<'a>(
-        &'a self,
-        provider: &'a ProviderName,
-        unsent: LimitCharge,
-        granted_at: OffsetDateTime,
-    ) -> BoxFuture<'a, Option<Vec<LimitUsage>>> {
-        let mut row = self.records.row(provider).lock();
-        *row.counted.get_mut(&granted_at).unwrap() -= unsent.recipients;
-        let usage = row.usage(unsent.limits, self.records.clock.now());
-        Box::pin(async move { Some(usage) })
+    pub fn refund_limits(&self, provider: &ProviderName, unsent: LimitCharge, at: OffsetDateTime) -> Vec<LimitUsage> {
+        let mut row = self.row(provider).lock();
+        *row.counted.get_mut(&at).unwrap() -= unsent.recipients;
+        row.usage(unsent.limits, self.clock.now())
     }
 }
 

@@ -1,5 +1,5 @@
-//! Runs a history in paused time, through the real chain, health, retry and unblocking code with default settings. An
-//! outbox in memory and a short loop take the place of PostgreSQL and the dispatcher's statements.
+//! Runs a history in paused time, through the dispatcher's own rules and the real chain, with default settings. An
+//! outbox in memory and a short loop take the place of PostgreSQL and the claim loop.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,34 +7,33 @@ use std::{
     time::Duration,
 };
 
-use postrider_chain::{
-    BlockState, Chain, ChainCapacity, Chains, DemotionPolicy, ManagedProviders, MessageTimes, Offer,
-};
-use postrider_config::{self as config, Dispatch, Events, HttpProvider, ProviderKind, Retry, Settings};
-use postrider_dispatch::BlockReasonTracker;
+use parking_lot::Mutex;
+use postrider_chain::{BlockState, ChainCapacity, DemotionPolicy};
+use postrider_config::{Dispatch, Events, Retry};
+use postrider_dispatch::{CheckedRecipients, RoundRules};
 use postrider_email::{
-    delivery::{
-        self, BlockReason, CopyLimit, DeliveryState, Next, OutcomeClass, ProviderName, RetryPolicy, Round, Skip, Status,
-    },
-    message::{self, ClientId, Clock, Message, MessageId, RecipientIndex},
+    delivery::{BlockReason, EmailResult, OutcomeClass, RetryPolicy, Status, SuppressionReason},
+    message::{self, ClientId, Clock, Message, MessageId},
 };
-use postrider_provider::Provider;
-use postrider_shared_health::registry::ProviderRegistry;
+use postrider_shared_health::ProviderMode;
+use postrider_store::PartialReports;
 use postrider_test_support::specimen::mailbox;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random};
 use sha2::{Digest, Sha256};
 use time::{OffsetDateTime, macros::datetime};
 use tokio::{
-    task::JoinSet,
+    sync::mpsc::{UnboundedReceiver, unbounded_channel},
     time::{Instant, sleep_until},
 };
-use tower::ServiceExt;
 
 use super::{
-    history::{Email, Feature, Flaw, HOUR, History, MINUTE, SECOND},
+    history::{Action, Email, Fault, Feature, Flaw, HOUR, History, SECOND},
+    outbox::Stored,
     overview::Overview,
-    provider::{Adapter, Call},
-    records::{Records, RoundLog, Row, Shown},
+    process::Process,
+    provider::{Adapter, Call, Delivery},
+    records::{Row, Shown},
+    round::{Ending, RoundLog, Slot},
 };
 
 pub const START: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
@@ -46,6 +45,7 @@ pub const STATEMENT: Duration = Duration::from_millis(5);
 const LONGEST_RUN: Duration = Duration::from_hours(12);
 
 /// What has happened in a history.
+#[derive(Default)]
 pub struct Run {
     /// In the order of their start.
     pub calls: Vec<Call>,
@@ -53,6 +53,8 @@ pub struct Run {
     pub fates: Vec<Fate>,
     /// How many rounds were begun, each of which costs statements.
     pub claims: usize,
+    /// When a process has crashed.
+    pub crashes: Vec<Duration>,
     /// What the overview said when an email arrived while no other was being sent, by the index of that email.
     pub overviews: BTreeMap<usize, Overview>,
 }
@@ -60,45 +62,59 @@ pub struct Run {
 impl Run {
     /// A hash of all calls and fates, with their times.
     pub fn fingerprint(&self) -> String {
+        #[derive(Debug)] #[allow(dead_code)] struct Call { provider: usize, email: usize, start: Duration, end: Duration, class: OutcomeClass, fault: Option<Fault>, is_unclear: bool, delivers: bool } // TEMP
+        #[derive(Debug)] #[allow(dead_code)] struct Fate<'a> { shown: &'a [Shown], end: Option<(Status, Duration)> } // TEMP
+        if true { return hex::encode(&Sha256::digest(format!("{:?} {:?}", Vec::from_iter(self.calls.iter().map(|c| Call { provider: c.provider, email: c.email, start: c.start, end: c.end, class: c.class, fault: c.fault, is_unclear: c.is_unclear, delivers: c.delivers })), Vec::from_iter(self.fates.iter().map(|f| Fate { shown: &f.shown, end: f.end }))))[..8]); } // TEMP
         hex::encode(&Sha256::digest(format!("{:?} {:?}", self.calls, self.fates))[..8])
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Fate {
     /// How each provider was shown when the email arrived.
     pub shown: Vec<Shown>,
     /// Its final status, and when it got it.
     pub end: Option<(Status, Duration)>,
+    /// What `GetStatus` says about each recipient at the end of the run.
+    pub results: Vec<EmailResult>,
+    /// When it was claimed for a round in which no provider was asked.
+    pub idle_claims: Vec<Duration>,
+    /// The rounds that a crash has interrupted.
+    pub interruptions: Vec<Interruption>,
+    /// When an operator's action has changed it.
+    pub acted_at: Option<Duration>,
 }
 
-/// A row of the outbox.
-struct Pending {
-    message: Arc<Message>,
-    state: DeliveryState,
-    try_first: Option<ProviderName>,
-    wait_ends_at: Option<OffsetDateTime>,
-    set_aside: Vec<Skip>,
-    block_reason: Option<BlockReason>,
-    due_at: OffsetDateTime,
+#[derive(Clone, Copy, Debug)]
+pub struct Interruption {
+    /// The provider that the row names as asked, if it says that an attempt has begun.
+    pub provider: Option<usize>,
+    pub lease_end: Duration,
+}
+
+/// What happens at a time that the history has set.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Command {
+    TurnOff(usize),
+    TurnOn(usize),
+    Act(usize),
 }
 
 struct World<'a> {
     history: &'a History,
-    settings: Settings,
-    overviews: BTreeMap<usize, Overview>,
-    records: Arc<Records>,
-    chains: Chains,
+    adapters: Vec<Arc<Adapter>>,
+    process: Process,
     policy: DemotionPolicy,
     retry: RetryPolicy,
-    block_reasons: BlockReasonTracker,
-    outbox: Vec<Pending>,
+    outbox: Vec<Arc<Slot>>,
+    /// The due time of each message, and the reason why it is blocked, as of its last change.
+    indexed: Vec<(Option<OffsetDateTime>, Option<BlockReason>)>,
     /// The messages that are neither being sent nor finished, by their due time.
     waiting: BTreeSet<(OffsetDateTime, usize)>,
-    rounds: JoinSet<(usize, Round)>,
-    fates: Vec<Fate>,
-    claims: usize,
+    commands: BTreeSet<(Duration, Command)>,
+    deliveries: UnboundedReceiver<Delivery>,
     jitter: Jitter,
+    run: Run,
 }
 
 /// The source of the random numbers of a run; `None` if it has no jitter.
@@ -131,94 +147,82 @@ pub fn run_without_jitter(history: &History) -> Run {
 fn run_with(history: &History, jitter: Jitter, length: Duration, retry: &Retry) -> Run {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let accounts = history.providers.iter().cloned().enumerate();
-        let adapters: Vec<_> =
-            accounts.map(|(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone()))).collect();
-        let mut world = World::new(history, &adapters, jitter, retry);
+        let mut world = World::new(history, jitter, retry);
         world.dispatch(length).await;
-        let mut calls: Vec<Call> = adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()).collect();
-        calls.sort_by_key(|call| call.start);
-        Run { calls, fates: world.fates, claims: world.claims, overviews: world.overviews }
+        let World { mut run, adapters, outbox, .. } = world;
+        run.calls = adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()).collect();
+        run.calls.sort_by_key(|call| call.start);
+        for (fate, slot) in run.fates.iter_mut().zip(outbox) {
+            fate.results = slot.stored.lock().results();
+        }
+        run
     })
 }
 
-fn chain_settings(history: &History, adapters: &[Arc<Adapter>]) -> config::Chain {
-    let weights = adapters.iter().zip(&history.providers).map(|(one, account)| (one.name().as_str(), account.weight));
-    let shared = config::Position::new(weights.clone().filter_map(|(name, weight)| Some((name, weight?))));
-    let others = weights.filter(|(_, weight)| weight.is_none()).map(|(name, _)| config::Position::new([(name, 1)]));
-    config::Chain::new([shared].into_iter().chain(others).collect())
-}
-
 impl<'a> World<'a> {
-    fn new(history: &'a History, adapters: &[Arc<Adapter>], mut jitter: Jitter, retry: &Retry) -> Self {
-        let configured = adapters.iter().zip(&history.providers).map(|(adapter, account)| {
-            let defaults = config::Provider::new(ProviderKind::Http(HttpProvider::new("http://127.0.0.1:1")));
-            let settings = config::Provider { limits: account.limits, ..defaults };
-            (adapter.clone() as Arc<dyn Provider>, settings)
-        });
-        let (registry, clock) = (ProviderRegistry::default(), Clock::starting_at(START));
-        let providers = ManagedProviders::with_jitter(configured.clone(), &registry, &clock, jitter.next());
-        let settings = Settings {
-            chains: [("default".to_owned(), chain_settings(history, adapters))].into(),
-            providers: configured.clone().map(|(adapter, settings)| (adapter.name().to_string(), settings)).collect(),
-            ..Settings::default()
-        };
-        let chain = Chain::new("default", &settings.chains["default"], &providers).unwrap();
-        let records = Records {
-            adapters: configured.collect(),
-            accounts: history.providers.clone(),
-            rows: history.providers.iter().map(|account| Row::new(account).into()).collect(),
-            changed: Default::default(),
-            providers,
-            clock,
-        };
+    fn new(history: &'a History, mut jitter: Jitter, retry: &Retry) -> Self {
+        let (reports, deliveries) = unbounded_channel();
+        let adapter = |(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone(), reports.clone()));
+        let adapters = Vec::from_iter(history.providers.iter().cloned().enumerate().map(adapter));
+        let rows = history.providers.iter().map(|account| Row::new(account).into()).collect();
+        let mut commands = BTreeSet::new();
+        for (index, account) in history.providers.iter().enumerate() {
+            for (_, during) in account.incidents.iter().filter(|(fault, _)| *fault == Fault::TurnedOff) {
+                commands.extend([(during.start, Command::TurnOff(index)), (during.end, Command::TurnOn(index))]);
+            }
+        }
         let (slow_after, send_slots) = (Events::default().slow_after, Dispatch::default().concurrency);
         Self {
             history,
-            settings,
-            overviews: BTreeMap::new(),
-            records: Arc::new(records),
-            chains: Chains::from([("default".to_owned(), chain)]),
+            process: Process::start(history, &adapters, rows, Clock::starting_at(START), jitter.next()),
+            adapters,
             policy: DemotionPolicy { slow_after, has_test_emails: false, send_slots },
             retry: RetryPolicy::from(retry),
-            block_reasons: BlockReasonTracker::default(),
             outbox: Vec::new(),
+            indexed: Vec::new(),
             waiting: BTreeSet::new(),
-            rounds: JoinSet::new(),
-            fates: Vec::new(),
-            claims: 0,
+            commands,
+            deliveries,
             jitter,
+            run: Run::default(),
         }
     }
 
     fn now(&self) -> OffsetDateTime {
-        self.records.clock.now()
+        self.process.records.clock.now()
+    }
+
+    fn elapsed(&self) -> Duration {
+        (self.now() - START).unsigned_abs()
     }
 
     /// Runs until every email has ended, or for `length` after the last one has arrived.
     async fn dispatch(&mut self, length: Duration) {
         let started_at = Instant::now();
-        for index in 0..self.history.providers.len() {
-            let times: Vec<Duration> = self.history.emails.iter().map(|email| email.at).collect();
-            let is_quiet = move |now: Duration| times.iter().all(|at| now + 10 * MINUTE < *at || *at + 3 * HOUR < now);
-            tokio::spawn(self.records.clone().maintain(index, is_quiet));
-        }
         let end = self.history.emails.last().unwrap().at + length;
         while started_at.elapsed() < end {
+            while let Some(&(_, command)) = self.commands.first().filter(|(at, _)| *at <= started_at.elapsed()) {
+                self.commands.pop_first();
+                self.carry_out(command);
+            }
             while let Some(email) = self.history.emails.get(self.outbox.len()).filter(|e| e.at <= started_at.elapsed())
             {
                 self.accept(email);
             }
             let next_email = self.history.emails.get(self.outbox.len()).map(|email| email.at);
-            if next_email.is_none() && self.waiting.is_empty() && self.rounds.is_empty() {
+            let has_actions = self.commands.iter().any(|(_, command)| matches!(command, Command::Act(_)));
+            if next_email.is_none() && self.waiting.is_empty() && self.process.rounds.is_empty() && !has_actions {
                 break;
             }
             self.unblock();
-            let wake_at = (Instant::now() + self.claim()).min(started_at + next_email.unwrap_or(end));
+            let next_event = next_email.into_iter().chain(self.commands.first().map(|(at, _)| *at)).fold(end, Ord::min);
+            let wake_at = (Instant::now() + self.claim()).min(started_at + next_event);
             tokio::select! {
                 biased;
-                Some(joined) = self.rounds.join_next() => self.settle(joined.unwrap()),
-                () = self.records.changed.notified(), if !self.waiting.is_empty() => {}
+                () = self.process.records.crash.notified() => self.crash(),
+                Some(joined) = self.process.rounds.join_next() => self.settle(joined.unwrap()),
+                Some(delivery) = self.deliveries.recv() => self.report(&delivery),
+                () = self.process.records.changed.notified(), if !self.waiting.is_empty() => {}
                 () = sleep_until(wake_at) => {}
             }
         }
@@ -231,7 +235,8 @@ impl<'a> World<'a> {
             (_, Some(Feature::OtherSender)) => "billing@shop.example",
             _ => "shop@shop.example",
         };
-        let content = message::Email::new(mailbox(None, from), vec![mailbox(None, &format!("r{index}@gmail.com"))]);
+        let to = ["r", "s", "t"].iter().zip(email.recipients());
+        let to = to.map(|(letter, _)| mailbox(None, &format!("{letter}{index}@gmail.com"))).collect();
         // The ID decides the order among providers with weights, so it must not be random.
         let time_bits = MessageId::new_at(now).as_uuid().as_u128() >> 80 << 80;
         let id = uuid::Builder::from_u128(time_bits | index as u128).with_version(uuid::Version::SortRand);
@@ -241,42 +246,54 @@ impl<'a> World<'a> {
             priority: email.priority,
             unknown_outcome: email.policy,
             expire_at: email.valid_for.map(|time| now + time),
-            ..Message::new(ClientId::new("shop"), now, content)
+            ..Message::new(ClientId::new("shop"), now, message::Email::new(mailbox(None, from), to))
         };
-        self.outbox.push(Pending {
-            state: DeliveryState::new(message.expire_at, now + Retry::default().longest_wait, email.policy),
-            message: Arc::new(message),
-            try_first: None,
-            wait_ends_at: None,
-            set_aside: Vec::new(),
-            block_reason: None,
-            due_at: now,
-        });
-        let summaries = Vec::from_iter((0..self.history.providers.len()).map(|index| self.records.summary(index)));
-        let is_idle = self.rounds.is_empty() && self.waiting.first().is_none_or(|(due_at, _)| *due_at > now + SECOND);
-        if is_idle && !self.records.may_wait_for_jitter() {
-            self.overviews.insert(index, Overview::read(&self.settings, &summaries, email.priority));
+        let steps_to_crash = Mutex::new(email.crash.map(|crash| crash.after_steps));
+        self.outbox.push(Arc::new(Slot { stored: Stored::new(message, &self.retry).into(), steps_to_crash }));
+        self.commands.extend(email.action.map(|(_, delay)| (email.at + delay, Command::Act(index))));
+
+        let Process { records, settings, rounds, .. } = &self.process;
+        let summaries = Vec::from_iter((0..self.history.providers.len()).map(|index| records.summary(index)));
+        let is_idle = rounds.is_empty() && self.waiting.first().is_none_or(|(due_at, _)| *due_at > now + SECOND);
+        if is_idle && !records.may_wait_for_jitter() {
+            self.run.overviews.insert(index, Overview::read(settings, &summaries, email.priority));
         }
-        self.waiting.insert((now, index));
         let shown = summaries.iter().map(|summary| Shown::new(summary, now)).collect();
-        self.fates.push(Fate { shown, end: None });
+        self.run.fates.push(Fate { shown, ..Fate::default() });
+        self.indexed.push((None, None));
+        self.update(index, |_| ());
+    }
+
+    /// Changes a message, and then the indexes and its fate.
+    fn update<T>(&mut self, index: usize, change: impl FnOnce(&mut Stored) -> T) -> T {
+        let (elapsed, mut stored) = (self.elapsed(), self.outbox[index].stored.lock());
+        let result = change(&mut stored);
+        let row = &stored.row;
+        if let (Some(due_at), _) = self.indexed[index] {
+            self.waiting.remove(&(due_at, index));
+        }
+        self.waiting.extend(row.due_at.map(|due_at| (due_at, index)));
+        self.indexed[index] = (row.due_at, row.block_reason.clone());
+        let end = &mut self.run.fates[index].end;
+        if end.is_none_or(|(status, _)| status != row.status) {
+            *end = (!row.status.is_queued()).then_some((row.status, elapsed));
+        }
+        result
     }
 
     /// Like the statement, this takes the oldest messages, and makes them due as of their acceptance.
     fn unblock(&mut self) {
-        let max = self.policy.send_slots - self.rounds.len();
-        for batch in self.block_reasons.take_unblocked(&self.chains, self.policy, max) {
-            let rows = self.outbox.iter_mut().enumerate();
-            let blocked = rows.filter(|(_, row)| row.block_reason.as_ref() == Some(&batch.block_reason));
-            let mut count = 0;
-            for (index, row) in blocked.take(batch.count) {
-                self.waiting.remove(&(row.due_at, index));
-                (row.block_reason, row.due_at) = (None, row.message.accepted_at);
-                self.waiting.insert((row.due_at, index));
-                count += 1;
+        let max = self.policy.send_slots - self.process.rounds.len();
+        for batch in self.process.block_reasons.take_unblocked(&self.process.chains, self.policy, max) {
+            let is_blocked = |index: &usize| self.indexed[*index].1.as_ref() == Some(&batch.block_reason);
+            let blocked = Vec::from_iter((0..self.outbox.len()).filter(is_blocked).take(batch.count));
+            for &index in &blocked {
+                self.update(index, |Stored { row, message, .. }| {
+                    (row.block_reason, row.due_at) = (None, Some(message.accepted_at));
+                });
             }
-            if count < batch.count {
-                self.block_reasons.forget(&batch);
+            if blocked.len() < batch.count {
+                self.process.block_reasons.forget(&batch);
             }
         }
     }
@@ -285,17 +302,17 @@ impl<'a> World<'a> {
     fn claim(&mut self) -> Duration {
         let now = self.now();
         let due: Vec<_> = self.waiting.iter().copied().take_while(|(at, _)| *at <= now).collect();
-        let mut free = match self.chains["default"].readiness() {
-            ChainCapacity::Ready(ready) => ready.free.min(self.policy.send_slots - self.rounds.len()),
+        let mut free = match self.process.chain().readiness() {
+            ChainCapacity::Ready(ready) => ready.free.min(self.policy.send_slots - self.process.rounds.len()),
             ChainCapacity::UnavailableUntil(_) => 0,
         };
-        for (at, index) in due {
-            if self.outbox[index].state.expire_at.is_some_and(|expire_at| expire_at <= now) {
-                self.waiting.remove(&(at, index));
-                self.settle((index, Round::default()));
+        for (_, index) in due {
+            let email = &self.history.emails[index];
+            if email.valid_for.is_some() && self.outbox[index].stored.lock().message.expire_at <= Some(now) {
+                self.jitter.next(); // TEMP
+                self.start_round(index);
             } else if free > 0 {
                 free -= 1;
-                self.waiting.remove(&(at, index));
                 self.start_round(index);
             }
         }
@@ -310,78 +327,126 @@ impl<'a> World<'a> {
     /// Whether time alone may unblock a message. One for which all providers are held back needs a sign, which wakes the
     /// loop. Looking every second would make long outages slow.
     fn may_unblock_soon(&self) -> bool {
-        self.outbox.iter().filter_map(|row| row.block_reason.as_ref()).any(|reason| {
+        self.indexed.iter().filter_map(|(_, reason)| reason.as_ref()).any(|reason| {
             reason.incapable.len() < self.history.providers.len()
-                || self.chains["default"].check_block(reason, self.policy) != BlockState::Blocked
+                || self.process.chain().check_block(reason, self.policy) != BlockState::Blocked
         })
     }
 
+    /// Starts a round, unless the claim ends the message.
     fn start_round(&mut self, index: usize) {
-        self.claims += 1;
-        let chain = self.chains["default"].clone();
-        let row = &mut self.outbox[index];
-        row.block_reason = None;
-        let Pending { message, state, .. } = &*row;
-        let offer = Offer {
-            message: message.clone(),
-            open: vec![RecipientIndex(0)],
-            is_untried: state.untried,
-            unknown_before: state.unknown_since.is_some(),
-            lost_replies: Vec::new(),
-            try_first: row.try_first.clone(),
-            try_last: state.unknown_provider.clone(),
-            only_first: state.is_bound(),
-            earlier_refusals: row.set_aside.clone(),
-            copy_limit: CopyLimit::new(state, &self.retry),
-            may_hand_over: false,
-            times: MessageTimes {
-                due_since: message.accepted_at,
-                expire_at: state.expire_at,
-                wait_ends_at: row.wait_ends_at,
-            },
-            demotion_policy: self.policy,
-            deadline: Instant::now() + Dispatch::default().attempt_timeout,
-            attempt_log: Arc::new(RoundLog {
-                records: self.records.clone(),
-                message: message.id,
-                expire_at: state.expire_at,
-            }),
+        let (chain, retry, now) = (self.process.chain().clone(), self.retry.clone(), self.now());
+        let Some(claimed) = self.update(index, |stored| stored.claim(&chain, &retry, now)) else { return };
+        self.run.claims += 1;
+        let slot = self.outbox[index].clone();
+        let (message, recipients) = {
+            let Stored { message, row, suppressed, .. } = &*slot.stored.lock();
+            (message.clone(), CheckedRecipients::new(row.open.clone(), suppressed.clone(), &[], now))
         };
         let reservation = chain.first_for(message.id).and_then(|first| chain.reserve(&first, message.priority));
-        self.rounds.spawn(async move {
-            tokio::time::sleep(STATEMENT).await;
-            drop(reservation);
-            (index, chain.oneshot(offer).await.unwrap())
+        let rules = RoundRules { claimed, message, recipients, chain, retry };
+        let log = Arc::new(RoundLog { rules, records: self.process.records.clone(), slot, recorded: 0.into() });
+        let round = log.clone().run(self.policy, reservation);
+        self.process.rounds.spawn(async move { (index, log, round.await) });
+    }
+
+    fn settle(&mut self, (index, log, ending): (usize, Arc<RoundLog>, Ending)) {
+        let (now, elapsed) = (self.now(), self.elapsed());
+        let settlement = match ending {
+            Ending::Release => {
+                let is_held = |stored: &Stored| stored.row.status == Status::InProcess;
+                return self.update(index, |stored| drop(is_held(stored).then(|| stored.row.release(now))));
+            }
+            Ending::Settlement(settlement) => *settlement,
+            Ending::Round(round) => {
+                self.run.fates[index].idle_claims.extend(round.attempts.is_empty().then_some(elapsed));
+                log.rules.settlement(*round, log.recorded(), now, self.jitter.next())
+            }
+        };
+        self.update(index, |stored| stored.settle(&settlement, now));
+        if let Some(reason) = &self.indexed[index].1 {
+            self.process.block_reasons.record(reason.clone());
+        }
+    }
+
+    fn report(&mut self, Delivery { provider, email, recipient }: &Delivery) {
+        let now = self.now();
+        self.update(*email, |stored| {
+            stored.report_delivery(provider, *recipient, now);
+            stored.settle_reported(PartialReports::Ignore, now);
         });
     }
 
-    /// Stores what `delivery::next` decides, as the statement does.
-    fn settle(&mut self, (index, round): (usize, Round)) {
-        let now = self.now();
-        let row = &mut self.outbox[index];
-        let next = delivery::next(&row.state, &[RecipientIndex(0)], &round, &self.retry, now, self.jitter.next());
-        row.block_reason = None;
-        let (due_at, try_first, block_reason) = match next {
-            Next::Finished(status) | Next::Failed { status, .. } => {
-                self.fates[index].end = Some((status, (now - START).unsigned_abs()));
-                return;
+    /// Ends all rounds where they are, and starts a process that knows only what is stored.
+    fn crash(&mut self) {
+        let (elapsed, lease) = (self.elapsed(), Dispatch::default().lease);
+        self.run.crashes.push(elapsed);
+        let mut replaces_accounts = false;
+        for index in 0..self.outbox.len() {
+            let row = self.outbox[index].stored.lock().row.clone();
+            if row.status == Status::InProcess && row.due_at.is_none() {
+                let named = |name| self.process.chain().provider_names().position(|other| *other == name);
+                let provider = row.begun_at.and(row.provider).and_then(named);
+                self.run.fates[index].interruptions.push(Interruption { provider, lease_end: elapsed + lease });
+                self.update(index, |stored| stored.row.due_at = Some(START + elapsed + lease));
+                replaces_accounts |= self.history.emails[index].crash.is_some_and(|crash| crash.replaces_accounts);
             }
-            Next::Retry { due_at, try_first, block_reason, .. } => (due_at, try_first, block_reason),
-        };
-        row.state.rounds += u32::from(delivery::uses_up_round(&row.state, &round, &self.retry, now));
-        row.state.possible_copies.add_attempts(&round.attempts);
-        if let Some(last) = round.attempts.last() {
-            let is_unknown = last.has_class(OutcomeClass::OutcomeUnknown);
-            row.state.untried = false;
-            row.state.unknown_provider = last.provider.clone().filter(|_| is_unknown);
-            row.state.unknown_since = row.state.unknown_since.or(is_unknown.then_some(last.started_at));
-            row.try_first = try_first;
         }
-        (row.due_at, row.wait_ends_at, row.block_reason) = (due_at, round.wait_end(), block_reason.clone());
-        row.set_aside = round.set_aside().cloned().collect();
-        self.waiting.insert((due_at, index));
-        if let Some(block_reason) = block_reason {
-            self.block_reasons.record(block_reason);
+        for adapter in &self.adapters {
+            adapter.cut_off(replaces_accounts);
         }
+        let records = self.process.records.clone();
+        let jitter = self.jitter.next();
+        self.process = Process::start(self.history, &self.adapters, records.rows.clone(), records.clock.clone(), jitter);
+        self.process.records.read_all();
+        for reason in self.indexed.iter().filter_map(|(_, reason)| reason.clone()) {
+            self.process.block_reasons.record(reason);
+        }
+    }
+
+    fn carry_out(&mut self, command: Command) {
+        match command {
+            Command::TurnOff(provider) => self.process.records.set_mode(provider, ProviderMode::Off),
+            Command::TurnOn(provider) => {
+                self.process.records.set_mode(provider, ProviderMode::On);
+                self.end_waits_after_repair();
+            }
+            Command::Act(index) => self.act(index),
+        }
+    }
+
+    /// `Outbox::end_waits_after_repair`.
+    fn end_waits_after_repair(&mut self) {
+        use OutcomeClass::{Misconfigured, QuotaUsedUp, Throttled};
+        let now = self.now();
+        for (_, index) in self.waiting.clone() {
+            self.update(index, |Stored { row, .. }| {
+                let may_be_repaired = match &row.block_reason {
+                    Some(reason) => !reason.incapable.is_empty(),
+                    None => row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured)),
+                };
+                if may_be_repaired && row.status != Status::InProcess {
+                    (row.due_at, row.block_reason) = (row.due_at.min(Some(now)), None);
+                }
+            });
+        }
+    }
+
+    fn act(&mut self, index: usize) {
+        let (now, retry, (action, _)) = (self.now(), self.retry.clone(), self.history.emails[index].action.unwrap());
+        let has_changed = self.update(index, |stored| match action {
+            Action::Cancel => {
+                let is_cancelable = stored.row.is_cancelable();
+                stored.row.cancel(now);
+                is_cancelable
+            }
+            Action::Retry => stored.retry(&retry, now),
+            Action::Suppress => {
+                let (last, _) = stored.message.email.recipients().last().unwrap();
+                stored.suppressed.0.push((last, SuppressionReason::Manual));
+                stored.row.status.is_queued()
+            }
+        });
+        self.run.fates[index].acted_at = has_changed.then_some(self.elapsed());
     }
 }

@@ -3,11 +3,11 @@
 //! What happens after a round is decided by `postrider_email::delivery::next`. How the outbox handles a write-back is
 //! in [`super::record`] and [`super::write_back`].
 
-use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{DeliveryState, OutcomeClass, Status};
 
 use super::{
     record::Claimed,
-    values::{Answer, Answers, Broken, ClaimedState, Decision, Provider, Recipients, Setup, Tick, Try, decide},
+    values::{Answer, Answers, Broken, Decision, Provider, Recipients, Setup, Tick, Try, at, decide},
     write_back::{Held, Outcome, Step, unknown_since},
 };
 
@@ -78,9 +78,9 @@ impl Sender {
             stage: Stage::Offering,
             is_accounted_for: false,
         };
-        // Under HOLD, a message that a provider may have is offered only to a provider that recognizes it.
-        let may_be_told_apart = setup.recognizes_key(claimed.provider) || setup.is_broken(Broken::HoldSentAgain);
-        if sender.holds_unknown(setup) && !may_be_told_apart {
+        // No key ends in the model's time.
+        let may_send = sender.state(setup).time_to_send(setup.key_window(claimed.provider), at(0)).is_some();
+        if !may_send && !setup.is_broken(Broken::HoldSentAgain) {
             let decision = Decision::Person { status: Status::FailedOutcomeUnknown, open: claimed.open };
             sender.stage = Stage::Settling(decision);
         }
@@ -124,16 +124,24 @@ impl Sender {
     /// known outcome; each once.
     pub fn next_provider(&self, setup: &Setup) -> Option<Provider> {
         let first = self.claimed.try_first.then_some(self.claimed.provider);
-        let others = Provider::ALL.into_iter().filter(|_| !self.holds_unknown(setup));
+        let others = Provider::ALL.into_iter().filter(|_| !self.state(setup).is_bound());
         let try_last = self.claimed.unknown_at;
         let (last, others): (Vec<_>, Vec<_>) = others.partition(|one| try_last == Some(*one));
         let is_new = |one: &Provider| !self.skipped.contains(one) && self.tries.iter().all(|t| t.provider != *one);
         first.into_iter().chain(others).chain(last).find(is_new).filter(|_| !self.offered.is_empty())
     }
 
-    /// Whether a provider may have the message, and the caller asked not to risk a duplicate.
-    fn holds_unknown(&self, setup: &Setup) -> bool {
-        setup.hold && self.claimed.unknown_since.is_some()
+    /// The state of the message when it was claimed, and what the dispatcher has learned since.
+    fn state(&self, setup: &Setup) -> DeliveryState {
+        DeliveryState {
+            rounds: self.claimed.rounds.into(),
+            accepted_before: self.claimed.accepted_before,
+            unknown_since: self.claimed.unknown_since.map(at),
+            unknown_provider: self.claimed.unknown_at.map(Provider::name),
+            untried: self.claimed.untried,
+            cancel_requested: self.cancel_requested,
+            ..setup.untried()
+        }
     }
 
     /// The recipients that are not finished.
@@ -186,19 +194,10 @@ impl Sender {
     }
 
     pub fn decide(&mut self, setup: &Setup, now: Tick) {
-        let claimed_state = ClaimedState {
-            rounds: self.claimed.rounds,
-            open: self.claimed.open,
-            accepted_before: self.claimed.accepted_before,
-            unknown_since: self.claimed.unknown_since,
-            unknown_at: self.claimed.unknown_at,
-            untried: self.claimed.untried,
-            cancel_requested: self.cancel_requested,
-        };
         // A provider that should have been asked and was not counts as skipped.
         let next = self.next_provider(setup);
         let skipped: Vec<Provider> = self.skipped.iter().copied().chain(next).collect();
-        self.stage = Stage::Settling(decide(setup, &claimed_state, &self.tries, &skipped, now));
+        self.stage = Stage::Settling(decide(setup, &self.state(setup), self.claimed.open, &self.tries, &skipped, now));
     }
 
     /// The statement that writes the decision back.

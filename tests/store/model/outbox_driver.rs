@@ -9,7 +9,7 @@ use std::{
 };
 
 use postrider_email::{
-    delivery::{Attempt, Next, OutcomeClass, Status},
+    delivery::{Attempt, Next, OutcomeClass},
     message::{ClientId, Email, EmailAddress, Mailbox, Message, MessageId, UnknownOutcome},
 };
 use postrider_store::{
@@ -22,7 +22,7 @@ use time::OffsetDateTime;
 use super::{
     dispatcher::{Operation, Sender, Stage},
     record::{ClaimReply, Claimed},
-    values::{Decision, LEASE, Provider, Recipients, STEP, Setup, Tick},
+    values::{Decision, LEASE, Provider, Recipients, STEP, Setup, Tick, tick},
     world::{Action, Response, SENDERS, World},
     write_back::{Held, WriteBack},
 };
@@ -177,7 +177,7 @@ impl OutboxDriver<'_> {
         assert_eq!(claimed.lease.id, self.id);
         Claimed {
             provider: Provider::named(claimed.provider.as_str()).expect("one of ours"),
-            try_first: claimed.try_first,
+            try_first: claimed.state.try_first.is_some(),
             is_start_recorded: claimed.is_start_recorded,
             untried: claimed.state.untried,
             rounds: u8::try_from(claimed.state.rounds).expect("few rounds"),
@@ -245,34 +245,12 @@ impl OutboxDriver<'_> {
         let attempts = self.unwritten(by, sender);
         let started_at = &self.hold(by).started_at;
         let unknown = sender.tries.iter().position(|one| one.has_class(OutcomeClass::OutcomeUnknown));
-        let is_untried = sender.claimed.untried && sender.tries.is_empty();
-        let outcome = sender.outcome(decision);
-        Settlement {
-            lease: self.hold(by).lease,
-            round: u32::from(outcome.round),
-            attempts,
-            skipped: Vec::new(),
-            deferred_by: None,
-            possible_copies: Default::default(),
-            round_spent: outcome.counts_as_round(),
-            accepted: outcome.accepted,
-            unknown_since: unknown.map(|index| started_at[index]),
-            next: self.next(now, decision, is_untried),
+        let mut settlement = sender.outcome(decision).settlement(self.hold(by).lease, attempts);
+        settlement.unknown_since = unknown.map(|index| started_at[index]);
+        if let Next::Retry { due_at, .. } = &mut settlement.next {
+            *due_at = self.time_of(now, tick(*due_at));
         }
-    }
-
-    fn next(&self, now: Tick, decision: Decision, is_untried: bool) -> Next {
-        match decision {
-            Decision::Finished(status) => Next::Finished(status),
-            Decision::Person { status, open } => Next::Failed { status, open: open.indices() },
-            Decision::Again { due_at, open, try_first, .. } => Next::Retry {
-                status: if is_untried { Status::NotYetSent } else { Status::RequiredResend },
-                due_at: self.time_of(now, due_at),
-                open: open.indices(),
-                try_first: try_first.map(Provider::name),
-                block_reason: None,
-            },
-        }
+        settlement
     }
 
     /// Converts a time of the model. Now is a little earlier, so that a due message is certainly due.

@@ -1,12 +1,13 @@
-//! What the statements of the outbox do to one message, as pure functions: accept, claim, renew, release, cancel.
+//! What the statements of the outbox do to one message: accept, claim, renew, release, cancel.
 //!
-//! They mirror the rules of the SQL, so that every state can be explored. [`super::interleavings`] checks that both
-//! agree.
+//! [`outbox_row`] says what becomes of the row. This adds the lease and the history, in values that are cheap enough
+//! to explore every state. [`super::interleavings`] checks that the SQL agrees.
 
-use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{DeliveryState, EndReason, OutcomeClass, ProviderName, Status};
 use postrider_store::HistoryKind;
+use postrider_test_support::outbox_row::{self, Claim};
 
-use super::values::{Broken, LEASE, Provider, Recipients, Setup, Tick, Try};
+use super::values::{Broken, LEASE, Provider, Recipients, Setup, Tick, Try, at, tick};
 
 /// The holder of a lease: the dispatcher of that number, or one that has crashed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -85,34 +86,16 @@ impl Record {
     }
 
     pub fn accept(setup: &Setup, now: Tick) -> Self {
-        let row = Row {
-            status: Status::NotYetSent,
-            due_at: Some(setup.until_the_end(now)),
-            token: None,
-            begun_at: None,
-            unknown_since: None,
-            rounds: 0,
-            attempts: 0,
-            last: None,
-            provider: None,
-            try_first: false,
-            accepted_before: false,
-            cancel_requested: false,
-            open: Recipients::first(setup.recipients),
-        };
-        Self { row: Some(row), ..Self::default() }
+        let row = outbox_row::Row::new(setup.untried(), Recipients::first(setup.recipients).indices(), at(now));
+        let mut record = Self::default();
+        record.store(setup, &row, None);
+        record
     }
 
     /// Accepts a message that its own process sends immediately: an insert under a lease is a claim.
     pub fn accept_leased(setup: &Setup, now: Tick, token: Token, first: Provider) -> (Self, Claimed) {
         let mut record = Self::accept(setup, now);
-        let row = record.row.as_mut().expect("it was accepted");
-        row.status = Status::InProcess;
-        row.due_at = Some(now + LEASE);
-        row.token = Some(token);
-        row.provider = Some(first);
-        row.begun_at = (!setup.hold).then_some(now);
-        let claimed = row.claimed(first);
+        let (ClaimReply::Claimed(claimed), _) = record.claim(setup, now, token, first) else { panic!("it is due") };
         (record, claimed)
     }
 
@@ -122,24 +105,30 @@ impl Record {
         let Some(taken) = self.row.filter(|row| row.due_at.is_some_and(|due_at| due_at <= now)) else {
             return (ClaimReply::Nothing, None);
         };
-        let mut row = taken;
-        let accounts = row.cut_off();
-        if taken.status == Status::InProcess && !setup.is_broken(Broken::ReclaimWithoutEvent) {
-            self.record_reclaim(&row, accounts);
+        let is_recorded = taken.status == Status::InProcess && !setup.is_broken(Broken::ReclaimWithoutEvent);
+        if is_recorded {
+            self.record_reclaim(&taken);
         }
-        let accounted = taken.token.filter(|_| accounts && !setup.is_broken(Broken::ReclaimWithoutEvent));
-        let reason = row.reason_to_end(setup, now, accounts);
-        let Some(fate) = reason.map(|reason| row.fate(setup, reason)) else {
-            row.lease(setup, now, token, first);
-            self.row = Some(row);
-            return (ClaimReply::Claimed(row.claimed(row.provider.unwrap_or(first))), accounted);
+        let accounted = taken.token.filter(|_| is_recorded && taken.begun_at.is_some());
+
+        let keyed = if setup.is_broken(Broken::HoldSentAgain) { &Provider::ALL } else { setup.keyed };
+        let idempotent = Vec::from_iter(keyed.iter().map(|provider| provider.name()));
+        let claim = Claim { first: &first.name(), idempotent: &idempotent, max_rounds: setup.max_rounds.map(u32::from) };
+        let mut row = taken.expand(setup);
+        let Err(reason) = row.claim(&claim, at(now)) else {
+            self.store(setup, &row, Some((token, now + LEASE)));
+            return (ClaimReply::Claimed(self.row.expect("it was claimed").claimed()), accounted);
         };
-        if let Some(kind) = reason.and_then(Reason::event) {
-            self.tell(kind);
+        match reason {
+            EndReason::Canceled => self.tell(HistoryKind::Canceled),
+            EndReason::Expired => self.tell(HistoryKind::Expired),
+            EndReason::GaveUp => self.tell(HistoryKind::GaveUp),
+            EndReason::NoRoundLeft => {}
         }
-        let may_have_it = row.provider.or(row.last.map(|(provider, _)| provider));
-        row.provider = may_have_it.filter(|_| fate == Status::FailedOutcomeUnknown);
-        self.end(setup, row, fate);
+        if reason == EndReason::Expired && setup.is_broken(Broken::UnknownIsForgottenOnExpiry) {
+            row.status = Status::Expired;
+        }
+        self.store(setup, &row, None);
         (ClaimReply::Ended, accounted)
     }
 
@@ -151,27 +140,22 @@ impl Record {
 
     /// Releases the message unsent. Returns whether the lease was valid.
     pub fn release(&mut self, setup: &Setup, now: Tick, token: Token) -> bool {
-        let Some(row) = self.held(token) else { return false };
-        row.status = if row.attempts == 0 { Status::NotYetSent } else { Status::RequiredResend };
-        row.due_at = Some(if row.cancel_requested { now } else { setup.until_the_end(now) });
-        row.token = None;
-        row.begun_at = None;
-        row.provider = row.provider.filter(|_| row.try_first);
+        let Some(mut row) = self.held(token).map(|row| row.expand(setup)) else { return false };
+        row.release(at(now));
+        self.store(setup, &row, None);
         true
     }
 
     /// Cancels the message: a waiting one ends, and a dispatcher learns of it at the next opportunity. Returns the
     /// status.
-    pub fn cancel(&mut self, setup: &Setup) -> Option<Status> {
-        if let Some(row) = &mut self.row
-            && row.is_cancelable()
-        {
-            row.cancel_requested = true;
-            let row = *row;
+    pub fn cancel(&mut self, setup: &Setup, now: Tick) -> Option<Status> {
+        if let Some(before) = self.row.filter(|row| row.is_cancelable(setup)) {
+            let mut row = before.expand(setup);
+            row.cancel(at(now));
             if row.status != Status::InProcess {
                 self.tell(HistoryKind::Canceled);
-                self.end(setup, row, row.fate(setup, Reason::Canceled));
             }
+            self.store(setup, &row, before.lease());
         }
         self.status()
     }
@@ -180,19 +164,29 @@ impl Record {
         self.row.as_mut().filter(|row| row.token == Some(token))
     }
 
-    /// Keeps the row for manual action, or removes it with a last event.
-    pub fn end(&mut self, setup: &Setup, mut row: Row, fate: Status) {
-        if fate.is_finished() {
+    /// Stores a row with the holder and the end of its lease, or removes a finished one.
+    pub fn store(&mut self, setup: &Setup, row: &outbox_row::Row, lease: Option<(Token, Tick)>) {
+        if row.status.is_finished() {
             self.row = None;
-            self.finished = (!setup.is_broken(Broken::FinishedWithoutAWord)).then_some(fate);
+            self.finished = (!setup.is_broken(Broken::FinishedWithoutAWord)).then_some(row.status);
             return;
         }
-        row.status = fate;
-        row.due_at = None;
-        row.token = None;
-        row.begun_at = None;
-        row.try_first = false;
-        self.row = Some(row);
+        let provider = |name: &Option<ProviderName>| Provider::named(name.as_ref()?.as_str());
+        self.row = Some(Row {
+            status: row.status,
+            due_at: lease.map(|(_, end)| end).or(row.due_at.map(tick)),
+            token: lease.map(|(token, _)| token),
+            begun_at: row.begun_at.map(tick),
+            unknown_since: row.state.unknown_since.map(tick),
+            rounds: u8::try_from(row.state.rounds).expect("few rounds"),
+            attempts: u8::try_from(row.attempts).expect("few attempts"),
+            last: provider(&row.last_provider).zip(row.last_class),
+            provider: provider(&row.provider),
+            try_first: row.state.try_first.is_some(),
+            accepted_before: row.state.accepted_before,
+            cancel_requested: row.state.cancel_requested,
+            open: Recipients::of(&row.open),
+        });
     }
 
     pub fn tell(&mut self, kind: HistoryKind) {
@@ -208,57 +202,50 @@ impl Record {
         self.history.push(Line { kind, provider, class, round: Some(round) });
     }
 
-    pub fn record_reclaim(&mut self, row: &Row, accounts: bool) {
-        self.reported_unknown |= accounts;
+    /// Records the end of a lease. An attempt that was started under it has an unknown outcome.
+    pub fn record_reclaim(&mut self, row: &Row) {
+        self.reported_unknown |= row.begun_at.is_some();
         self.history.push(Line {
             kind: HistoryKind::Reclaim,
             provider: row.provider,
-            class: accounts.then_some(OutcomeClass::OutcomeUnknown),
-            round: accounts.then_some(row.rounds),
+            class: row.begun_at.map(|_| OutcomeClass::OutcomeUnknown),
+            round: row.begun_at.map(|_| row.rounds + 1),
         });
     }
 }
 
-/// Why a claim finishes a message instead of returning it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reason {
-    Canceled,
-    Expired,
-    GaveUp,
-    Held,
-    Exhausted,
-}
-
-impl Reason {
-    fn event(self) -> Option<HistoryKind> {
-        match self {
-            Reason::Canceled => Some(HistoryKind::Canceled),
-            Reason::Expired => Some(HistoryKind::Expired),
-            Reason::GaveUp => Some(HistoryKind::GaveUp),
-            Reason::Held | Reason::Exhausted => None,
-        }
-    }
-}
-
 impl Row {
-    /// Records an attempt that a dispatcher started and never reported, with an unknown outcome. Returns whether there
-    /// was one.
-    pub fn cut_off(&mut self) -> bool {
-        let Some(begun_at) = self.begun_at else { return false };
-        self.unknown_since = self.unknown_since.or(Some(begun_at));
-        self.rounds += 1;
-        self.attempts += 1;
-        self.try_first = true;
-        self.last = self.provider.map(|provider| (provider, OutcomeClass::OutcomeUnknown));
-        true
+    /// The row in the program's own types.
+    pub fn expand(&self, setup: &Setup) -> outbox_row::Row {
+        let state = DeliveryState {
+            rounds: self.rounds.into(),
+            accepted_before: self.accepted_before,
+            unknown_since: self.unknown_since.map(at),
+            unknown_provider: self.unknown_at().map(Provider::name),
+            try_first: self.provider.filter(|_| self.try_first).map(Provider::name),
+            untried: self.attempts == 0,
+            cancel_requested: self.cancel_requested,
+            ..setup.untried()
+        };
+        outbox_row::Row {
+            status: self.status,
+            due_at: self.due_at.map(at),
+            provider: self.provider.map(Provider::name),
+            begun_at: self.begun_at.map(at),
+            attempts: self.attempts.into(),
+            last_provider: self.last.map(|(provider, _)| provider.name()),
+            last_class: self.last.map(|(_, class)| class),
+            ..outbox_row::Row::new(state, self.open.indices(), at(0))
+        }
     }
 
-    /// Whether a cancellation changes anything.
-    pub fn is_cancelable(&self) -> bool {
-        match self.status {
-            Status::InProcess => !self.cancel_requested,
-            status => status != Status::FailedOutcomeUnknown,
-        }
+    /// The holder and the end of its lease.
+    pub fn lease(&self) -> Option<(Token, Tick)> {
+        self.token.zip(self.due_at)
+    }
+
+    pub fn is_cancelable(&self, setup: &Setup) -> bool {
+        self.expand(setup).is_cancelable()
     }
 
     /// Whether it must not wait any longer.
@@ -266,49 +253,13 @@ impl Row {
         self.cancel_requested || setup.is_expired(now) || setup.give_up_at <= now
     }
 
-    fn reason_to_end(&self, setup: &Setup, now: Tick, was_cut_off: bool) -> Option<Reason> {
-        let may_be_told_apart = self.provider.is_some_and(|provider| setup.recognizes_key(provider));
-        if self.cancel_requested {
-            Some(Reason::Canceled)
-        } else if setup.is_expired(now) {
-            Some(Reason::Expired)
-        } else if setup.give_up_at <= now {
-            Some(Reason::GaveUp)
-        } else if setup.hold && was_cut_off && !may_be_told_apart && !setup.is_broken(Broken::HoldSentAgain) {
-            Some(Reason::Held)
-        } else if was_cut_off && setup.max_rounds.is_some_and(|max| self.rounds >= max) {
-            Some(Reason::Exhausted)
-        } else {
-            None
-        }
+    fn unknown_at(&self) -> Option<Provider> {
+        self.last.filter(|(_, class)| *class == OutcomeClass::OutcomeUnknown).map(|(provider, _)| provider)
     }
 
-    fn fate(&self, setup: &Setup, reason: Reason) -> Status {
-        let is_unknown = self.unknown_since.is_some() && !setup.is_broken(Broken::UnknownIsForgottenOnExpiry);
-        match reason {
-            Reason::Canceled | Reason::Expired if is_unknown => Status::FailedOutcomeUnknown,
-            Reason::Canceled if self.accepted_before => Status::SuccessSent,
-            Reason::Canceled => Status::Canceled,
-            Reason::Expired if self.accepted_before => Status::FailedRetriesExhausted,
-            Reason::Expired => Status::Expired,
-            _ if setup.hold && self.unknown_since.is_some() => Status::FailedOutcomeUnknown,
-            _ => Status::FailedRetriesExhausted,
-        }
-    }
-
-    fn lease(&mut self, setup: &Setup, now: Tick, token: Token, first: Provider) {
-        let was_held = self.status == Status::InProcess;
-        self.status = Status::InProcess;
-        self.due_at = Some(now + LEASE);
-        self.token = Some(token);
-        // After a reclaim the start is recorded before the first byte, as under HOLD.
-        self.begun_at = (!setup.hold && !was_held).then_some(now);
-        self.provider = if self.try_first { self.provider } else { Some(first) };
-    }
-
-    fn claimed(&self, provider: Provider) -> Claimed {
+    fn claimed(&self) -> Claimed {
         Claimed {
-            provider,
+            provider: self.provider.expect("a claim names one"),
             try_first: self.try_first,
             is_start_recorded: self.begun_at.is_some(),
             untried: self.attempts == 0,
@@ -316,10 +267,7 @@ impl Row {
             open: self.open,
             accepted_before: self.accepted_before,
             unknown_since: self.unknown_since,
-            unknown_at: self
-                .last
-                .filter(|(_, class)| *class == OutcomeClass::OutcomeUnknown)
-                .map(|(provider, _)| provider),
+            unknown_at: self.unknown_at(),
         }
     }
 

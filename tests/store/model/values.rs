@@ -163,8 +163,7 @@ impl Try {
             provider: Some(self.provider.name()),
             started_at,
             duration: Duration::from_micros(12_345),
-            // The key outlives the model's time. The end of a key is tested beside the transition function.
-            recognizes_key_for: setup.recognizes_key(self.provider).then_some(200 * STEP),
+            recognizes_key_for: setup.key_window(self.provider),
             outcome: self.outcome(),
             skipped: Vec::new(),
         }
@@ -177,6 +176,23 @@ pub enum Decision {
     Finished(Status),
     Person { status: Status, open: Recipients },
     Again { due_at: Tick, open: Recipients, round_spent: bool, try_first: Option<Provider> },
+}
+
+impl Decision {
+    /// The outbox finds the status of a waiting message by itself.
+    pub fn next(self) -> Next {
+        match self {
+            Decision::Finished(status) => Next::Finished(status),
+            Decision::Person { status, open } => Next::Failed { status, open: open.indices() },
+            Decision::Again { due_at, open, try_first, .. } => Next::Retry {
+                status: Status::RequiredResend,
+                due_at: at(due_at),
+                open: open.indices(),
+                try_first: try_first.map(Provider::name),
+                block_reason: None,
+            },
+        }
+    }
 }
 
 /// The settings of a message and its world.
@@ -220,10 +236,6 @@ pub enum Broken {
 }
 
 impl Setup {
-    pub fn recognizes_key(&self, provider: Provider) -> bool {
-        self.keyed.contains(&provider)
-    }
-
     pub fn is_broken(&self, rule: Broken) -> bool {
         self.broken == Some(rule)
     }
@@ -232,13 +244,15 @@ impl Setup {
         self.expire_at.is_some_and(|at| at <= now)
     }
 
-    /// The earlier of a time and those at which the message ends.
-    pub fn until_the_end(&self, due_at: Tick) -> Tick {
-        due_at.min(self.give_up_at).min(self.expire_at.unwrap_or(due_at))
+    /// The state of the message before its first round.
+    pub fn untried(&self) -> DeliveryState {
+        let unknown_outcome = if self.hold { UnknownOutcome::Hold } else { UnknownOutcome::Resend };
+        DeliveryState::new(self.expire_at.map(at), at(self.give_up_at), unknown_outcome)
     }
 
-    fn unknown_outcome(&self) -> UnknownOutcome {
-        if self.hold { UnknownOutcome::Hold } else { UnknownOutcome::Resend }
+    /// For how long the provider recognizes a key. The end of a key is tested beside the transition function.
+    pub fn key_window(&self, provider: Provider) -> Option<Duration> {
+        self.keyed.contains(&provider).then_some(200 * STEP)
     }
 
     /// A delay of one step after each round, without jitter.
@@ -254,33 +268,15 @@ impl Setup {
     }
 }
 
-/// The state of a message when a dispatcher claimed it, and what the dispatcher has learned since.
-#[derive(Clone, Copy, Debug)]
-pub struct ClaimedState {
-    pub rounds: u8,
-    pub open: Recipients,
-    pub accepted_before: bool,
-    pub unknown_since: Option<Tick>,
-    pub unknown_at: Option<Provider>,
-    pub untried: bool,
-    pub cancel_requested: bool,
-}
-
 /// Calls the transition function of the service.
-pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skipped: &[Provider], now: Tick) -> Decision {
-    let standing = DeliveryState {
-        rounds: u32::from(claimed_state.rounds),
-        accepted_before: claimed_state.accepted_before,
-        unknown_since: claimed_state.unknown_since.map(at),
-        unknown_provider: claimed_state.unknown_at.map(Provider::name),
-        possible_copies: Default::default(),
-        untried: claimed_state.untried,
-        cancel_requested: claimed_state.cancel_requested,
-        expire_at: setup.expire_at.map(at),
-        give_up_at: at(setup.give_up_at),
-        longest_wait: None,
-        unknown_outcome: setup.unknown_outcome(),
-    };
+pub fn decide(
+    setup: &Setup,
+    state: &DeliveryState,
+    open: Recipients,
+    tries: &[Try],
+    skipped: &[Provider],
+    now: Tick,
+) -> Decision {
     let skip = |provider: &Provider| Skip {
         provider: provider.name(),
         reason: SkipReason::Other(String::new()),
@@ -292,24 +288,24 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
         skipped: skipped.iter().map(skip).collect(),
         ..Round::default()
     };
-    match next(&standing, &claimed_state.open.indices(), &round, &setup.policy(), at(now), 0.5) {
+    match next(state, &open.indices(), &round, &setup.policy(), at(now), 0.5) {
         Next::Finished(status) => Decision::Finished(status),
         Next::Failed { status, open } => Decision::Person { status, open: Recipients::of(&open) },
         Next::Retry { due_at, open, try_first, .. } => Decision::Again {
             due_at: tick(due_at),
             open: Recipients::of(&open),
-            round_spent: uses_up_round(&standing, &round, &setup.policy(), at(now)),
+            round_spent: uses_up_round(state, &round, &setup.policy(), at(now)),
             try_first: try_first.and_then(|name| Provider::named(name.as_str())),
         },
     }
 }
 
-fn at(tick: Tick) -> OffsetDateTime {
+pub fn at(tick: Tick) -> OffsetDateTime {
     OffsetDateTime::UNIX_EPOCH + STEP * u32::from(tick)
 }
 
 /// Rounds up, so that a quick retry takes a step.
-fn tick(at: OffsetDateTime) -> Tick {
+pub fn tick(at: OffsetDateTime) -> Tick {
     let steps = at.unix_timestamp().unsigned_abs().div_ceil(STEP.as_secs());
     Tick::try_from(steps).expect("a short life")
 }

@@ -91,7 +91,7 @@ impl World {
         if due_at.is_some_and(|due_at| (due_at > self.now && due_at < Tick::MAX) || !is_over) {
             actions.push(Action::Pass);
         }
-        if setup.cancels && self.record.row.is_some_and(|row| row.is_cancelable()) {
+        if setup.cancels && self.record.row.is_some_and(|row| row.is_cancelable(setup)) {
             actions.push(Action::Cancel);
         }
         let is_due = due_at.is_some_and(|due_at| due_at <= self.now);
@@ -137,7 +137,7 @@ impl World {
                 world.now += 1;
                 Response::Nothing
             }
-            Action::Cancel => Response::Canceled(world.record.cancel(setup)),
+            Action::Cancel => Response::Canceled(world.record.cancel(setup, self.now)),
             Action::Claim { by, first } => Response::Looked(world.claim(setup, by, first)),
             Action::Sweep => {
                 let (look, accounted) = world.record.claim(setup, world.now, Token::Dead, Provider::First);
@@ -246,7 +246,7 @@ impl World {
         let taken = asked.answers.iter().zip(0u8..).filter(|(answer, _)| answer.is_some_and(|one| one.is_delivery()));
         for (_, recipient) in taken {
             let by_it = &mut self.delivered[asked.provider as usize];
-            let recognizes = setup.recognizes_key(asked.provider) && by_it.contains(recipient);
+            let recognizes = setup.key_window(asked.provider).is_some() && by_it.contains(recipient);
             let had_it = self.delivered.iter().any(|got| got.contains(recipient));
             if had_it && !recognizes {
                 self.twice = self.twice.with(recipient);

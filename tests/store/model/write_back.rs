@@ -1,13 +1,16 @@
-//! What the start of an attempt, a settle and a late outcome do to one message, as pure functions.
+//! What the start of an attempt, a settle and a late outcome do to one message.
 //!
-//! Like [`super::record`] they mirror the rules of the SQL, with its check of the lease.
+//! Like [`super::record`], this adds the check of the lease and the history to what `outbox_row` makes of the row.
 
-use postrider_email::delivery::{OutcomeClass, Status};
-use postrider_store::HistoryKind;
+use postrider_email::{
+    delivery::{Attempt, OutcomeClass, Status},
+    message::MessageId,
+};
+use postrider_store::{AttemptStart, HistoryKind, Lease, Settlement};
 
 use super::{
     record::{Record, Row, Token},
-    values::{Broken, Decision, Provider, Recipients, Setup, Tick, Try},
+    values::{Broken, Decision, Provider, Recipients, Setup, Tick, Try, at},
 };
 
 /// Whether the lease is valid when an attempt starts.
@@ -37,10 +40,26 @@ pub struct Outcome<'a> {
 }
 
 impl Outcome<'_> {
-    pub fn counts_as_round(&self) -> bool {
+    fn counts_as_round(&self) -> bool {
         match self.decision {
             Decision::Again { round_spent, .. } => round_spent,
             _ => counts_as_round(self.tries),
+        }
+    }
+
+    /// The settlement with these attempts. Its times are those of the model.
+    pub fn settlement(&self, lease: Lease, attempts: Vec<Attempt>) -> Settlement {
+        Settlement {
+            lease,
+            round: self.round.into(),
+            attempts,
+            skipped: Vec::new(),
+            deferred_by: None,
+            possible_copies: Default::default(),
+            round_spent: self.counts_as_round(),
+            accepted: self.accepted,
+            unknown_since: self.unknown_since.map(at),
+            next: self.decision.next(),
         }
     }
 
@@ -75,22 +94,21 @@ pub struct Step<'a> {
 impl Record {
     pub fn hand_over(&mut self, setup: &Setup, now: Tick, token: Token, step: Step<'_>) -> Held {
         let is_fenced = !setup.is_broken(Broken::HandOverWithoutFence);
-        let Some(mut row) = self.row.filter(|row| row.token == Some(token) || !is_fenced && row.token.is_some()) else {
+        let Some(before) = self.row.filter(|row| row.token == Some(token) || !is_fenced && row.token.is_some()) else {
             return Held::Lost;
         };
-        if !step.open.without(row.open).is_empty() {
+        let mut row = before.expand(setup);
+        let (finished, open, to) = (unrecorded(setup, &before, step.tries), step.open.indices(), step.to.name());
+        if !row.start_attempt(&AttemptStart::new(step.round.into(), &finished, &open, &to), at(now)) {
             self.cut_short(setup, now, token, step);
             return Held::Lost;
         }
-        row.accepted_before |= !accepted(step.tries).is_empty();
-        row.unknown_since = row.unknown_since.or(unknown_since(step.tries));
-        self.write_tries(&mut row, step.tries, step.round);
-        row.open = step.open;
-        row.try_first = row.try_first && row.provider == Some(step.to);
-        row.begun_at = (!row.cancel_requested && !begins_unrecorded(setup)).then_some(now);
-        row.provider = if row.cancel_requested { row.provider } else { Some(step.to) };
-        self.row = Some(row);
-        Held::Held { cancel_requested: row.cancel_requested }
+        self.record_tries(&before, step.tries, step.round);
+        if setup.hold && setup.is_broken(Broken::HoldBegunWithoutRecord) {
+            row.begun_at = None;
+        }
+        self.store(setup, &row, before.lease());
+        Held::Held { cancel_requested: before.cancel_requested }
     }
 
     /// A recipient was accepted late, so the round ends here. The other recipients are due immediately, with the
@@ -120,49 +138,25 @@ impl Record {
     }
 
     fn settle_held(&mut self, setup: &Setup, now: Tick, before: Row, outcome: Outcome<'_>) {
-        let mut row = before;
-        let is_tried = self.write_tries(&mut row, outcome.tries, outcome.round);
-        let (status, due_at, next_open, try_first) = match outcome.decision {
-            Decision::Finished(status) => (status, None, Recipients::NONE, None),
-            Decision::Person { status, open } => (status, None, open, None),
-            Decision::Again { due_at, open, try_first, .. } => (Status::RequiredResend, Some(due_at), open, try_first),
-        };
-        let opens_all = setup.is_broken(Broken::SettleOpensWhatWasAccepted);
-        let open = if opens_all { next_open } else { next_open.and(before.open) };
-        let is_sent = before.accepted_before
-            && match next_open.is_empty() {
-                false => open.is_empty(),
-                // The holder did not know of the acceptance.
-                true => status == Status::FailedNotRetryable && outcome.is_closed(),
-            };
-        let status = if is_sent { Status::SuccessSent } else { status };
-        row.rounds += u8::from(outcome.counts_as_round());
-        row.open = open;
-        row.accepted_before |= outcome.accepted;
-        row.unknown_since = row.unknown_since.or(outcome.unknown_since);
-        // An untried message keeps the provider that it waits for.
-        let keeps = !is_tried && before.try_first;
-        row.try_first = try_first.is_some() || keeps;
-        row.provider = match status {
-            Status::FailedOutcomeUnknown => before.provider,
-            _ => try_first.or(before.provider.filter(|_| keeps)),
-        };
-        if due_at.is_none() || is_sent {
-            let is_last_word = is_tried && (outcome.is_closed() || is_sent);
-            if let Some(kind) = ended_by(setup, now, &before, status, is_last_word) {
+        let mut row = before.expand(setup);
+        if setup.is_broken(Broken::SettleOpensWhatWasAccepted) {
+            row.open = Recipients::first(setup.recipients).indices();
+        }
+        let lease = Lease { id: MessageId::new_at(at(0)), token: 0 };
+        let settlement = outcome.settlement(lease, unrecorded(setup, &before, outcome.tries));
+        row.settle(&settlement, outcome.is_closed(), at(now));
+        self.record_tries(&before, outcome.tries, outcome.round);
+        if row.due_at.is_none() {
+            let is_sent_late =
+                row.status == Status::SuccessSent && outcome.decision != Decision::Finished(Status::SuccessSent);
+            let is_last_word = !settlement.attempts.is_empty() && (outcome.is_closed() || is_sent_late);
+            if let Some(kind) = ended_by(setup, now, &before, row.status, is_last_word) {
                 self.tell(kind);
             }
-            self.end(setup, row, status);
-            return;
+        } else if setup.is_broken(Broken::FailureWithoutDueTime) && row.state.rounds > 0 {
+            row.due_at = Some(at(Tick::MAX));
         }
-        row.status = if row.attempts == 0 { Status::NotYetSent } else { Status::RequiredResend };
-        row.due_at = due_at.map(|due_at| if row.cancel_requested { due_at.min(now) } else { due_at });
-        if setup.is_broken(Broken::FailureWithoutDueTime) && row.rounds > 0 {
-            row.due_at = Some(Tick::MAX);
-        }
-        row.token = None;
-        row.begun_at = None;
-        self.row = Some(row);
+        self.store(setup, &row, None);
     }
 
     /// Adds late attempts to the history. Recipients that were accepted are not sent to again.
@@ -185,54 +179,37 @@ impl Record {
         {
             row.rounds += 1;
         }
-        if news > 0 && !accepted.is_empty() && !setup.is_broken(Broken::LateAcceptanceIgnored) {
-            self.narrow(accepted);
+        let is_accepted = news > 0 && !accepted.is_empty() && !setup.is_broken(Broken::LateAcceptanceIgnored);
+        if let Some(before) = self.row.filter(|_| is_accepted) {
+            let mut row = before.expand(setup);
+            row.accept_late(&accepted.indices());
+            self.store(setup, &row, before.lease());
         }
         if news == 0 && !is_empty { WriteBack::Done } else { WriteBack::Late }
     }
 
     /// The holder of a message that a late outcome ends has started an attempt that may never be reported.
     fn record_holder_attempt(&mut self, accepted: Recipients) {
-        let Some(mut row) = self.row.filter(|row| row.token.is_some() && row.open.without(accepted).is_empty()) else {
-            return;
-        };
-        let has_started = row.cut_off();
-        self.record_reclaim(&row, has_started);
-    }
-
-    fn narrow(&mut self, accepted: Recipients) {
-        let Some(row) = &mut self.row else { return };
-        let goes_on = [Status::InProcess, Status::RequiredResend];
-        let was_unsure = [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown];
-        if !goes_on.contains(&row.status) && !was_unsure.contains(&row.status) {
-            return;
-        }
-        row.open = row.open.without(accepted);
-        row.accepted_before = true;
-        if row.open.is_empty() {
-            self.row = None;
-            self.finished = Some(Status::SuccessSent);
+        if let Some(row) = self.row.filter(|row| row.token.is_some() && row.open.without(accepted).is_empty()) {
+            self.record_reclaim(&row);
         }
     }
 
-    /// Records the attempts that the history does not have, and updates the row from the last of them. Returns whether
-    /// there were any.
-    fn write_tries(&mut self, row: &mut Row, tries: &mut [Try], round: u8) -> bool {
-        // An untried message has no recorded attempts, so there is nothing to look up.
-        let looks = row.attempts > 0;
-        let mut any = false;
-        for one in tries.iter_mut().filter(|one| !looks || !one.is_recorded) {
+    /// Adds the attempts to the history that it does not have.
+    fn record_tries(&mut self, row: &Row, tries: &mut [Try], round: u8) {
+        for one in tries.iter_mut().filter(|one| is_unrecorded(row, one)) {
             self.record_attempt(HistoryKind::Attempt, one, round);
-            row.attempts += 1;
-            row.last = Some((one.provider, one.headline()));
-            any = true;
         }
-        any
     }
 }
 
-fn begins_unrecorded(setup: &Setup) -> bool {
-    setup.hold && setup.is_broken(Broken::HoldBegunWithoutRecord)
+/// An untried message has no recorded attempts, so there is nothing to look up.
+fn is_unrecorded(row: &Row, one: &Try) -> bool {
+    row.attempts == 0 || !one.is_recorded
+}
+
+fn unrecorded(setup: &Setup, row: &Row, tries: &[Try]) -> Vec<Attempt> {
+    tries.iter().filter(|one| is_unrecorded(row, one)).map(|one| one.attempt(setup, at(one.started_at))).collect()
 }
 
 /// What ended the message, where that was not the last attempt.

@@ -63,7 +63,7 @@ async fn a_claim_returns_the_accepted_message_and_its_lease() {
     assert!(claimed.leased_until > before + 29 * SECOND && claimed.leased_until < before + 31 * SECOND);
     assert_eq!(claimed.chain, "default");
     assert_eq!(claimed.provider, ProviderName::new("primary"));
-    assert_eq!((claimed.try_first, claimed.state.untried, claimed.state.rounds), (false, true, 0));
+    assert_eq!((claimed.state.try_first.is_some(), claimed.state.untried, claimed.state.rounds), (false, true, 0));
     assert_eq!((claimed.open.clone(), claimed.state.accepted_before, claimed.state.unknown_since), (None, false, None));
     assert_eq!(claimed.state.unknown_outcome, UnknownOutcome::Hold);
     assert!(claimed.state.expire_at.is_some_and(|at| at > before + 23 * HOUR));
@@ -145,7 +145,7 @@ async fn a_lane_with_a_reclaimed_message_is_scanned_again_from_there() {
     let claims = db.outbox.claim(&request(&db.outbox, 10).await).await.unwrap();
     assert_eq!(claims.messages.len(), 4);
     let reclaimed = claims.messages.iter().find(|one| one.lease.id == held.lease.id).unwrap();
-    assert_eq!((reclaimed.state.rounds, reclaimed.try_first, reclaimed.lane), (1, true, held.lane));
+    assert_eq!((reclaimed.state.rounds, reclaimed.state.try_first.is_some(), reclaimed.lane), (1, true, held.lane));
     assert!(
         matches!(claims.lanes[0], LaneResult { found: 4, remaining: Remaining::From(_), .. }),
         "{:?}",
@@ -312,8 +312,8 @@ fn check_fate(situation: ClaimSituation, claimed: Option<&ClaimedMessage>, after
             let claimed = claimed.unwrap_or_else(|| panic!("{situation:?}: not claimed, {}", after.status));
             assert_eq!(after.status, Status::InProcess);
             assert_eq!(claimed.state.rounds, situation.rounds + u32::from(situation.begun), "{situation:?}");
-            assert_eq!(claimed.try_first, situation.begun || situation.unknown_before, "{situation:?}");
-            let provider = if claimed.try_first { situation.provider() } else { "primary" };
+            assert_eq!(claimed.state.try_first.is_some(), situation.begun || situation.unknown_before, "{situation:?}");
+            let provider = if claimed.state.try_first.is_some() { situation.provider() } else { "primary" };
             assert_eq!(claimed.provider.as_str(), provider, "{situation:?}");
             assert_eq!(
                 claimed.state.unknown_since.is_some(),
@@ -424,7 +424,7 @@ async fn a_message_that_crashes_its_dispatcher_fails_after_the_last_round() {
         let_leases_run_out(&db).await;
         let again = claim(&db.outbox, 10).await;
         assert_eq!((again.len(), again[0].state.rounds), (1, round));
-        assert!(again[0].try_first, "the provider that may have it is asked first");
+        assert!(again[0].state.try_first.is_some(), "the provider that may have it is asked first");
         begin(&db, &again[0]).await;
     }
     let_leases_run_out(&db).await;

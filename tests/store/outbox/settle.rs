@@ -96,7 +96,7 @@ async fn each_recipient_has_its_own_outcome() {
     let_delays_pass(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((again.open.as_deref(), again.state.accepted_before), (Some(&[RecipientIndex(2)][..]), true));
-    assert_eq!((again.provider.as_str(), again.try_first), ("primary", false), "a deferral decides no order");
+    assert_eq!((again.provider.as_str(), again.state.try_first.is_some()), ("primary", false), "a deferral decides no order");
     let mut second = attempt("primary", &[OutcomeClass::RecipientRejected]);
     second.outcome.verdicts[0].0 = RecipientIndex(2);
     db.outbox.settle(&[settlement(&again, 3, vec![second.clone()])]).await.unwrap();
@@ -137,12 +137,12 @@ async fn an_untried_message_uses_no_round_and_keeps_its_provider() {
     db.outbox.settle(&[settlement(&second, 1, vec![lost_reply_with_key("primary")])]).await.unwrap();
     let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
-    assert!(third.try_first && third.state.unknown_since.is_some());
+    assert!(third.state.try_first.is_some() && third.state.unknown_since.is_some());
     // The provider that may have it was not ready, so none was asked.
     db.outbox.settle(&[settlement(&third, 1, Vec::new())]).await.unwrap();
     let_delays_pass(&db).await;
     let fourth = claim(&db.outbox, 10).await.remove(0);
-    assert_eq!((fourth.provider.as_str(), fourth.try_first, fourth.state.rounds), ("primary", true, 1));
+    assert_eq!((fourth.provider.as_str(), fourth.state.try_first.is_some(), fourth.state.rounds), ("primary", true, 1));
 }
 
 #[tokio::test]
@@ -396,7 +396,7 @@ async fn no_other_provider_is_asked_for_recipients_accepted_late() {
 
         // The other recipients are due immediately, and continue where they were.
         let again = claim(&db.outbox, 10).await;
-        let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.try_first, one.open.clone())).collect();
+        let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.state.try_first.is_some(), one.open.clone())).collect();
         assert_eq!(asked, left.into_iter().map(|left| ("secondary", true, Some(left))).collect::<Vec<_>>());
         assert_eq!(db.outbox.settle(&[settlement(&second, 3, tried)]).await.unwrap(), [SettleResult::Done]);
         assert_eq!(status(&db, first.lease.id).await.events.len(), 3, "reported again, it is recorded once");

@@ -161,7 +161,7 @@ fn only_an_attempt_that_may_have_sent_the_email_counts() {
             skipped: Vec::new(),
         };
         let mut copies = PossibleCopies::default();
-        copies.add_attempts(&[attempt]);
+        copies = copies.with_attempts(&[attempt]);
         assert_eq!(copies.0.len(), usize::from(counts), "{class:?} {code}");
     }
 }

@@ -467,13 +467,13 @@ impl ClaimRow {
         let wait = self.wait(lane_claim.lane).map(Box::new);
         // Skips that cannot be read are no reason not to send the message.
         let skipped = super::history::skips_from_json(self.skipped).unwrap_or_default();
+        let provider = ProviderName::new(&self.provider.ok_or_else(missing_column)?);
         Ok(ClaimedMessage {
             lease: Lease { id: MessageId::from_uuid(id).map_err(unreadable)?, token },
             leased_until: self.now + request.lease,
             lane: lane_claim.lane,
             chain: lane_claim.chain.clone(),
-            provider: ProviderName::new(&self.provider.ok_or_else(missing_column)?),
-            try_first: self.ask_first.ok_or_else(missing_column)?,
+            provider: provider.clone(),
             is_start_recorded: self.is_start_recorded.ok_or_else(missing_column)?,
             open: self.open_recipients.as_deref().map(recipient_indexes),
             state: DeliveryState {
@@ -482,6 +482,8 @@ impl ClaimRow {
                 accepted_before: self.accepted_before.ok_or_else(missing_column)?,
                 unknown_since: self.unknown_since,
                 unknown_provider: self.unknown_provider.as_deref().map(ProviderName::new),
+                try_first: self.ask_first.ok_or_else(missing_column)?.then_some(provider),
+                skipped,
                 possible_copies: copies_from_json(self.possible_copies.as_ref()),
                 expire_at: self.expire_at,
                 give_up_at: self.give_up_at.ok_or_else(missing_column)?,
@@ -491,8 +493,6 @@ impl ClaimRow {
                 cancel_requested: false,
             },
             size_bytes: self.size_bytes.and_then(|size| u64::try_from(size).ok()).unwrap_or(0),
-            wait_ends_at: delivery::wait_end(&skipped),
-            set_aside: skipped.into_iter().filter(|skip| skip.refusal().is_some()).collect(),
             wait,
         })
     }

@@ -4,7 +4,6 @@ use std::{collections::HashMap, time::Duration};
 
 use postrider_email::{
     delivery::{self, Next, Round},
-    message::MessageId,
 };
 use postrider_primitives::boxed;
 use sqlx::types::Json;
@@ -102,17 +101,6 @@ impl Outbox {
             Some(held) => Ok(LeaseStatus::Held { cancel_requested: held.cancel_requested }),
             None => Ok(LeaseStatus::Lost),
         }
-    }
-
-    /// Returns the account hash that [`record_attempt_start`](Self::record_attempt_start) last recorded for an
-    /// unfinished message. A stored row may have none. Runs one SQL statement.
-    #[boxed]
-    pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
-        let statement = || {
-            sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
-                .fetch_optional(&self.database.general_pool)
-        };
-        Ok(self.database.general_pool.with_retries(ATTEMPT_START_LABEL, statement).await?.flatten())
     }
 
     /// Extends leases to `length` from the current time, and returns the status of each, in input order. Runs one SQL

@@ -109,10 +109,8 @@ pub struct ClaimedMessage {
     pub lane: LaneId,
     /// The chain whose providers are tried.
     pub chain: String,
-    /// The provider to try first.
+    /// The provider that may have the message, or else the first of its chain.
     pub provider: ProviderName,
-    /// Whether `provider` was chosen before this claim, because it may already have the message.
-    pub try_first: bool,
     /// Whether the start of an attempt with `provider` is already recorded. If not, it must be recorded before the
     /// first byte is sent.
     pub is_start_recorded: bool,
@@ -122,12 +120,17 @@ pub struct ClaimedMessage {
     pub state: DeliveryState,
     /// The size of the encoded content before compression.
     pub size_bytes: u64,
-    /// When its wait for a better provider than a demoted one ends, if the last round has left it waiting.
-    pub wait_ends_at: Option<OffsetDateTime>,
-    /// The skips of the providers that the last round has set aside.
-    pub set_aside: Vec<Skip>,
     /// Its wait before this claim, if spans are exported.
     pub wait: Option<Box<waits::Wait>>,
+}
+
+/// What the outbox has on record about the attempts of a message with an unknown outcome.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EarlierAttempts {
+    /// The account hash that was last recorded with the start of an attempt. A stored row may have none.
+    pub account: Option<Vec<u8>>,
+    /// The providers whose reply was lost, and that have answered no attempt with an HTTP error.
+    pub lost_replies: Vec<ProviderName>,
 }
 
 /// A message to accept.

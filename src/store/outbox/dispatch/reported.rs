@@ -17,7 +17,7 @@ use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range};
+use crate::{EarlierAttempts, Lease, Outbox, SettleResult, Settlement, StoreError, day::id_range};
 
 /// What to do if events show only some of the open recipients of a message that is still to be sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -91,28 +91,15 @@ impl Outbox {
         Ok(open.iter().all(|index| reported.iter().any(|recipient| recipient.index() == *index)))
     }
 
-    /// The providers whose reply to an attempt of this message was lost, and that have answered no attempt with an HTTP
-    /// error. Runs one SQL statement.
+    /// Reads the record of a message's attempts. Runs one SQL statement.
     #[boxed]
-    pub async fn lost_replies(&self, id: MessageId) -> Result<Vec<ProviderName>, StoreError> {
+    pub async fn earlier_attempts(&self, id: MessageId) -> Result<EarlierAttempts, StoreError> {
         let statement = || {
-            sqlx::query_scalar!(
-                r#"
-                select provider as "provider!"
-                from event
-                where message_id = $1
-                    and provider is not null
-                group by provider
-                having bool_or(class = 'OUTCOME_UNKNOWN')
-                    -- A 429 refuses a request before it is processed. A 2xx without an error code is a reply that was cut off.
-                    and not bool_or(coalesce(code ~ '^[0-9]{3}' and code !~ '^(429|2[0-9]{2}$)', false))
-                "#,
-                id.as_uuid()
-            )
-            .fetch_all(&self.database.general_pool)
+            sqlx::query_file!("outbox/dispatch/earlier_attempts.sql", id.as_uuid()).fetch_one(&self.database.general_pool)
         };
-        let providers = self.database.general_pool.with_retries("recover", statement).await?;
-        Ok(providers.iter().map(|provider| ProviderName::new(provider)).collect())
+        let row = self.database.general_pool.with_retries("recover", statement).await?;
+        let lost_replies = row.lost_replies.iter().map(|provider| ProviderName::new(provider)).collect();
+        Ok(EarlierAttempts { account: row.account, lost_replies })
     }
 
     async fn reported_recipients(
