@@ -33,10 +33,10 @@ impl UndeliveredJob {
         loop {
             let settings = self.settings_that_move_emails().await;
             // Once this read is done, the last email has had its time to be reported.
-            let is_last = traffic_at.elapsed() > UndeliveredReader::SILENT_AFTER;
+            let is_final_read = traffic_at.elapsed() > UndeliveredReader::SILENT_AFTER;
             let result = reader.run_once(&settings).await;
             self.log_failure("read undelivered emails", &result);
-            if !is_last || result.is_err() {
+            if !is_final_read || result.is_err() {
                 sleep(INTERVAL).await;
             } else if traffic.changed().await.is_ok() {
                 traffic_at = Instant::now();

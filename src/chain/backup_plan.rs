@@ -28,12 +28,12 @@ impl Chain {
     /// Whether an email that nobody waits for leaves this provider's reserve alone. It does while the first provider is
     /// busy, throttles, or is at a limit that we count. Rounds and the release of blocked messages both ask here.
     ///
-    /// `is_put_off_by` says whether the email has gone past a provider that could still send it later.
+    /// `has_passed_without_fault` says whether the email has gone past a provider that could still send it later.
     pub(crate) fn keeps_reserve(
         &self,
         provider: &ManagedProvider,
         call: CallContext<'_>,
-        is_put_off_by: impl FnOnce(&ManagedProvider) -> bool,
+        has_passed_without_fault: impl FnOnce(&ManagedProvider) -> bool,
     ) -> bool {
         if provider.settings.limits.is_empty() {
             return false;
@@ -41,7 +41,7 @@ impl Chain {
         let Some(first) = self.providers_by_weight().find(|provider| is_on(provider)) else { return false };
         let health = first.health.view(call);
         let takes_sender = !health.refuses_sender && !self.excludes(first, call);
-        if provider.name() == first.name() || !takes_sender || !is_put_off_by(first) {
+        if provider.name() == first.name() || !takes_sender || !has_passed_without_fault(first) {
             return false;
         }
         match first.admission.admits(call).map_err(|unavailable| unavailable.reason) {

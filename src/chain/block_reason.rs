@@ -45,9 +45,9 @@ impl Chain {
     ) -> BlockReason {
         let others = candidates.iter().enumerate();
         let others = others.filter(|(index, candidate)| !blocked_by.contains(index) || candidate.is_held_back());
-        let mut incapable: Vec<_> = others.map(|(_, candidate)| candidate.name.clone()).collect();
-        incapable.extend(set_aside.iter().map(|skip| skip.provider.clone()));
-        incapable.sort();
+        let mut left_out: Vec<_> = others.map(|(_, candidate)| candidate.name.clone()).collect();
+        left_out.extend(set_aside.iter().map(|skip| skip.provider.clone()));
+        left_out.sort();
 
         let call = CallContext { recipients: recipients as u64, ..CallContext::for_message(&offer.message) };
         let mut capable = blocked_by.iter().filter_map(|&index| self.provider(&candidates[index].name));
@@ -77,7 +77,7 @@ impl Chain {
         BlockReason {
             chain: self.name().to_owned(),
             bound_to: offer.try_first.clone().filter(|_| offer.only_first),
-            incapable,
+            left_out,
             awaits_sign_after: self.awaits_sign_after(offer, candidates),
             sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
             sender_hash: call.sender.and_then(|sender| sender.hash).filter(|_| is_about_sender),
@@ -89,7 +89,7 @@ impl Chain {
     /// See [`BlockReason::awaits_sign_after`].
     fn awaits_sign_after(&self, offer: &Offer, candidates: &[Candidate]) -> Option<OffsetDateTime> {
         // A sign that comes between the two looks must count as a later one.
-        let seen_at = self.sign_at().map_or(OffsetDateTime::UNIX_EPOCH, OffsetDateTime::truncate_to_millisecond);
+        let seen_at = self.last_sign_at().map_or(OffsetDateTime::UNIX_EPOCH, OffsetDateTime::truncate_to_millisecond);
         let held_back = candidates.iter().filter(|candidate| candidate.is_held_back());
         let mut providers = held_back.filter_map(|candidate| self.provider(&candidate.name));
         let awaits_sign = |provider: &Arc<ManagedProvider>| {
@@ -148,11 +148,11 @@ impl Chain {
             if wait.is_some_and(|wait| wait.is_for_better_provider) { policy.slow_after } else { Duration::ZERO };
         let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);
         // After a sign, the next round of each message finds out which providers it still has to leave out.
-        let sign_at = || self.sign_at().map(OffsetDateTime::truncate_to_millisecond);
-        let has_sign = reason.awaits_sign_after.is_some_and(|seen_at| sign_at().is_some_and(|at| at > seen_at));
+        let last_sign_at = || self.last_sign_at().map(OffsetDateTime::truncate_to_millisecond);
+        let has_sign = reason.awaits_sign_after.is_some_and(|seen_at| last_sign_at().is_some_and(|at| at > seen_at));
         let may_get_them = |provider: &ManagedProvider| {
             reason.bound_to.as_ref().is_none_or(|name| name == provider.name())
-                && (has_sign || !reason.incapable.contains(provider.name()))
+                && (has_sign || !reason.left_out.contains(provider.name()))
         };
 
         let mut candidates = Vec::new();
@@ -228,7 +228,7 @@ mod tests {
         let expected = BlockReason {
             chain: "default".into(),
             bound_to: None,
-            incapable: vec![name("small")],
+            left_out: vec![name("small")],
             awaits_sign_after: None,
             sender_domain: Some("example.org".into()),
             sender_hash: Sender::new(&offer(1).message.email.from.address).hash,

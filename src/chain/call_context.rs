@@ -20,7 +20,7 @@ pub(crate) struct CallContext<'a> {
     pub(crate) leaves_reserve: bool,
     /// Whether only its weight puts the provider before one with a greater weight. The call then gets half of each plan
     /// limit, so that the rest is there in an outage.
-    pub(crate) is_by_lesser_weight: bool,
+    pub(crate) gets_half_of_plan: bool,
     /// Whether this provider is to be tried again before any other, because it may already have the message.
     pub(crate) is_retry: bool,
     pub(crate) is_urgent: bool,
@@ -42,7 +42,7 @@ impl<'a> CallContext<'a> {
         priority: Priority::Normal,
         recipients: 1,
         leaves_reserve: false,
-        is_by_lesser_weight: false,
+        gets_half_of_plan: false,
         is_retry: false,
         is_urgent: false,
         content_bytes: 0,

@@ -12,8 +12,9 @@ use postrider_email::{
 };
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{Demotion, DemotionScope, DemotionStrength};
+use tokio::time::Instant;
 
-use super::{Chain, Offer, managed_provider::ManagedProvider};
+use super::{Chain, Offer, call_context::CallContext, clock_pair::ClockPair, managed_provider::ManagedProvider};
 
 /// Of the emails that a demotion diverts to other providers, at most one in this many is used as a trial.
 pub(crate) const EMAILS_PER_TRIAL: u32 = 10;
@@ -138,6 +139,23 @@ pub(crate) fn tolerates_trial(offer: &Offer) -> bool {
 pub(crate) fn describe(demotion: &Demotion) -> String {
     let since = rfc3339::rounded_up(demotion.demoted_at);
     format!("demoted for {} since {since}: {}", demotion.emails(), demotion.evidence())
+}
+
+impl Chain {
+    /// When a blocked or slow provider may get the message; `None` for any other provider.
+    pub(crate) fn wait_end(
+        &self,
+        provider: &ManagedProvider,
+        demoted: &DemotedProviders,
+        offer: &Offer,
+    ) -> Option<Instant> {
+        let demotion = demoted.get(provider.name()).filter(|demotion| !demotion.is_suspension())?;
+        let better = self.providers().filter(|other| demoted.strength(other.name()) < Some(demotion.strength()));
+        let progress_at = better.filter_map(|other| other.health.view(CallContext::ANY_MESSAGE).accepted_at).max();
+        let clocks = ClockPair::now(&self.clock);
+        let slow_after = offer.demotion_policy.slow_after;
+        Some(clocks.to_instant(offer.times.wait_end(demotion, progress_at, slow_after, clocks.time)))
+    }
 }
 
 #[cfg(test)]

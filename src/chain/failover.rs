@@ -248,12 +248,12 @@ impl FailoverRound {
             was_tried: self.attempts_at(provider).next().is_some(),
             ..CallContext::for_message(&self.offer.message)
         };
-        let keeps_reserve = self.chain.keeps_reserve(provider, call, |first| self.is_put_off_by(first));
+        let keeps_reserve = self.chain.keeps_reserve(provider, call, |first| self.has_passed_without_fault(first));
         CallContext { leaves_reserve: keeps_reserve && !self.offer.is_awaited(provider.now()), ..call }
     }
 
     /// Whether the message has gone past a provider that could send it, and that has at most throttled it.
-    fn is_put_off_by(&self, provider: &ManagedProvider) -> bool {
+    fn has_passed_without_fault(&self, provider: &ManagedProvider) -> bool {
         let progress = self.providers.iter().find(|progress| progress.provider.name() == provider.name());
         let fit = self.conversion.fit(&self.offer.message, provider.capabilities(), &self.offered);
         // One that needs a repair is passed before its turn.
@@ -374,7 +374,7 @@ impl FailoverRound {
     async fn attempt(&mut self, position: usize, permits: Permits, failover_timeouts: FailoverTimeouts) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
         let heavier = self.chain.heavier_after(&self.providers, position, &self.passed_over);
-        let call = CallContext { is_by_lesser_weight: heavier.is_some(), ..self.call_context(&provider) };
+        let call = CallContext { gets_half_of_plan: heavier.is_some(), ..self.call_context(&provider) };
         let receipt = match (provider.admission.plan.charge(call, &*log).await, heavier) {
             (Ok(receipt), _) => receipt,
             (Err(Some(_)), Some(heavier)) => return self.move_behind(position, heavier),

@@ -11,6 +11,7 @@ use postrider_email::{
     delivery::{HealthCause, ProviderName},
     message::EmailAddress,
 };
+use postrider_shared_health::{Demotion, Rank};
 
 use super::{
     Chain, ManagedProviders,
@@ -76,6 +77,18 @@ impl Chain {
             return false;
         }
         !self.bypasses(provider)
+    }
+
+    /// Whether ordinary emails go past this provider, because a better one is available.
+    fn bypasses(&self, provider: &ManagedProvider) -> bool {
+        let rank_of = |one: &ManagedProvider| {
+            let demotion = one.health.read(|health| Demotion::strongest_for_all(health.demotions()));
+            one.rank(one.health.rank(CallContext::ANY_MESSAGE), demotion)
+        };
+        let rank = rank_of(provider);
+        let is_better =
+            |other: &ManagedProvider| rank_of(other) < rank && !self.excludes(other, CallContext::ANY_MESSAGE);
+        rank > Rank::Working && self.providers().any(|other| is_better(other) && other.is_ready())
     }
 }
 

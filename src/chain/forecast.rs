@@ -9,7 +9,7 @@ use std::time::Duration;
 use postrider_config as config;
 use postrider_email::{delivery::ProviderName, message::Priority};
 use postrider_shared_health::{
-    Availability, DemotionStrength, Evidence, LimitUsage, RankPurpose, Unavailable, UnavailableReason,
+    Availability, DemotionStrength, Evidence, LimitUsage, ProviderFacts, ProviderMode, RankPurpose, Unavailable, UnavailableReason,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -87,12 +87,17 @@ fn availability(
 
     let account = provider.account();
     let discard_cause = account.finding.filter(|_| account.may_discard);
-    let exclusion =
-        discard_cause.filter(|cause| has_better_account(cause, providers.iter().map(SharedProvider::account)));
-    let reason = exclusion.map(|_| UnavailableReason::Misconfigured).or(provider.unavailable.clone());
+    let accounts = || providers.iter().map(SharedProvider::account);
+    let lasting = |reason| Unavailable::recheck_at(now, reason);
+    let facts = ProviderFacts {
+        is_excluded: discard_cause.is_some_and(|cause| has_better_account(&cause, accounts())),
+        by_plan_limit: provider.limit_reason(call).map(lasting),
+        // The shared reason includes the mode.
+        ..ProviderFacts::new(ProviderMode::On, provider.unavailable.clone().map(lasting))
+    };
     let purpose = RankPurpose::Send { is_urgent, is_occupied: false };
     Availability {
-        unavailable: reason.or(provider.limit_reason(call)).map(|reason| Unavailable::recheck_at(now, reason)),
+        unavailable: facts.unavailable(now),
         rank: provider.evidence.rank(purpose, provider.demotion, provider.read_at),
     }
 }
@@ -100,7 +105,7 @@ fn availability(
 impl SharedProvider<'_> {
     /// A lesser weight follows the others of its position once it has used its share of a plan limit.
     fn place(&self) -> (Option<usize>, bool) {
-        let call = CallContext { is_by_lesser_weight: true, ..CallContext::ANY_MESSAGE };
+        let call = CallContext { gets_half_of_plan: true, ..CallContext::ANY_MESSAGE };
         (self.position, self.is_outweighed && self.limit_reason(call).is_some())
     }
 

@@ -17,23 +17,23 @@ impl Chain {
         let facts = ChainFacts {
             providers: self.providers().count(),
             providers_without_copy: without_copy.count(),
-            sign_at: self.sign_at().filter(|_| may_go_early),
+            last_sign_at: self.last_sign_at().filter(|_| may_go_early),
         };
         limit.hold_back(provider.name(), provider.capabilities().idempotency, facts, self.clock.now())
     }
 
     /// The latest sign of recovery from any provider. A sign from one counts for all, since the email may be what fails
     /// there, and another may have had only a brief fault.
-    pub(crate) fn sign_at(&self) -> Option<OffsetDateTime> {
-        self.providers().filter_map(|provider| sign_at(provider)).max()
+    pub(crate) fn last_sign_at(&self) -> Option<OffsetDateTime> {
+        self.providers().filter_map(|provider| last_sign_at(provider)).max()
     }
 
     pub(crate) fn goes_first(&self, provider: &ManagedProvider, limit: &CopyLimit) -> bool {
-        limit.goes_first(provider.name(), sign_at(provider), self.clock.now())
+        limit.goes_first(provider.name(), last_sign_at(provider), self.clock.now())
     }
 }
 
 /// Its last sign of recovery, or its last repair by an operator.
-fn sign_at(provider: &ManagedProvider) -> Option<OffsetDateTime> {
+fn last_sign_at(provider: &ManagedProvider) -> Option<OffsetDateTime> {
     provider.health.read(|health| health.evidence().last_sign_at().max(health.repaired_at()))
 }

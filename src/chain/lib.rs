@@ -14,7 +14,6 @@
 mod backup_plan;
 mod block_reason;
 mod call_context;
-mod candidates;
 mod capacity;
 mod clock_pair;
 mod decision;
@@ -32,6 +31,7 @@ mod rehearsal;
 mod reload;
 mod reservations;
 mod set_aside;
+mod snapshot;
 mod undelivered;
 mod wait_rule;
 

@@ -52,7 +52,7 @@ impl PlanLimiter {
 
     /// Whether it has room for an email that a lesser weight sends to it.
     pub(crate) fn has_room_by_weight(&self) -> bool {
-        self.fits(CallContext { is_by_lesser_weight: true, ..CallContext::ANY_MESSAGE }).is_ok()
+        self.fits(CallContext { gets_half_of_plan: true, ..CallContext::ANY_MESSAGE }).is_ok()
     }
 
     pub(crate) fn stops_test_emails(&self) -> bool {
@@ -125,7 +125,7 @@ pub(crate) fn limit_reason(usage: &LimitUsage, limit: u64, call: CallContext<'_>
 }
 
 fn max_for(limit: u64, call: CallContext<'_>) -> u64 {
-    if call.is_by_lesser_weight {
+    if call.gets_half_of_plan {
         lesser_weight_limit(limit)
     } else if call.leaves_reserve || call.priority == Priority::Bulk {
         bulk_limit(limit)

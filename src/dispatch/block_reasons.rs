@@ -58,8 +58,8 @@ impl BlockReasonTracker {
     }
 
     /// The reasons that leave out a provider. Only another round shows whether that is still right.
-    pub(crate) fn with_incapable_providers(&self) -> Vec<BlockReason> {
-        self.0.lock().keys().filter(|reason| !reason.incapable.is_empty()).cloned().collect()
+    pub(crate) fn with_providers_left_out(&self) -> Vec<BlockReason> {
+        self.0.lock().keys().filter(|reason| !reason.left_out.is_empty()).cloned().collect()
     }
 
     /// Whether any messages wait because of a demotion.

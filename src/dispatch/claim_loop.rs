@@ -198,7 +198,7 @@ impl<'a> ClaimLoop<'a> {
         self.repaired_at = self.last_repair();
         self.begin_backoff_searches();
         self.poll_schedule.scan_within(Duration::ZERO);
-        let reasons = self.block_reasons.with_incapable_providers();
+        let reasons = self.block_reasons.with_providers_left_out();
         if let Err(error) = self.dispatcher.outbox.end_waits_after_repair(&reasons).await {
             tracing::warn!(%error, "waiting messages could not be made due after a reload or repair; they keep their times");
         }

@@ -2,7 +2,7 @@
 //!
 //! A chain acts on this answer, and statuses, `postrider providers`, problems, notices and metrics show it.
 
-use std::time::Duration;
+use std::{ops::Add, time::Duration};
 
 use postrider_email::delivery::HealthCause;
 use time::OffsetDateTime;
@@ -13,7 +13,7 @@ use super::{
 };
 
 /// How soon to look again at the mode of a provider that an operator turned off.
-pub const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
+const MODE_RECHECK_DELAY: Duration = Duration::from_secs(30);
 
 /// Whether a provider takes one email, or emails in general, and its rank. `T` is the type of the times.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +21,30 @@ pub struct Availability<T = OffsetDateTime> {
     /// Why it gets no call; `None` if it does.
     pub unavailable: Option<Unavailable<T>>,
     pub rank: Rank,
+}
+
+/// What may keep an email from a provider. Each caller fills in what it knows.
+#[derive(Clone, Debug)]
+pub struct ProviderFacts<T> {
+    /// Whether its chain leaves it out, because its account would discard the email.
+    pub is_excluded: bool,
+    pub mode: ProviderMode,
+    /// Its open circuit or its cooldown.
+    pub by_health: Option<Unavailable<T>>,
+    pub by_plan_limit: Option<Unavailable<T>>,
+}
+
+impl<T: Add<Duration, Output = T>> ProviderFacts<T> {
+    pub fn new(mode: ProviderMode, by_health: Option<Unavailable<T>>) -> Self {
+        Self { is_excluded: false, mode, by_health, by_plan_limit: None }
+    }
+
+    /// Why the provider gets no call. Of several reasons, that of the first field counts.
+    pub fn unavailable(self, now: T) -> Option<Unavailable<T>> {
+        let lasting = self.is_excluded.then_some(UnavailableReason::Misconfigured).or(self.mode.unavailable_reason());
+        let lasting = lasting.map(|reason| Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
+        lasting.or(self.by_health).or(self.by_plan_limit)
+    }
 }
 
 /// Why a provider gets no call, and until when.
@@ -74,12 +98,11 @@ impl Availability {
         rank: Rank,
         now: OffsetDateTime,
     ) -> Self {
-        let by_mode = mode.unavailable_reason().map(|reason| Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
         let used_up = limits.iter().rfind(|usage| usage.is_reached() && now < usage.resets_at);
-        let by_limit =
+        let by_plan_limit =
             used_up.map(|usage| Unavailable::ends_at(usage.resets_at, UnavailableReason::PlanLimit(usage.period)));
         let by_health = health.unavailable(now).map(|(reason, until)| Unavailable::ends_at(until, reason));
-        Self { unavailable: by_mode.or(by_limit).or(by_health), rank }
+        Self { unavailable: ProviderFacts { by_plan_limit, ..ProviderFacts::new(mode, by_health) }.unavailable(now), rank }
     }
 
     /// Keeps a provider unavailable after its cooldown or open time has passed, for as long as it still fails.

@@ -33,7 +33,7 @@ use postrider_email::delivery::{HealthCause, ProviderName, Refusal, Skip, SkipEn
 use postrider_primitives::{named_enum, rfc3339};
 use time::OffsetDateTime;
 
-pub use availability::{Availability, MODE_RECHECK_DELAY, Rank, RankPurpose, Unavailable};
+pub use availability::{Availability, ProviderFacts, Rank, RankPurpose, Unavailable};
 pub use avoidance::{FinishedCheck, MAX_AVOIDANCE};
 pub use chain_condition::ChainCondition;
 pub use condition::{Assessment, Condition, ProblemOrigin, ProviderProblem};

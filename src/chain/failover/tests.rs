@@ -597,7 +597,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     );
     assert!(!round.counts());
     let block_reason = round.block_reason.expect("the message waits for a");
-    assert_eq!(block_reason.incapable, [ProviderName::new("b")]);
+    assert_eq!(block_reason.left_out, [ProviderName::new("b")]);
     assert_eq!(test.check_block(&block_reason), BlockState::Blocked, "even though b is available");
     advance(Duration::from_secs(10)).await;
     assert_eq!(test.check_block(&block_reason), BlockState::Probe(2));
@@ -609,7 +609,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it, so it is set aside)");
     assert_eq!(
-        (round.counts(), round.block_reason.map(|reason| reason.incapable)),
+        (round.counts(), round.block_reason.map(|reason| reason.left_out)),
         (false, Some(vec![ProviderName::new("b")]))
     );
 }
@@ -625,7 +625,7 @@ async fn after_two_refusals_of_its_content_a_message_waits_only_for_a_provider_b
     let round = test.send(offer(1)).await;
     assert_eq!(round.attempts.len(), 2, "{}", summary(&round));
     let block_reason = round.block_reason.expect("the message waits for a");
-    assert_eq!(block_reason.incapable, ["b", "c", "d"].map(ProviderName::new));
+    assert_eq!(block_reason.left_out, ["b", "c", "d"].map(ProviderName::new));
 }
 
 /// The offer of the round after this one.

@@ -207,7 +207,7 @@ impl ProviderHealth {
         now: Instant,
     ) -> Result<StartedCall, Unavailable> {
         let leaves_probes = self.probe_capacity().is_some_and(|capacity| less_urgent >= capacity);
-        let started = self.admits(call, now).and_then(|()| {
+        let started = self.facts(call, now).unavailable(now).map_or(Ok(()), Err).and_then(|()| {
             let breaker = if leaves_probes { Err(being_probed(now)) } else { self.breaker.start_call(now) }?;
             let sender = self.sender_of(call).unwrap_or(Sender::whole_domain("")).into_owned();
             let cooldown = self.cooldowns.start_call(sender.as_sender());

@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_monitoring::problem::Problem;
 use postrider_shared_health::{
-    CircuitState, Demotion, Evidence, MODE_RECHECK_DELAY, ProviderMode, Rank, RankPurpose, SharedHealth,
+    CircuitState, Demotion, Evidence, ProviderFacts, ProviderMode, Rank, RankPurpose, SharedHealth,
     UnavailableReason, registry::ProviderState,
 };
 use time::OffsetDateTime;
@@ -34,7 +34,7 @@ const BUSY_WINDOW: Duration = Duration::from_secs(120);
 /// The health of a provider for one call, at one moment. [`crate::decision::ProviderSnapshot`] explains its fields
 /// of the same names.
 pub(crate) struct HealthView {
-    pub(crate) unavailable: Option<Unavailable>,
+    pub(crate) facts: ProviderFacts<Instant>,
     /// Its rank by its failures, leaving demotions aside.
     pub(crate) rank: Rank,
     pub(crate) down_for: Duration,
@@ -82,7 +82,7 @@ impl ProviderHealth {
     pub(crate) fn view(&self, call: CallContext<'_>, now: ClockPair) -> HealthView {
         let sender = self.sender_of(call);
         HealthView {
-            unavailable: self.admits(call, now.instant).err(),
+            facts: self.facts(call, now.instant),
             rank: self.rank(call.is_urgent, now),
             down_for: self.breaker.down_since().map(|since| now.instant - since).unwrap_or_default(),
             failing_for: self.evidence.failing_for(),
@@ -107,20 +107,12 @@ impl ProviderHealth {
         &self.evidence
     }
 
-    /// Whether a call would be admitted.
-    pub(crate) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
+    /// What its mode, its circuit and its cooldowns have against a call.
+    pub(crate) fn facts(&self, call: CallContext<'_>, now: Instant) -> ProviderFacts<Instant> {
         let is_retry_while_draining = self.mode == ProviderMode::Drain && call.is_retry;
-        if !is_retry_while_draining && let Some(reason) = self.mode.unavailable_reason() {
-            return Err(Unavailable::recheck_at(now + MODE_RECHECK_DELAY, reason));
-        }
-
-        let circuit = self.breaker.check(now);
-        // If both refuse the call, report the reason that ends later.
-        match (circuit, self.cooldowns.admits(self.sender_of(call), now)) {
-            (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
-            (Err(circuit), Ok(())) => Err(circuit),
-            (_, cooldown) => cooldown,
-        }
+        let refusals = [self.cooldowns.admits(self.sender_of(call), now), self.breaker.check(now)];
+        let ending_last = refusals.into_iter().filter_map(Result::err).max_by_key(|unavailable| unavailable.until);
+        ProviderFacts::new(if is_retry_while_draining { ProviderMode::On } else { self.mode }, ending_last)
     }
 
     /// Its rank for an email, leaving demotions aside. After a costly failure, one email at a time probes the provider.

@@ -15,7 +15,7 @@ use postrider_email::{
     delivery::ProviderName,
     message::{ClientId, Priority},
 };
-use postrider_shared_health::{LimitShare, Rank, UnavailableReason, open_calls::OpenCall};
+use postrider_shared_health::{LimitShare, ProviderFacts, Rank, UnavailableReason, open_calls::OpenCall};
 use tokio::{
     sync::Semaphore,
     time::{Instant, sleep_until},
@@ -204,8 +204,9 @@ impl Admission {
 
     /// Whether the provider's health and its plan limits would admit a call.
     pub(crate) fn admits(&self, call: CallContext<'_>) -> Result<(), Unavailable> {
-        self.health.read(|health| health.admits(call, Instant::now()))?;
-        self.plan.fits(call)
+        let now = Instant::now();
+        let facts = self.health.read(|health| health.facts(call, now));
+        ProviderFacts { by_plan_limit: self.plan.fits(call).err(), ..facts }.unavailable(now).map_or(Ok(()), Err)
     }
 
     /// Admits a call. Waits until the deadline for our own limits, and for nothing else.

@@ -315,7 +315,7 @@ fn check_proxy(path: &str, provider: &Provider, problems: &mut SettingsProblems)
 
 /// Checks that the provider's own timeouts expire before the round times out. Only the provider's adapter can tell
 /// whether the email was already transmitted when the time ran out.
-fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, problems: &mut SettingsProblems) {
+fn check_timeouts(path: &str, provider: &Provider, round_timeout: Duration, problems: &mut SettingsProblems) {
     let (keys, sum): (&[&str], Duration) = match &provider.kind {
         ProviderKind::Http(http) => (&["connect_timeout", "timeout"], http.connect_timeout + http.timeout),
         ProviderKind::Api(api) => (&["connect_timeout", "timeout"], api.connect_timeout + api.timeout),
@@ -328,5 +328,5 @@ fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, pr
     let mut paths = vec!["dispatch.attempt_timeout"];
     paths.extend(keys.iter().map(String::as_str));
     let error_text = format!("expected {} at least, the sum of {}", sum.show(), keys.join(", "));
-    problems.require(sum <= attempt_timeout, &paths, &attempt_timeout, &error_text);
+    problems.require(sum <= round_timeout, &paths, &round_timeout, &error_text);
 }

@@ -51,7 +51,7 @@ pub struct ChainFacts {
     /// How many of them have had no possible copy.
     pub providers_without_copy: usize,
     /// The latest sign of recovery from any of them.
-    pub sign_at: Option<OffsetDateTime>,
+    pub last_sign_at: Option<OffsetDateTime>,
 }
 
 /// For how long a provider is held back.
@@ -114,7 +114,7 @@ impl CopyLimit {
             return None;
         }
         let with_sign = self.next_copy_at(last_at, EARLY_STEPS, chain);
-        let has_sign = chain.sign_at.is_some_and(|sign_at| sign_at > last_at);
+        let has_sign = chain.last_sign_at.is_some_and(|last_sign_at| last_sign_at > last_at);
         let until = if has_sign { with_sign } else { self.next_copy_at(last_at, 0, chain) };
         // A message whose time is over is still offered once, and must not pass the limit then.
         (now < until || until >= self.ends_at).then_some(HoldBack { until, awaits_sign: with_sign < until })
@@ -129,7 +129,7 @@ impl CopyLimit {
         now: OffsetDateTime,
     ) -> bool {
         let has_sign =
-            self.copies.last_at(provider).zip(own_sign_at).is_some_and(|(last_at, sign_at)| sign_at > last_at);
+            self.copies.last_at(provider).zip(own_sign_at).is_some_and(|(last_at, last_sign_at)| last_sign_at > last_at);
         has_sign && self.step_end(EARLY_STEPS - 1) <= now
     }
 

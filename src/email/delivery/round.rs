@@ -219,10 +219,10 @@ impl Round {
 
     /// The last attempt at each provider that is not set aside.
     pub(super) fn last_attempts(&self) -> impl Iterator<Item = &Attempt> {
-        let is_last = |&(index, attempt): &(usize, &Attempt)| {
+        let has_no_later_attempt = |&(index, attempt): &(usize, &Attempt)| {
             self.deciding_attempts().skip(index + 1).all(|later| later.provider != attempt.provider)
         };
-        self.deciding_attempts().enumerate().filter(is_last).map(|(_, attempt)| attempt)
+        self.deciding_attempts().enumerate().filter(has_no_later_attempt).map(|(_, attempt)| attempt)
     }
 
     /// The recipients in `open` that got no final outcome in this round.
@@ -264,7 +264,7 @@ pub struct BlockReason {
     /// The only provider that may be tried, because it may already have the messages.
     pub bound_to: Option<ProviderName>,
     /// The providers that cannot send the messages, or are set aside or held back for them, sorted by name.
-    pub incapable: Vec<ProviderName>,
+    pub left_out: Vec<ProviderName>,
     /// Set if a sign of recovery would let a provider that is held back be asked sooner. It is the latest sign that the
     /// round has seen, in whole milliseconds, or the Unix epoch. So messages that wait through one outage share it.
     pub awaits_sign_after: Option<OffsetDateTime>,
@@ -314,7 +314,7 @@ impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
     pub fn blocks_whole_chain(&self) -> bool {
         self.bound_to.is_none()
-            && self.incapable.is_empty()
+            && self.left_out.is_empty()
             && self.sender_domain.is_none()
             && self.demotion_wait.is_none()
             && self.limit_demand.is_none()

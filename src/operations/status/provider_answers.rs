@@ -27,6 +27,8 @@ pub(crate) struct ProviderAnswer {
     pub(crate) reply: String,
     /// The skip that the message's history has recorded, if the cause is not one for all emails.
     skip: Option<Skip>,
+    /// The reason that keeps all emails from the provider, if that is the cause.
+    general_reason: Option<UnavailableReason>,
     /// Whether the cause is the outcome of the message's last attempt there.
     is_attempt: bool,
 }
@@ -74,9 +76,8 @@ impl ProviderAnswers {
 
     /// Such as "main and backup are failing", if there are several and that is all there is to say.
     pub(super) fn all_failing(&self) -> Option<String> {
-        let is_failing = |answer: &ProviderAnswer| answer.text == failing_text(&answer.provider);
         let names = Vec::from_iter(self.answers.iter().map(|answer| answer.provider.as_str()));
-        (names.len() > 1 && self.answers.iter().all(is_failing)).then(|| format!("{} are failing", names.join(" and ")))
+        (names.len() > 1 && self.answers.iter().all(ProviderAnswer::has_open_circuit)).then(|| format!("{} are failing", names.join(" and ")))
     }
 
     /// The provider's answer, if something is known against it.
@@ -95,7 +96,11 @@ impl ProviderAnswers {
 
 impl ProviderAnswer {
     fn new(provider: &ProviderName, cause: WaitCause, text: String) -> Self {
-        Self { provider: provider.clone(), cause, text, reply: String::new(), skip: None, is_attempt: false }
+        Self { provider: provider.clone(), cause, text, reply: String::new(), skip: None, general_reason: None, is_attempt: false }
+    }
+
+    fn has_open_circuit(&self) -> bool {
+        self.general_reason == Some(UnavailableReason::CircuitOpen)
     }
 
     fn from_skip(message: &MessageStatus, skip: Skip) -> Self {
@@ -141,10 +146,6 @@ impl From<&UnavailableReason> for WaitCause {
     }
 }
 
-fn failing_text(provider: &ProviderName) -> String {
-    format!("provider {provider} is failing")
-}
-
 /// What keeps all emails from the provider comes first. But a circuit opens and closes while a provider is held back,
 /// and the message does not wait for that.
 fn answer_of(
@@ -156,16 +157,17 @@ fn answer_of(
     let recorded = recorded_answer(message, provider, now);
     let is_held_back = recorded.as_ref().is_some_and(|answer| answer.cause == WaitCause::HeldBack);
     let general = general_answer(provider, registry, now);
-    general.filter(|general| !(is_held_back && general.text == failing_text(provider))).or(recorded)
+    general.filter(|general| !(is_held_back && general.has_open_circuit())).or(recorded)
 }
 
 fn general_answer(provider: &ProviderName, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<ProviderAnswer> {
     let availability = registry.availability(provider, &registry.provider(provider)?, now);
-    let text = match availability.reason()? {
-        UnavailableReason::CircuitOpen => failing_text(provider),
+    let reason = availability.reason()?;
+    let text = match reason {
+        UnavailableReason::CircuitOpen => format!("provider {provider} is failing"),
         _ => registry.unavailable_text(provider, now)?,
     };
-    Some(ProviderAnswer::new(provider, availability.reason()?.into(), text))
+    Some(ProviderAnswer { general_reason: Some(reason.clone()), ..ProviderAnswer::new(provider, reason.into(), text) })
 }
 
 /// The latest skip of the provider or attempt at it. A skip that came before an attempt is stored with that attempt.

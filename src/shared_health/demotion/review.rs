@@ -76,7 +76,7 @@ fn is_total(demotion: &Demotion, has_failed_test: bool, context: &Context<'_>) -
     // If it delivered some emails when it was demoted, the last ones may have failed by chance.
     let all_have_failed = demotion.scope.recipient_domain.is_none()
         && demotion.affected == demotion.examined
-        && Witnesses::count(since_last_delivery, context).stand_for_all(demotion.reason);
+        && Witnesses::count(since_last_delivery, context).show_fault_at_every_receiver(demotion.reason);
     is_for_main_sender && (has_failed_test || all_have_failed)
 }
 

@@ -81,7 +81,7 @@ impl Witnesses {
 
     /// Whether the witnesses differ enough to show a fault at every receiver. One mailbox provider and one company do
     /// not, since that provider may host the company.
-    pub(super) fn stand_for_all(&self, reason: DemotionReason) -> bool {
+    pub(super) fn show_fault_at_every_receiver(&self, reason: DemotionReason) -> bool {
         self.may_move_all(reason) && (self.receivers >= 3 || self.mailbox_providers >= 2)
     }
 

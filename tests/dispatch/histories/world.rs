@@ -328,7 +328,7 @@ impl<'a> World<'a> {
     /// loop. Looking every second would make long outages slow.
     fn may_unblock_soon(&self) -> bool {
         self.indexed.iter().filter_map(|(_, reason)| reason.as_ref()).any(|reason| {
-            reason.incapable.len() < self.history.providers.len()
+            reason.left_out.len() < self.history.providers.len()
                 || self.process.chain().check_block(reason, self.policy) != BlockState::Blocked
         })
     }
@@ -422,7 +422,7 @@ impl<'a> World<'a> {
         for (_, index) in self.waiting.clone() {
             self.update(index, |Stored { row, .. }| {
                 let may_be_repaired = match &row.block_reason {
-                    Some(reason) => !reason.incapable.is_empty(),
+                    Some(reason) => !reason.left_out.is_empty(),
                     None => row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured)),
                 };
                 if may_be_repaired && row.status != Status::InProcess {

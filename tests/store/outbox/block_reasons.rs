@@ -14,7 +14,7 @@ fn of_domain(domain: &str) -> BlockReason {
     BlockReason {
         chain: "default".into(),
         bound_to: None,
-        incapable: Vec::new(),
+        left_out: Vec::new(),
         sender_domain: Some(domain.into()),
         sender_hash: None,
         awaits_sign_after: None,

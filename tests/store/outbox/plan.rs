@@ -73,7 +73,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
     let way = BlockReason {
         chain: "default".into(),
         bound_to: None,
-        incapable: Vec::new(),
+        left_out: Vec::new(),
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,

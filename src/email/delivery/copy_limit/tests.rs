@@ -31,7 +31,7 @@ fn copies(mut limit: CopyLimit, available_from: &[u64], has_signs: bool) -> Vec<
         let chain = ChainFacts {
             providers: names.len(),
             providers_without_copy: names.iter().filter(|name| limit.copies.last_at(name).is_none()).count(),
-            sign_at: has_signs.then_some(now + Duration::from_millis(1)),
+            last_sign_at: has_signs.then_some(now + Duration::from_millis(1)),
         };
         let ready_at = |index: usize| {
             let held_until = limit.hold_back(&names[index], None, chain, now).map_or(now, |held| held.until);
@@ -106,7 +106,7 @@ fn only_a_provider_with_a_copy_is_held_back_and_a_later_sign_helps_it() {
     let [main, backup] = ["main", "backup"].map(ProviderName::new);
     let mut limit = by_default();
     [0, 5, 20, 40].into_iter().for_each(|second| limit.copies.add(&main, at(second), None));
-    let chain = |sign: Option<u64>| ChainFacts { providers: 2, providers_without_copy: 1, sign_at: sign.map(at) };
+    let chain = |sign: Option<u64>| ChainFacts { providers: 2, providers_without_copy: 1, last_sign_at: sign.map(at) };
 
     assert_eq!(limit.hold_back(&backup, None, chain(None), at(45)), None);
     for sign in [None, Some(39)] {
@@ -126,7 +126,7 @@ fn only_a_provider_with_a_copy_is_held_back_and_a_later_sign_helps_it() {
 fn a_retry_that_the_provider_recognizes_is_no_copy_and_is_not_held_back() {
     let main = ProviderName::new("main");
     let window = Some(Duration::from_secs(8));
-    let chain = ChainFacts { providers: 1, providers_without_copy: 0, sign_at: None };
+    let chain = ChainFacts { providers: 1, providers_without_copy: 0, last_sign_at: None };
     let mut limit = by_default();
     [0, 5, 10, 15].into_iter().for_each(|second| limit.copies.add(&main, at(second), window));
 

@@ -220,7 +220,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
     let chain = BlockReason {
         chain: "default".into(),
         bound_to: None,
-        incapable: Vec::new(),
+        left_out: Vec::new(),
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,
@@ -303,7 +303,7 @@ fn a_blocked_message_is_due_when_a_provider_that_is_set_aside_may_be_asked_again
     let block_reason = BlockReason {
         chain: "default".into(),
         bound_to: None,
-        incapable: vec![ProviderName::new("b")],
+        left_out: vec![ProviderName::new("b")],
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,

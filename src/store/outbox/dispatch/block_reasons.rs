@@ -226,7 +226,7 @@ pub(crate) fn write(block_reason: &BlockReason) -> Option<String> {
     let stored = StoredBlockReason {
         chain: block_reason.chain.clone(),
         bound_to: block_reason.bound_to.as_ref().map(|provider| provider.as_str().to_owned()),
-        unfit: block_reason.incapable.iter().map(|provider| provider.as_str().to_owned()).collect(),
+        unfit: block_reason.left_out.iter().map(|provider| provider.as_str().to_owned()).collect(),
         awaits_sign_after: block_reason
             .awaits_sign_after
             .map(|at| at.unix_timestamp() * 1000 + i64::from(at.millisecond())),
@@ -257,7 +257,7 @@ fn read(json: &str) -> Option<BlockReason> {
     Some(BlockReason {
         chain: stored.chain,
         bound_to: stored.bound_to.as_deref().map(ProviderName::new),
-        incapable: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
+        left_out: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
         awaits_sign_after: stored
             .awaits_sign_after
             .map(|ms| OffsetDateTime::UNIX_EPOCH.saturating_add(Duration::milliseconds(ms))),
@@ -311,7 +311,7 @@ mod tests {
         let plain = BlockReason {
             chain: "default".into(),
             bound_to: None,
-            incapable: Vec::new(),
+            left_out: Vec::new(),
             awaits_sign_after: None,
             sender_domain: None,
             sender_hash: None,
@@ -320,7 +320,7 @@ mod tests {
         };
         let full = BlockReason {
             bound_to: Some(ProviderName::new("primary")),
-            incapable: ["backup", "other"].map(ProviderName::new).to_vec(),
+            left_out: ["backup", "other"].map(ProviderName::new).to_vec(),
             awaits_sign_after: Some(time::macros::datetime!(2026-12-01 12:00:00.25 UTC)),
             sender_domain: Some("shop.example".into()),
             limit_demand: Some(LimitDemand { recipients: 2, is_bulk: true, is_awaited: true }),

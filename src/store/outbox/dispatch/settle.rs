@@ -65,7 +65,7 @@ impl Outbox {
     /// Settles messages that were sent at the first try, and returns their leases. Usually these are nearly all, and
     /// the statement for them is cheap.
     async fn settle_sent(&self, settlements: &[Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
-        let mut sent: Vec<&Settlement> = settlements.iter().filter(|s| is_simple_success(s)).collect();
+        let mut sent: Vec<&Settlement> = settlements.iter().filter(|s| is_accepted_at_first_provider(s)).collect();
         // The statement locks the rows in this order.
         sent.sort_unstable_by_key(|settlement| lease_key(settlement.lease));
         sent.dedup_by_key(|settlement| settlement.lease);
@@ -226,7 +226,7 @@ fn lease_key(lease: Lease) -> (Uuid, i64) {
 }
 
 /// Whether the first provider that was tried accepted the message for all its recipients.
-fn is_simple_success(settlement: &Settlement) -> bool {
+fn is_accepted_at_first_provider(settlement: &Settlement) -> bool {
     let [attempt] = &settlement.attempts[..] else { return false };
     settlement.next == Next::Finished(Status::SuccessSent)
         && !attempt.outcome.verdicts.is_empty()
