@@ -3,6 +3,7 @@
 # make test        the tests that need only PostgreSQL and openssl
 # make test-peers  the tests that need other programs or much time
 # make check       formatting, lints, documentation, SQL, the contract
+# make python      a virtual environment for the scripts in Python
 # make dist        an archive and a Debian package of the release build, in target/dist
 # make sqlx        the offline data of the SQL macros and docs/schema.sql, after a statement or a migration changed
 # make golden      tests/golden/incidents, after the wording of a problem, a notice or a banner changed

@@ -2,4 +2,5 @@
 
 pub mod generated;
 
+// The crate has no items, and only turns on features.
 use postrider_test_features as _;

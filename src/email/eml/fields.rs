@@ -79,7 +79,7 @@ impl<'a> HeaderSection<'a> {
 
     /// The body: everything after the empty line.
     pub(super) fn body(&self) -> &'a [u8] {
-        self.rest.strip_prefix(b"\r\n").unwrap_or(self.rest)
+        self.rest.trim_prefix(b"\r\n")
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use mail_parser::{HeaderForm, MessagePart, PartKind};
+use mail_parser::{HeaderForm, MessagePart, PartFlags, PartKind};
 use memchr::memmem;
 
 use super::{AllowedTypes, OCTET_STREAM, check, is_executable};
@@ -15,11 +15,18 @@ use crate::message::{
 /// parses its content again.
 const MAX_DEPTH: usize = 10;
 
+/// The depth of a [hidden part](hidden_parts). Nothing may be nested in it, since its bytes are also read as those of
+/// the part around it.
+const HIDDEN: usize = MAX_DEPTH + 1;
+
 /// Describes the first part of a forwarded email that would be refused as an attachment. Signatures and other
-/// unrecognized data are allowed. `depth` is the number of attached emails that enclose this one.
+/// unrecognized data are allowed. `depth` is the number of attached emails that enclose this one, or [`HIDDEN`].
 pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: usize) -> Option<String> {
     if depth == MAX_DEPTH {
         return Some(format!("emails attached inside each other more than {MAX_DEPTH} levels deep"));
+    }
+    if depth > HIDDEN {
+        return Some("parts with unclear boundaries".to_owned());
     }
     let email = match parser::parse(content) {
         Ok(email) => email?,
@@ -27,15 +34,17 @@ pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: 
         Err(Unreadable::TooManyParts) => return Some("too many parts, or parts that never end".to_owned()),
     };
     let mut files = email.parts().filter(|part| !part.is_multipart() && !part.is_message() && !is_body(part));
-    // Nothing may be nested in a hidden part, since its bytes are also read as those of the part around it.
+    // The parser opens only three levels of encoded emails.
+    let mut unopened = email.parts().filter(|part| part.flags().contains(PartFlags::NESTING_LIMIT));
     let mut hidden = email.parts().flat_map(hidden_parts);
     files
         .find_map(|part| refused_file(&part, allowed, depth))
-        .or_else(|| hidden.find_map(|text| first_refused_part(text, allowed, (depth + 1).max(MAX_DEPTH - 1))))
+        .or_else(|| unopened.find_map(|part| first_refused_part(&part.decoded(), allowed, depth + 1)))
+        .or_else(|| hidden.find_map(|text| first_refused_part(text, allowed, HIDDEN.max(depth + 1))))
 }
 
-/// Some mail clients also begin a part at a delimiter that is not on a line of its own. Returns what they take for parts
-/// in the body of a leaf, or before the first part of a multipart.
+/// Some mail clients also begin a part at a delimiter that is not on a line of its own. Returns what they take for
+/// parts in the body of a leaf, or before the first part of a multipart.
 fn hidden_parts(part: MessagePart<'_>) -> Vec<&[u8]> {
     let first_child = part.children().next();
     let end = first_child.map_or(part.offset_end(), |child| child.offset_header());
@@ -48,7 +57,8 @@ fn hidden_parts(part: MessagePart<'_>) -> Vec<&[u8]> {
     pieces.filter(|piece| !piece.is_empty()).collect()
 }
 
-/// Whether mail clients show a part as the text of its email. Some programs give such a text a file name.
+/// Whether mail clients show a part as the text of its email. Some programs give such a text a file name. For
+/// those, this follows the algorithm of RFC 8621, section 4.1.4.
 fn is_body(part: &MessagePart<'_>) -> bool {
     if part.attachment_name().is_none() {
         return part.is_text();
@@ -65,7 +75,8 @@ fn is_body(part: &MessagePart<'_>) -> bool {
     let is_first =
         part.parent().and_then(|parent| parent.children().next()).is_none_or(|first| first.id() == part.id());
     let has_name_in_type = part.content_type().is_some_and(|declared| declared.has_attribute("name"));
-    !is_attachment && (is_first || !(is_in("related") || has_name_in_type))
+    let is_resource_or_file = is_in("related") || has_name_in_type;
+    !is_attachment && (is_first || !is_resource_or_file)
 }
 
 fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) -> Option<String> {

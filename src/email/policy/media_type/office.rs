@@ -86,7 +86,7 @@ impl PartTypes {
     /// Office refuses.
     fn parse(xml: &[u8]) -> Option<Self> {
         let text = String::from_utf8_lossy(xml);
-        let mut reader = Reader::from_str(text.strip_prefix('\u{feff}').unwrap_or(&text));
+        let mut reader = Reader::from_str(text.trim_prefix('\u{feff}'));
         let mut types = Self::default();
         loop {
             let element = match reader.read_event().ok()? {

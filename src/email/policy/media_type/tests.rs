@@ -511,6 +511,10 @@ fn files_in_a_forwarded_email_are_checked() {
         file("", "a").replace("filename=", &format!("filename*0=\"{first}\"; filename*1=\"{second}\""))
     };
     let program = email(&file("a.pdf", "#!/bin/sh"));
+    let encoded = |inside: String, _| {
+        let head = "Subject: a\r\nContent-Type: message/rfc822\r\nContent-Transfer-Encoding: base64\r\n\r\n";
+        head.to_owned() + &base64_simd::STANDARD.encode_to_string(inside)
+    };
     let in_files = |n| {
         let head = format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=b{n}.\r\n\r\n--b{n}.\r\n");
         head + &file("a.eml", "")
@@ -541,6 +545,12 @@ fn files_in_a_forwarded_email_are_checked() {
         (email("Content-Type: message/delivery-status\r\n\r\nReporting-MTA: dns; a.example"), None),
         (email("Content-Type: text/javascript; name=a.txt\r\n\r\nrun()"), Some("text/javascript")),
         (program.clone(), Some("text/x-shellscript")),
+        ((0..9).fold(program.clone(), encoded), Some("text/x-shellscript")),
+        ((0..9).fold(email("\r\nHello"), encoded), None),
+        (
+            email(&format!("\r\nHello--x\r\n{}", file("a.eml", "From: a@b.example\r\nSubject: a\r\n\r\nb"))),
+            Some("parts with unclear boundaries"),
+        ),
         (email(&format!("\r\nHello--x\r\n{}", file("a.exe", "a"))), Some("a file \".exe\"")),
         (email(&format!("\r\nHello\r\n--x.\r\n{}", file("a.exe", "a"))), Some("a file \".exe\"")),
         (

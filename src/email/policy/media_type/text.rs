@@ -100,7 +100,7 @@ fn is_text_control(c: char) -> bool {
 
 /// The media type of a text, if it is recognized.
 pub(super) fn detect(text: &str) -> Option<&'static str> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let text = text.trim_prefix('\u{feff}');
     if text.strip_prefix("#!").is_some_and(|interpreter| interpreter.trim_start_matches([' ', '\t']).starts_with('/')) {
         return Some("text/x-shellscript");
     }

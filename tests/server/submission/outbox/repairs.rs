@@ -1,8 +1,8 @@
 //! Emails with the mistakes of real programs arrive at a relay as a mail client shows them.
 
-use base64::{Engine as _, prelude::BASE64_STANDARD};
 use std::borrow::Cow;
 
+use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{AddressList, Message, MessageParser};
 use postrider_proto::v1::Status;
 use postrider_test_support::smtp_client::queued_id;
