@@ -614,7 +614,7 @@ COMMENT ON COLUMN postrider.pending.account IS 'A hash of the provider account l
 
 COMMENT ON COLUMN postrider.pending.longest_wait_ms IS 'The retry.longest_wait from which give_up_at was computed. Null: the current setting.';
 
-COMMENT ON COLUMN postrider.pending.possible_copies IS 'The provider and the start of each attempt that may have sent the message, oldest first. Null: none. A retry by an operator clears it.';
+COMMENT ON COLUMN postrider.pending.possible_copies IS 'The provider and the start of each attempt that may have sent the message, oldest first, with refused_at if that provider has refused it since, and is_unread if its answer needs a mapping. Null: none. A retry by an operator clears it.';
 
 COMMENT ON COLUMN postrider.pending.crashes IS 'How many of its attempts were interrupted by the loss of their process. A retry by an operator resets it.';
 
@@ -938,10 +938,10 @@ CREATE FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) RETUR
         and event.message_id <= max_id
         and (event.class = 'UNAVAILABLE' or event.verdicts is not null)
         and verdict.class = 'UNAVAILABLE'
-        and verdict.code ~ '^(500|408|2[0-9][0-9])( |$)'
+        and verdict.code ~ '^(500|408|2[0-9][0-9]|503 PASSED_ON)( |$)'
 $_$;
 
-COMMENT ON FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) IS 'The attempts that were answered with HTTP 500, 408 or an error in a 2xx, and retried. Null recipients: all.';
+COMMENT ON FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) IS 'The retried attempts with HTTP 500, 408, an error in a 2xx, or a 503 after the request was passed on. Null recipients: all.';
 
 CREATE FUNCTION postrider.set_causes_version() RETURNS trigger
     LANGUAGE plpgsql

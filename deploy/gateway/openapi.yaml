@@ -322,7 +322,9 @@ paths:
                   x-postrider: OUTCOME_UNKNOWN / Failing
                   value: {"error": {"detail": "no reply from the relay"}}
         '503':
-          description: Certainly not accepted. Retry-After says how long to wait.
+          description: >-
+            Certainly not accepted. Retry-After says how long to wait. A 503 that is not JSON and takes 25 s or more
+            counts like a 500, and so does one in which Envoy reports a reset.
           headers: {Retry-After: {$ref: '#/components/headers/RetryAfter'}}
           content:
             application/json:

@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_email::{
-    delivery::{BlockReason, DemotionWait, LimitDemand, Skip},
+    delivery::{BlockReason, DemotionWait, LimitDemand, ProviderName, Skip},
     message::Priority,
 };
 use postrider_shared_health::UnavailableReason;
@@ -74,11 +74,16 @@ impl Chain {
             is_bulk: call.priority == Priority::Bulk,
             is_awaited: offer.is_awaited(self.clock.now()),
         };
+        let is_ignored = |name: &&ProviderName| !offer.copy_limit.copies.awaits_signs_from(name);
+        let mut ignored = Vec::from_iter(self.provider_names().filter(is_ignored).cloned());
+        ignored.sort();
+        let awaits_sign_after = self.awaits_sign_after(offer, candidates, &ignored);
         BlockReason {
             chain: self.name().to_owned(),
             bound_to: offer.try_first.clone().filter(|_| offer.only_first),
             left_out,
-            awaits_sign_after: self.awaits_sign_after(offer, candidates),
+            awaits_sign_after,
+            ignores_signs_from: awaits_sign_after.map(|_| ignored).unwrap_or_default(),
             sender_domain: is_about_sender.then(|| offer.message.email.from.address.domain().to_owned()),
             sender_hash: call.sender.and_then(|sender| sender.hash).filter(|_| is_about_sender),
             demotion_wait: demotion_wait.map(Box::new),
@@ -87,15 +92,26 @@ impl Chain {
     }
 
     /// See [`BlockReason::awaits_sign_after`].
-    fn awaits_sign_after(&self, offer: &Offer, candidates: &[Candidate]) -> Option<OffsetDateTime> {
+    fn awaits_sign_after(
+        &self,
+        offer: &Offer,
+        candidates: &[Candidate],
+        ignored: &[ProviderName],
+    ) -> Option<OffsetDateTime> {
         // A sign that comes between the two looks must count as a later one.
-        let seen_at = self.last_sign_at().map_or(OffsetDateTime::UNIX_EPOCH, OffsetDateTime::truncate_to_millisecond);
+        let seen_at = self.last_sign_at(ignored).unwrap_or(OffsetDateTime::UNIX_EPOCH);
         let held_back = candidates.iter().filter(|candidate| candidate.is_held_back());
         let mut providers = held_back.filter_map(|candidate| self.provider(&candidate.name));
         let awaits_sign = |provider: &Arc<ManagedProvider>| {
             self.hold_back(provider, &offer.copy_limit).is_some_and(|held| held.awaits_sign)
         };
         providers.any(awaits_sign).then_some(seen_at)
+    }
+
+    /// The latest sign of recovery from the other providers, in whole milliseconds.
+    fn last_sign_at(&self, ignored: &[ProviderName]) -> Option<OffsetDateTime> {
+        let others = self.providers().filter(|provider| !ignored.contains(provider.name()));
+        others.filter_map(|provider| provider.last_sign_at()).max().map(OffsetDateTime::truncate_to_millisecond)
     }
 
     /// Checks whether the block reason still applies, and how many of its messages may be claimed.
@@ -148,8 +164,9 @@ impl Chain {
             if wait.is_some_and(|wait| wait.is_for_better_provider) { policy.slow_after } else { Duration::ZERO };
         let tolerates_trial = wait.is_some_and(|wait| wait.tolerates_trial);
         // After a sign, the next round of each message finds out which providers it still has to leave out.
-        let last_sign_at = || self.last_sign_at().map(OffsetDateTime::truncate_to_millisecond);
-        let has_sign = reason.awaits_sign_after.is_some_and(|seen_at| last_sign_at().is_some_and(|at| at > seen_at));
+        let has_sign = reason
+            .awaits_sign_after
+            .is_some_and(|seen_at| self.last_sign_at(&reason.ignores_signs_from) > Some(seen_at));
         let may_get_them = |provider: &ManagedProvider| {
             reason.bound_to.as_ref().is_none_or(|name| name == provider.name())
                 && (has_sign || !reason.left_out.contains(provider.name()))
@@ -230,6 +247,7 @@ mod tests {
             bound_to: None,
             left_out: vec![name("small")],
             awaits_sign_after: None,
+            ignores_signs_from: Vec::new(),
             sender_domain: Some("example.org".into()),
             sender_hash: Sender::new(&offer(1).message.email.from.address).hash,
             demotion_wait: None,

@@ -275,6 +275,9 @@ impl FailoverRound {
         if self.offer.avoids(provider.name()) {
             return Some("this copy must go through another provider".to_owned());
         }
+        if self.offer.copy_limit.copies.is_unread_at(provider.name()) {
+            return Some("its answer was not understood, so it may have sent the email".to_owned());
+        }
         if self.follows_two_declines_of_content(provider) {
             return Some("two providers have refused its content".to_owned());
         }

@@ -9,7 +9,8 @@ use std::time::Duration;
 use postrider_config as config;
 use postrider_email::{delivery::ProviderName, message::Priority};
 use postrider_shared_health::{
-    Availability, DemotionStrength, Evidence, LimitUsage, ProviderFacts, ProviderMode, RankPurpose, Unavailable, UnavailableReason,
+    Availability, DemotionStrength, Evidence, LimitUsage, ProviderFacts, ProviderMode, RankPurpose, Unavailable,
+    UnavailableReason,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;

@@ -14,26 +14,25 @@ impl Chain {
         // The early steps are kept for a provider that goes first. It may be busy with a probe just after its recovery.
         let goes_first = |provider: &ManagedProvider| self.goes_first(provider, limit);
         let may_go_early = goes_first(provider) || !self.providers().any(|other| goes_first(other));
+        // A sign from one counts for all, since the email may be what fails there, and another may have had only a brief
+        // fault.
+        let signs = self.providers().filter_map(|one| limit.copies.counted_sign(one.name(), one.last_sign_at()?));
         let facts = ChainFacts {
             providers: self.providers().count(),
             providers_without_copy: without_copy.count(),
-            last_sign_at: self.last_sign_at().filter(|_| may_go_early),
+            last_sign_at: signs.max().max(self.repaired_at()).filter(|_| may_go_early),
         };
         limit.hold_back(provider.name(), provider.capabilities().idempotency, facts, self.clock.now())
     }
 
-    /// The latest sign of recovery from any provider. A sign from one counts for all, since the email may be what fails
-    /// there, and another may have had only a brief fault.
-    pub(crate) fn last_sign_at(&self) -> Option<OffsetDateTime> {
-        self.providers().filter_map(|provider| last_sign_at(provider)).max()
-    }
-
     pub(crate) fn goes_first(&self, provider: &ManagedProvider, limit: &CopyLimit) -> bool {
-        limit.goes_first(provider.name(), last_sign_at(provider), self.clock.now())
+        limit.goes_first(provider.name(), provider.last_sign_at(), self.clock.now())
     }
 }
 
-/// Its last sign of recovery, or its last repair by an operator.
-fn last_sign_at(provider: &ManagedProvider) -> Option<OffsetDateTime> {
-    provider.health.read(|health| health.evidence().last_sign_at().max(health.repaired_at()))
+impl ManagedProvider {
+    /// Its last sign of recovery, or its last repair by an operator.
+    pub(crate) fn last_sign_at(&self) -> Option<OffsetDateTime> {
+        self.health.read(|health| health.evidence().last_sign_at().max(health.repaired_at()))
+    }
 }

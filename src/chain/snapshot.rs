@@ -21,7 +21,8 @@ impl Chain {
     ) -> ProviderSnapshot {
         let health = provider.health.view(call);
         let is_excluded = self.excludes(provider, call);
-        let facts = ProviderFacts { is_excluded, by_plan_limit: provider.admission.plan.fits(call).err(), ..health.facts };
+        let facts =
+            ProviderFacts { is_excluded, by_plan_limit: provider.admission.plan.fits(call).err(), ..health.facts };
         // An urgent email asks a provider that announces delays as late as one that fails.
         let yields_to_backup = call.is_urgent && health.announces_delays && self.has_prompt_backup(call);
         let best_rank = if yields_to_backup { Rank::Failing } else { Rank::Working };

@@ -6,8 +6,8 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{
-        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip,
-        SkipEnd, SkipReason, Verdict,
+        Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, SkipEnd, SkipReason,
+        Verdict,
     },
     message::RecipientIndex,
 };

@@ -111,7 +111,8 @@ impl RoundRules {
     /// Fails the message without a round, so that an operator decides.
     fn unknown_outcome(&self, cause: Option<&str>) -> Box<Settlement> {
         let reason = cause.map(|cause| SkipReason::Other(format!("the request cannot be retried: {cause}")));
-        let skip = |reason| Skip { provider: self.claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
+        let skip =
+            |reason| Skip { provider: self.claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
         let round = Round { skipped: Vec::from_iter(reason.map(skip)), ..Round::default() };
         let next = Next::Failed { status: Status::FailedOutcomeUnknown, open: self.recipients.open.clone() };
         Box::new(Settlement::new(self.claimed.lease, self.round_number(), round, next))

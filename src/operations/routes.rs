@@ -213,10 +213,12 @@ impl<'a> ChainRoute<'a> {
         let cooling =
             self.members.iter().filter(|member| member.assumption.is_none() && member.provider.is_in_cooldown());
         let cooling = Vec::from_iter(cooling.map(|member| &member.provider.name));
+        let way = Way::new(failing, &[], None);
         if cooling.is_empty() {
-            return Way::new(failing, &[], None);
+            return way;
         }
-        Way { risk: Some(Severity::Critical), ..self.assuming(&cooling, Assumption::IsAvailable).way(priority, scope) }
+        let Way { senders, .. } = self.assuming(&cooling, Assumption::IsAvailable).way(priority, scope);
+        Way { senders, risk: Some(Severity::Critical), ..way }
     }
 }
 

@@ -102,7 +102,10 @@ impl Availability {
         let by_plan_limit =
             used_up.map(|usage| Unavailable::ends_at(usage.resets_at, UnavailableReason::PlanLimit(usage.period)));
         let by_health = health.unavailable(now).map(|(reason, until)| Unavailable::ends_at(until, reason));
-        Self { unavailable: ProviderFacts { by_plan_limit, ..ProviderFacts::new(mode, by_health) }.unavailable(now), rank }
+        Self {
+            unavailable: ProviderFacts { by_plan_limit, ..ProviderFacts::new(mode, by_health) }.unavailable(now),
+            rank,
+        }
     }
 
     /// Keeps a provider unavailable after its cooldown or open time has passed, for as long as it still fails.

@@ -262,7 +262,9 @@ impl Failure {
 
     /// The failure of an attempt that had no accepted recipient; `None` if the provider is not known to be at fault.
     pub fn from_attempt(attempt: &Attempt) -> Option<(FailureKind, Self)> {
-        let kind = FailureKind::from_outcome(&attempt.outcome).filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
+        let is_unread = attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_unread_answer());
+        let kind = if is_unread { Some(FailureKind::Outage) } else { FailureKind::from_outcome(&attempt.outcome) };
+        let kind = kind.filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
         let is_costly = kind == FailureKind::Outage
             && (attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown));
         let cause = attempt.outcome.health_cause();

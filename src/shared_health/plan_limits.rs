@@ -65,7 +65,7 @@ pub fn lesser_weight_limit(limit: u64) -> u64 {
 }
 
 /// How many recipients of an attempt the provider has not accepted. They do not count, even if their outcome is unknown:
-/// the retries in one outage could otherwise use up the limit. An unread answer has no retry, and counts.
+/// the retries in one outage could otherwise use up the limit. An unread answer has no retry there, and counts.
 pub fn unaccepted_recipients(outcome: &Outcome) -> u64 {
     outcome.recipients_with(|verdict| verdict.class != OutcomeClass::Accepted && !verdict.is_unread_answer()).count()
         as u64

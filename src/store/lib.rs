@@ -57,11 +57,11 @@ pub use events::{
 pub use intake_position::{IntakePosition, IntakePositions};
 pub use outbox::{
     AcceptResult, Acceptance, AttemptStart, Backlog, BacklogCache, BackoffPosition, ClaimRequest, ClaimResult,
-    ClaimedMessage, CommitError, ContentFault, ContentPurge, CopyKind, CopyLinks, CopyResult, CountFor, DeliveryFilter, EarlierAttempts,
-    ERASED_ADDRESS, EndedBackoffs, ErasureMode, FailedGroup, Filter, HISTORY_ENDS, HistoryEntry, HistoryKind,
-    IdempotencyKey, LANE_WAIT_INTERVAL, LONG_HISTORIES_PER_READ, Lane, LaneBacklog, LaneClaim, LaneDue, LaneId,
-    LaneMode, LaneResult, LastProvider, Lease, LeaseStatus, ListQuery, Listed, MessageRead, MessageStatus, Metadata,
-    NewCopy, NewMessage, NewRow, OldestWaiting, Outbox, Page, PageCursor, PageTokenKey, PartialReports,
+    ClaimedMessage, CommitError, ContentFault, ContentPurge, CopyKind, CopyLinks, CopyResult, CountFor, DeliveryFilter,
+    ERASED_ADDRESS, EarlierAttempts, EndedBackoffs, ErasureMode, FailedGroup, Filter, HISTORY_ENDS, HistoryEntry,
+    HistoryKind, IdempotencyKey, LANE_WAIT_INTERVAL, LONG_HISTORIES_PER_READ, Lane, LaneBacklog, LaneClaim, LaneDue,
+    LaneId, LaneMode, LaneResult, LastProvider, Lease, LeaseStatus, ListQuery, Listed, MessageRead, MessageStatus,
+    Metadata, NewCopy, NewMessage, NewRow, OldestWaiting, Outbox, Page, PageCursor, PageTokenKey, PartialReports,
     PartitionStatus, PartlySentGroup, Phase, QuotaReservation, RecipientCopy, RefusedRequest, Remaining,
     RetentionBacklog, RetentionJob, RetentionResult, RetryOptions, RowContent, SearchFields, SearchText, Selector,
     SettleResult, Settlement, ShortHistories, StatusSnapshot, StatusVersion, StoredMessages, Subjects, Summary,

@@ -2,7 +2,7 @@
 //! `set_aside.rs` to them.
 
 use postrider_email::{
-    delivery::{Attempt, Refusal, Skip, SkipEnd, SkipReason},
+    delivery::{self, Attempt, Refusal, Skip, SkipEnd, SkipReason},
     message::RecipientIndex,
 };
 
@@ -69,7 +69,7 @@ impl FailoverRound {
         if self.offer.may_hand_over && attempt.refuses_account() {
             return None;
         }
-        let refusal = set_aside::refusal(&attempt.outcome, open)?;
+        let refusal = delivery::refusal(&attempt.outcome, open)?;
         let ended_at = attempt.started_at + attempt.duration;
         let age = (ended_at - self.offer.times.due_since).try_into().unwrap_or_default();
         let expires_in = self.offer.times.expire_at.map(|at| (at - ended_at).try_into().unwrap_or_default());

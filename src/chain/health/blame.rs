@@ -43,7 +43,7 @@ pub(super) struct Blame {
     /// The last email that was accepted for some recipients and left open for others.
     last_partial: Option<PartialAcceptance>,
     /// The messages that were singled out, once for each time.
-    singled_out: VecDeque<MessageId>,
+    singled_out: VecDeque<FailedMessage>,
 }
 
 /// The blame for refusals that depend on the sender, which only an accepted email of the same sender can clear.
@@ -55,7 +55,16 @@ pub(super) struct BlameBySender(BTreeMap<OwnedSender, Blame>);
 struct FailedMessage {
     id: MessageId,
     at: Instant,
-    is_unclear: bool,
+    kind: Symptom,
+}
+
+#[derive(Debug, PartialEq)]
+enum Symptom {
+    /// An error, a deferral or a lost reply.
+    Error,
+    /// A refusal that blames our account.
+    Refusal,
+    Unclear,
 }
 
 /// Hashes of the recipients.
@@ -103,9 +112,9 @@ impl Blame {
     /// so they use up the message's own rounds only after the second time, and only while no other message is failing
     /// too.
     fn classify_failure(&mut self, message: MessageId, outcome: Outcome, now: Instant) -> Outcome {
-        let is_first = self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
+        let is_first = self.add_undecided(FailedMessage { id: message, at: now, kind: Symptom::Error });
         let neutral = |outcome| Outcome { signal: ProviderSignal::Neutral, ..outcome };
-        match self.singled_out.iter().filter(|id| **id == message).count() {
+        match self.singled_out.iter().filter(|failed| failed.id == message).count() {
             0 if outcome.signal == ProviderSignal::Deferring => self.classify_deferral(outcome, is_first),
             0 => outcome,
             2.. if is_first || !self.has_fresh_failure() => scope_to_message(neutral(outcome)),
@@ -113,9 +122,13 @@ impl Blame {
         }
     }
 
+    fn is_singled_out(&self, message: MessageId) -> bool {
+        self.singled_out.iter().any(|failed| failed.id == message)
+    }
+
     /// Whether a message that was never singled out has failed since the provider last accepted one.
     fn has_fresh_failure(&self) -> bool {
-        self.undecided.iter().any(|failed| !self.singled_out.contains(&failed.id))
+        self.undecided.iter().any(|failed| !self.is_singled_out(failed.id))
     }
 
     /// Anybody can choose a recipient that is deferred, so each message counts only once against the provider, and only
@@ -131,10 +144,11 @@ impl Blame {
         Outcome { signal, ..outcome.with_deferrals_as_outage() }
     }
 
-    /// The refusal of a message that was singled out starts no cooldown. The message goes on waiting for an operator.
+    /// The refusal of a message that was singled out by a refusal starts no cooldown. The message goes on waiting for an
+    /// operator.
     fn classify_refusal(&mut self, message: MessageId, outcome: Outcome, now: Instant) -> Outcome {
-        self.add_undecided(FailedMessage { id: message, at: now, is_unclear: false });
-        if self.singled_out.contains(&message) {
+        self.add_undecided(FailedMessage { id: message, at: now, kind: Symptom::Refusal });
+        if self.singled_out.iter().any(|failed| failed.id == message && failed.kind != Symptom::Error) {
             Outcome { signal: ProviderSignal::Refusing, ..outcome }
         } else {
             outcome
@@ -143,10 +157,10 @@ impl Blame {
 
     /// After enough unclear refusals in a row, our account counts as misconfigured.
     fn classify_unclear(&mut self, message: &Message, outcome: Outcome, now: Instant) -> Outcome {
-        if self.singled_out.contains(&message.id) {
+        if self.is_singled_out(message.id) {
             return scope_to_message(outcome);
         }
-        self.add_undecided(FailedMessage { id: message.id, at: now, is_unclear: true });
+        self.add_undecided(FailedMessage { id: message.id, at: now, kind: Symptom::Unclear });
 
         // A sandbox (a restricted account at the provider) refuses only the recipients that are not approved, and still
         // sends to others. So its refusal does not show that the account is misconfigured.
@@ -187,8 +201,8 @@ impl Blame {
         self.streak.clear();
         let was_outage = self.undecided.len() > MAX_SUSPECTS;
         while let Some(failed) = self.undecided.pop_front_if(|failed| failed.at <= started_at) {
-            if failed.is_unclear || !was_outage {
-                self.singled_out.push_back(failed.id);
+            if failed.kind == Symptom::Unclear || !was_outage {
+                self.singled_out.push_back(failed);
             }
         }
         let surplus = self.singled_out.len().saturating_sub(MAX_REMEMBERED);
@@ -209,10 +223,10 @@ impl Blame {
         has_failed_over: bool,
         now: Instant,
     ) -> Judgment {
-        let is_message_specific = self.singled_out.contains(&message.id);
+        let is_message_specific = self.is_singled_out(message.id);
         // The refusal uses up a round only if the provider has accepted another email since the last one. Otherwise the
         // account may be at fault after all.
-        let follows_acceptance = self.add_undecided(FailedMessage { id: message.id, at: now, is_unclear: true });
+        let follows_acceptance = self.add_undecided(FailedMessage { id: message.id, at: now, kind: Symptom::Unclear });
         let counts_as_round = is_message_specific && follows_acceptance;
 
         let refused =
@@ -225,8 +239,8 @@ impl Blame {
 
     /// Lets the next accepted email single out this message.
     pub(super) fn suspect(&mut self, message: MessageId, now: Instant) {
-        if !self.singled_out.contains(&message) {
-            self.add_undecided(FailedMessage { id: message, at: now, is_unclear: true });
+        if !self.is_singled_out(message) {
+            self.add_undecided(FailedMessage { id: message, at: now, kind: Symptom::Unclear });
         }
     }
 

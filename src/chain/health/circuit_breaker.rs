@@ -234,6 +234,12 @@ impl CircuitBreaker {
         }
     }
 
+    pub(super) fn close_if_open(&mut self, now: Instant) {
+        if self.down_since.is_some() {
+            self.close(now);
+        }
+    }
+
     /// The state of the circuit to share with other processes; `None` if the circuit is closed.
     pub(super) fn snapshot(&self) -> Option<OpenCircuit<Instant>> {
         match self.state {

@@ -40,8 +40,8 @@ impl ForeignAnswers {
     pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
         let seen = self.0.filter(|seen| now - seen.last_at < MAX_AGE)?;
         let summary = format!("Provider {name} answers with JSON that Postrider does not understand");
-        let detail =
-            "Its emails may or may not have been sent. They fail with an unknown outcome, and go to no backup.";
+        let detail = "Its emails may or may not have been sent. Each goes on to a backup, and so may arrive twice. \
+                      Without one, or under HOLD, it fails with an unknown outcome.";
         let next_step = format!(
             "Set `providers.{name}.mapping` or `mapping_file` to a mapping whose function `response` reads its answers. \
              A test email prints one to start from."

@@ -244,6 +244,11 @@ impl ProviderHealth {
             self.success_duration = (now.instant - call.started_at).saturating_sub(upload_time);
             if call.breaker.is_none() {
                 self.evidence.record_slow_success(now.time);
+                // Probes that are this slow would keep a provider from its emails for minutes, though no other takes them.
+                let is_slow = self.cause(&UnavailableReason::CircuitOpen) == Some(&HealthCause::SLOW);
+                if is_slow && !call.has_backup && self.settings.breaker.slow_call.is_none() {
+                    self.breaker.close_if_open(now.instant);
+                }
             }
         }
 

@@ -9,8 +9,8 @@ use postrider_email::{
 };
 use postrider_monitoring::problem::Problem;
 use postrider_shared_health::{
-    CircuitState, Demotion, Evidence, ProviderFacts, ProviderMode, Rank, RankPurpose, SharedHealth,
-    UnavailableReason, registry::ProviderState,
+    CircuitState, Demotion, Evidence, ProviderFacts, ProviderMode, Rank, RankPurpose, SharedHealth, UnavailableReason,
+    registry::ProviderState,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;

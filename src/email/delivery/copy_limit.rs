@@ -4,12 +4,15 @@
 //! **The time from the first possible copy to the next doubles with their count, and a provider that has had one is
 //! *held back* until then.** A *sign of recovery* ends that wait two steps early. The rule only ever delays a retry,
 //! and a provider without a possible copy is asked as usual.
+//!
+//! Only a provider that the message waits for gives it signs: one that has had a possible copy, until it refuses the
+//! message.
 
 use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{Attempt, DeliveryState, ProviderName, RetryPolicy};
+use super::{Attempt, DeliveryState, ProviderName, RetryPolicy, Verdict, refusal};
 
 const MAX_COPIES: usize = 20;
 const MAX_COPIES_IN_FIRST_HOUR: usize = 12;
@@ -28,6 +31,10 @@ pub struct PossibleCopy {
     pub provider: ProviderName,
     /// When the attempt began.
     pub at: OffsetDateTime,
+    /// Since when that provider has been refusing the message.
+    pub refused_at: Option<OffsetDateTime>,
+    /// Whether its answer [could not be read](Verdict::is_unread_answer).
+    pub is_unread: bool,
 }
 
 /// The possible copies of one message, oldest first. An operator's retry empties the list.
@@ -50,7 +57,7 @@ pub struct ChainFacts {
     pub providers: usize,
     /// How many of them have had no possible copy.
     pub providers_without_copy: usize,
-    /// The latest sign of recovery from any of them.
+    /// The latest sign of recovery that counts for the message.
     pub last_sign_at: Option<OffsetDateTime>,
 }
 
@@ -67,9 +74,17 @@ impl PossibleCopies {
     pub fn with_attempts(&self, attempts: &[Attempt]) -> Self {
         let mut copies = self.clone();
         for attempt in attempts {
-            let is_possible_copy = attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_possible_copy());
-            if is_possible_copy && let Some(provider) = &attempt.provider {
+            let Some(provider) = &attempt.provider else { continue };
+            let has =
+                |matches: fn(&Verdict) -> bool| attempt.outcome.verdicts.iter().any(|(_, verdict)| matches(verdict));
+            if has(Verdict::is_possible_copy) {
                 copies.add(provider, attempt.started_at, attempt.recognizes_key_for);
+            }
+            if let Some(last) = copies.0.iter_mut().rfind(|copy| copy.provider == *provider) {
+                last.is_unread |= has(Verdict::is_unread_answer);
+                let open = Vec::from_iter(attempt.outcome.recipients_with(|verdict| !verdict.class.is_final()));
+                let is_refusal = refusal(&attempt.outcome, &open).is_some() && !has(Verdict::is_possible_copy);
+                last.refused_at = (is_refusal || last.is_unread).then(|| last.refused_at.unwrap_or(attempt.started_at));
             }
         }
         copies
@@ -78,13 +93,33 @@ impl PossibleCopies {
     /// Adds an attempt that may have sent the message, unless its provider has recognized it as a retry.
     pub(super) fn add(&mut self, provider: &ProviderName, at: OffsetDateTime, recognizes_key_for: Option<Duration>) {
         if !self.recognizes_retry(provider, recognizes_key_for, at) {
-            self.0.push(PossibleCopy { provider: provider.clone(), at });
+            self.0.push(PossibleCopy { provider: provider.clone(), at, refused_at: None, is_unread: false });
         }
     }
 
     /// When this provider had its latest possible copy.
     pub fn last_at(&self, provider: &ProviderName) -> Option<OffsetDateTime> {
-        self.0.iter().rfind(|copy| copy.provider == *provider).map(|copy| copy.at)
+        self.last(provider).map(|copy| copy.at)
+    }
+
+    /// Whether this provider must not get the message again, because its answer could not be read.
+    pub fn is_unread_at(&self, provider: &ProviderName) -> bool {
+        self.0.iter().any(|copy| copy.provider == *provider && copy.is_unread)
+    }
+
+    /// Whether a further sign from this provider would count.
+    pub fn awaits_signs_from(&self, provider: &ProviderName) -> bool {
+        self.last(provider).is_some_and(|copy| copy.refused_at.is_none())
+    }
+
+    /// The time at which the provider's last sign counts for the message, if it does. A refusal shows that the errors
+    /// are over, so later signs count as of then. A backup that has erred too can thus go early, but only once.
+    pub fn counted_sign(&self, provider: &ProviderName, sign_at: OffsetDateTime) -> Option<OffsetDateTime> {
+        Some(self.last(provider)?.refused_at.map_or(sign_at, |refused_at| refused_at.min(sign_at)))
+    }
+
+    fn last(&self, provider: &ProviderName) -> Option<&PossibleCopy> {
+        self.0.iter().rfind(|copy| copy.provider == *provider)
     }
 
     fn recognizes_retry(&self, provider: &ProviderName, window: Option<Duration>, at: OffsetDateTime) -> bool {
@@ -128,9 +163,8 @@ impl CopyLimit {
         own_sign_at: Option<OffsetDateTime>,
         now: OffsetDateTime,
     ) -> bool {
-        let has_sign =
-            self.copies.last_at(provider).zip(own_sign_at).is_some_and(|(last_at, last_sign_at)| last_sign_at > last_at);
-        has_sign && self.step_end(EARLY_STEPS - 1) <= now
+        let has_sign = own_sign_at > self.copies.last_at(provider);
+        has_sign && self.copies.awaits_signs_from(provider) && self.step_end(EARLY_STEPS - 1) <= now
     }
 
     /// When a provider may be asked again whose latest possible copy was at `last_at`.

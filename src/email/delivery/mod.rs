@@ -12,6 +12,7 @@ mod mailbox_deferral;
 mod outcome;
 mod quick_retry;
 mod recipient;
+mod refusal;
 mod retry;
 mod round;
 mod skip_reason;
@@ -38,6 +39,7 @@ pub use outcome::{
 };
 pub use postrider_config::Growth;
 pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
+pub use refusal::refusal;
 pub use retry::RetryPolicy;
 pub use round::{
     Attempt, BlockReason, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since, wait_end,

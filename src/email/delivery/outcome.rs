@@ -159,6 +159,9 @@ impl Verdict {
     /// How much of a provider's text is kept, in characters.
     pub const DETAIL_LIMIT: usize = 500;
 
+    /// The code of a 503 from a proxy that had passed the request on.
+    pub const PASSED_ON: &str = "503 PASSED_ON";
+
     /// Creates a verdict. The detail is cut to the limit, and control characters become spaces.
     pub fn new(class: OutcomeClass, scope: OutcomeScope, code: impl Into<String>, detail: &str) -> Self {
         let detail = one_line(detail, Self::DETAIL_LIMIT);
@@ -188,7 +191,7 @@ impl Verdict {
     /// same codes.
     pub fn is_server_error(&self) -> bool {
         self.class == OutcomeClass::Unavailable
-            && ["500", "408", "2"].iter().any(|status| self.code.starts_with(status))
+            && ["500", "408", "2", Self::PASSED_ON].iter().any(|status| self.code.starts_with(status))
     }
 
     /// Whether the provider may have sent the message although it did not accept it: the reply was lost, or is a server
@@ -198,7 +201,7 @@ impl Verdict {
     }
 
     /// Whether the provider has answered in full, in words that Postrider cannot read. Another attempt would most likely
-    /// get the same answer, and each might send the email, so no provider is asked again.
+    /// get the same answer, and each might send the email, so that provider is not asked again.
     pub fn is_unread_answer(&self) -> bool {
         self.class == OutcomeClass::OutcomeUnknown && self.scope == OutcomeScope::Message
     }

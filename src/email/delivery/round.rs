@@ -209,14 +209,6 @@ impl Round {
         self.attempts.iter().any(|attempt| attempt.has_class(class))
     }
 
-    /// Whether a provider's answer [could not be read](Verdict::is_unread_answer).
-    pub(super) fn has_unread_answer(&self) -> bool {
-        self.attempts
-            .iter()
-            .flat_map(|attempt| &attempt.outcome.verdicts)
-            .any(|(_, verdict)| verdict.is_unread_answer())
-    }
-
     /// The last attempt at each provider that is not set aside.
     pub(super) fn last_attempts(&self) -> impl Iterator<Item = &Attempt> {
         let has_no_later_attempt = |&(index, attempt): &(usize, &Attempt)| {
@@ -268,6 +260,8 @@ pub struct BlockReason {
     /// Set if a sign of recovery would let a provider that is held back be asked sooner. It is the latest sign that the
     /// round has seen, in whole milliseconds, or the Unix epoch. So messages that wait through one outage share it.
     pub awaits_sign_after: Option<OffsetDateTime>,
+    /// With `awaits_sign_after`, the providers whose signs do not count, sorted by name.
+    pub ignores_signs_from: Vec<ProviderName>,
     /// The sender domain, if the block depends on it. That is so if a provider could otherwise send the messages, but
     /// is not set up for that domain, or is excluded because it would discard them.
     pub sender_domain: Option<String>,

@@ -19,8 +19,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Attempt, BlockReason, OutcomeClass, PossibleCopies, ProviderName, ProviderSignal, RetryPolicy, Round, Skip, SkipEnd,
-    Status, quick_retry, retry::DEFAULT_MAX_ROUNDS,
+    Attempt, BlockReason, OutcomeClass, PossibleCopies, ProviderName, ProviderSignal, RetryPolicy, Round, Skip,
+    SkipEnd, Status, quick_retry, retry::DEFAULT_MAX_ROUNDS,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
@@ -203,10 +203,6 @@ pub fn next(
         }
         _ => end(status, open),
     };
-    if round.has_unread_answer() {
-        return end(Status::FailedOutcomeUnknown, open);
-    }
-
     let has_unknown_outcome = state.unknown_since.is_some() || round.has_class(OutcomeClass::OutcomeUnknown);
     let sent = Sent::new(has_accepted, has_unknown_outcome);
     if let Some(reason) = state.canceled_or_expired(now) {

@@ -101,7 +101,8 @@ impl Client {
             Ok(Ok(response)) => {
                 telemetry::record_provider_reply("http.response", response.status().as_u16());
                 let end = progress.wait_end(start, timeout, deadline);
-                Ok(ApiResponse::read(response.map(Body::wrap).into(), end).await)
+                let waited = start.elapsed().saturating_sub(progress.upload_time());
+                Ok(ApiResponse { waited, ..ApiResponse::read(response.map(Body::wrap).into(), end).await })
             }
             Ok(Err(error)) => Err(RequestFailure::from_hyper(&error)),
             Err(_) => Err(RequestFailure::Timeout),

@@ -21,6 +21,8 @@ pub struct ApiResponse {
     pub body: Option<Vec<u8>>,
     /// When the response arrived, by the local clock.
     pub received_at: SystemTime,
+    /// How long the request has taken until then, apart from its upload; zero if that was not measured.
+    pub waited: Duration,
 }
 
 /// How many bytes of a body are read.
@@ -41,7 +43,7 @@ impl ApiResponse {
         let (status, received_at) = (response.status().as_u16(), SystemTime::now());
         let headers = response.headers().clone();
         let body = await_reply(deadline, read_body(response)).await.ok().flatten();
-        Self { status, headers, body, received_at }
+        Self { status, headers, body, received_at, waited: Duration::ZERO }
     }
 
     /// The body; empty if it is incomplete.
@@ -100,7 +102,7 @@ impl ApiResponse {
     /// Whether the body is a web page. That comes from a proxy or a login portal, for example, and not from the API.
     pub fn is_web_page(&self) -> bool {
         let content_type = self.headers.get(CONTENT_TYPE).map_or(&[][..], |value| value.as_bytes());
-        let body = self.bytes().strip_prefix(b"\xef\xbb\xbf").unwrap_or(self.bytes()).trim_ascii_start();
+        let body = self.bytes().trim_prefix(b"\xef\xbb\xbf").trim_ascii_start();
         // Some frameworks label every response as HTML. An empty body or JSON is not a page.
         let may_be_text = !matches!(body.first(), None | Some(b'{' | b'['));
         let has_html_type = starts_with_ignore_case(content_type, "text/html")
@@ -130,7 +132,7 @@ impl ApiResponse {
         use reqwest::header::{HeaderName, HeaderValue};
         let header = |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));
         let (headers, body) = (headers.iter().map(header).collect(), Some(body.as_bytes().to_vec()));
-        Self { status, headers, body, received_at: SystemTime::UNIX_EPOCH }
+        Self { status, headers, body, received_at: SystemTime::UNIX_EPOCH, waited: Duration::ZERO }
     }
 }
 

@@ -185,7 +185,8 @@ fn impaired_provider(judgment: &Judgment<'_>, notes: &WaitNotes, provider: &Prov
     let subject = ProblemSubject::provider(name);
     let note = notes.of(code, &subject);
     let mut detail = judgment.describe_effects(&effects, &note, emails, diagnosis.without_fallback);
-    let has_no_further_backup = |effect: &ChainEffect<'_>| !effect.is_likely_to_fail() && effect.route.next_senders().is_none();
+    let has_no_further_backup =
+        |effect: &ChainEffect<'_>| !effect.is_likely_to_fail() && effect.route.next_senders().is_none();
     let is_counted = note.count > 0 || !note.told_elsewhere.is_empty();
     if provider.is_stopped() && !is_counted && effects.iter().any(has_no_further_backup) {
         detail += " If that fails too, emails have to wait.";

@@ -77,7 +77,8 @@ impl ProviderAnswers {
     /// Such as "main and backup are failing", if there are several and that is all there is to say.
     pub(super) fn all_failing(&self) -> Option<String> {
         let names = Vec::from_iter(self.answers.iter().map(|answer| answer.provider.as_str()));
-        (names.len() > 1 && self.answers.iter().all(ProviderAnswer::has_open_circuit)).then(|| format!("{} are failing", names.join(" and ")))
+        (names.len() > 1 && self.answers.iter().all(ProviderAnswer::has_open_circuit))
+            .then(|| format!("{} are failing", names.join(" and ")))
     }
 
     /// The provider's answer, if something is known against it.
@@ -96,7 +97,15 @@ impl ProviderAnswers {
 
 impl ProviderAnswer {
     fn new(provider: &ProviderName, cause: WaitCause, text: String) -> Self {
-        Self { provider: provider.clone(), cause, text, reply: String::new(), skip: None, general_reason: None, is_attempt: false }
+        Self {
+            provider: provider.clone(),
+            cause,
+            text,
+            reply: String::new(),
+            skip: None,
+            general_reason: None,
+            is_attempt: false,
+        }
     }
 
     fn has_open_circuit(&self) -> bool {

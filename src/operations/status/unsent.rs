@@ -16,11 +16,12 @@ pub fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
 }
 
 /// Whether the recipient may have got the email, because a provider has answered with a server error, and none has
-/// accepted or rejected the recipient since. A backup that rejects the content says nothing about that.
+/// accepted or rejected the recipient since. A backup that rejects the content says nothing about that, nor does the
+/// suppression list.
 pub(crate) fn is_open_after_server_error(message: &MessageStatus, recipient: RecipientIndex) -> bool {
     let all = message.events.iter().flat_map(|entry| &entry.verdicts);
     let has_server_error = all.filter(|(index, _)| *index == recipient).any(|(_, verdict)| verdict.is_server_error());
-    let latest = || recipients(message).get(usize::from(recipient.0))?.verdict;
+    let latest = || recipients(message).get(usize::from(recipient.0)).and_then(|one| one.provider.and(one.verdict));
     let is_settled = |class| matches!(class, OutcomeClass::Accepted | OutcomeClass::RecipientRejected);
     has_server_error && !latest().is_some_and(|verdict| is_settled(verdict.class))
 }

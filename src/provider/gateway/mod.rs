@@ -33,7 +33,7 @@ use super::{
     check::{CheckFinding, without_secrets},
     http_api::{
         Api, Classification, HttpApiProvider, RequestContext, UnsupportedMessage,
-        classify::{by_status, server_error},
+        classify::{by_status, server_error, was_passed_on},
         fields, secrets_in,
     },
 };
@@ -241,7 +241,7 @@ fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
 }
 
 /// Turns an acceptance whose JSON is not the contract's into an [unread answer](Verdict::is_unread_answer): `{"ok": false}`
-/// and `{"ok": true}` look alike to us. The gateway stays healthy, or one that sends every email would get no more.
+/// and `{"ok": true}` look alike to us. Its circuit stays closed, or an only gateway that sends every email would get no more.
 ///
 /// The history keeps the start of the answer. It may repeat the request, so none of it is kept for a sensitive email.
 fn doubt_foreign_answer(context: &RequestContext<'_>, response: &ApiResponse, mut outcome: Outcome) -> Outcome {
@@ -265,7 +265,7 @@ fn classify(context: &RequestContext<'_>, response: &ApiResponse, report: Option
     // A redirect does not come from the gateway, whatever the body says.
     let is_redirect = (300..400).contains(&response.status);
     let report = match report {
-        Some(report) if !is_redirect => report,
+        Some(report) if !is_redirect && !was_passed_on(response) => report,
         _ => return by_status(context.unknown_outcome, response),
     };
     let (classification, code, detail) = match &report.refusal {

@@ -196,6 +196,7 @@ impl Classification {
 
     pub(crate) fn verdict(&self, response: &ApiResponse) -> Verdict {
         let code = match &self.code {
+            _ if was_passed_on(response) => Verdict::PASSED_ON.to_owned(),
             Some(code) => format!("{} {code}", response.status),
             None => response.status.to_string(),
         };
@@ -288,7 +289,7 @@ pub(crate) fn outcome(
     response: &ApiResponse,
     by_adapter: Option<Classification>,
 ) -> Outcome {
-    let classification = not_the_provider(response).or(by_adapter);
+    let classification = not_the_provider(response).or(by_adapter.filter(|_| !was_passed_on(response)));
     let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
     classification.detect_account_fault(context, response).soften_unexplained_403(response).outcome(context, response)
 }
@@ -328,10 +329,21 @@ pub(crate) fn by_status(unknown: UnknownOutcome, response: &ApiResponse) -> Clas
         400..500 if response.header("retry-after").is_some() => Classification::new(OutcomeClass::Throttled),
         400..500 => Classification::new(OutcomeClass::Declined),
         500 => server_error(unknown),
+        503 if was_passed_on(response) => server_error(unknown),
         503 => Classification::new(OutcomeClass::Unavailable),
         // 502 and 504 come from a proxy, which may have passed the message on. Other codes are not defined.
         _ => Classification::new(OutcomeClass::OutcomeUnknown),
     }
+}
+
+/// Whether it is a 503 from a proxy that had passed the request on. Envoy says so when the server behind it hangs up.
+/// Heroku's router gives up after 30 seconds, and answers with a web page.
+pub(crate) fn was_passed_on(response: &ApiResponse) -> bool {
+    let says = |reason: &str| String::from_utf8_lossy(response.bytes()).contains(reason);
+    response.status == 503
+        && (says("reset reason: connection termination")
+            || says("reset reason: remote reset")
+            || (response.waited >= Duration::from_secs(25) && response.json().is_none()))
 }
 
 /// Classifies an internal error of the provider. It has probably not sent the message, but this is not certain, so the
@@ -359,6 +371,27 @@ fn describe(response: &ApiResponse) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_503_is_a_server_error_only_after_a_proxy_has_passed_the_request_on() {
+        let envoy =
+            |reason| format!("upstream connect error or disconnect/reset before headers. reset reason: {reason}");
+        for (body, seconds, is_server_error) in [
+            (envoy("connection termination"), 0, true),
+            (envoy("remote reset"), 0, true),
+            (envoy("remote connection failure"), 0, false),
+            (envoy("overflow"), 0, false),
+            ("<html>Application Error</html>".to_owned(), 25, true),
+            ("<html>Application Error</html>".to_owned(), 24, false),
+            (r#"{"message": "maintenance"}"#.to_owned(), 30, false),
+        ] {
+            let response =
+                ApiResponse { waited: Duration::from_secs(seconds), ..ApiResponse::example(503, &[], &body) };
+            let verdict = |policy| by_status(policy, &response).verdict(&response);
+            assert_eq!(verdict(UnknownOutcome::Resend).is_server_error(), is_server_error, "{body}");
+            assert_eq!(verdict(UnknownOutcome::Hold).class == OutcomeClass::OutcomeUnknown, is_server_error, "{body}");
+        }
+    }
 
     #[test]
     fn an_address_is_found_in_a_text_only_as_a_whole() {

@@ -305,7 +305,9 @@ impl HttpApiProvider {
         if let Ok(response) = &response {
             telemetry::record_http_status(response.status);
             // After a whole upload, these statuses would leave it open whether the email was sent.
-            if matches!(response.status, 408 | 500..=502 | 504..) && body_end.withhold() == BodyProgress::Incomplete {
+            if (matches!(response.status, 408 | 500..=502 | 504..) || classify::was_passed_on(response))
+                && body_end.withhold() == BodyProgress::Incomplete
+            {
                 let detail = format!("HTTP {} before the end of the upload", response.status);
                 let failure = RequestFailure::Broken { code: "connection_lost", detail, cause: None };
                 return Err(failure.outcome(recipients, BodyProgress::Incomplete));

@@ -43,9 +43,9 @@ pub use content::{
 pub use copy_links::{CopyKind, CopyLinks, NewCopy, RecipientCopy};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::{
-    AcceptResult, AttemptStart, ClaimRequest, ClaimResult, ClaimedMessage, EarlierAttempts, HistoryEntry, HistoryKind, IdempotencyKey,
-    Lane, LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining, SettleResult,
-    Settlement,
+    AcceptResult, AttemptStart, ClaimRequest, ClaimResult, ClaimedMessage, EarlierAttempts, HistoryEntry, HistoryKind,
+    IdempotencyKey, Lane, LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining,
+    SettleResult, Settlement,
     block_reasons::{ContentFault, UnblockedLane},
     reported::PartialReports,
     waits::{LANE_WAIT_INTERVAL, Wait},

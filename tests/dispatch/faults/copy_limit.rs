@@ -1,5 +1,6 @@
 //! Providers that may have sent an email are held back. `histories/copies.rs` has the times over hours and days.
 
+use axum::{Router, http::StatusCode};
 use postrider_proto::v1::{
     EmailResult, GetStatusResponse, MessageIds, MessageSelection, ProviderMode, RetryMessagesRequest, Status,
     message_selection::Selection, operator_service_client::OperatorServiceClient,
@@ -7,15 +8,18 @@ use postrider_proto::v1::{
 use postrider_shared_health::Observations;
 use postrider_test_support::{
     app::TestApp,
-    caller::{at, email_to, emails, history, until},
+    caller::{at, email_to, emails, held, history, until},
     outbox::end_leases,
     postgres::Database,
     process::Process,
     setup::Setup,
 };
+use serde_json::json;
 use time::Duration;
+use tokio::net::TcpListener;
+use tokio_util::task::AbortOnDropHandle;
 
-use super::{gateway, relay};
+use super::{gateway, invalid::api, relay};
 
 const COPIES: &str = "select coalesce(jsonb_array_length(possible_copies), 0) from pending";
 
@@ -89,6 +93,53 @@ async fn greylisting_throttling_and_a_refusal_before_the_content_are_no_possible
         assert_eq!(app.database.scalar::<i32>(COPIES).await > 0, is_counted, "{fault}");
         app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn a_503_after_the_request_was_passed_on_is_a_server_error() {
+    let text = "upstream connect error or disconnect/reset before headers. reset reason: connection termination";
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let envoy = Router::new().fallback(move |_body: String| async move { (StatusCode::SERVICE_UNAVAILABLE, text) });
+    let _serving = AbortOnDropHandle::new(tokio::spawn(async { axum::serve(listener, envoy).await }));
+    let app = TestApp::start(&without_keys(&url)).await;
+
+    let id = app.send(email_to("ada@example.net")).await;
+    let status = app.wait_for(&id, Status::RequiredResend).await;
+    assert_eq!(status.events[0].code, "503 PASSED_ON");
+    assert!(app.database.scalar::<i32>(COPIES).await > 0);
+    assert!(app.database.count(&format!("server_errors('{id}', '{id}', '{id}')")).await > 0);
+    app.cancel(&id).await;
+    assert_eq!(app.wait_for(&id, Status::Canceled).await.result(), EmailResult::Unknown);
+
+    let status = app.wait_for(&app.send(held(email_to("bob@example.net"))).await, Status::FailedOutcomeUnknown).await;
+    assert_eq!(history(&status), ["1 ATTEMPT main OUTCOME_UNKNOWN"]);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_backup_that_declines_an_email_gives_it_no_sign() {
+    let main = gateway("main").await;
+    main.switch().switch_to("status:500").unwrap();
+    let (backup, _serving) = api(StatusCode::PAYLOAD_TOO_LARGE, json!({})).await;
+    let app = TestApp::start(&without_keys(&main.url()).http("backup", &backup).unset("retry.pause")).await;
+    let id = send_held_back(&app).await;
+    app.wait(&id, is_held_back).await;
+    let reasons = app.database.store.outbox.block_reasons().await.unwrap();
+    assert_eq!(reasons[0].ignores_signs_from[0].as_str(), "backup");
+
+    for number in 0..3 {
+        app.wait_for(&app.send(email_to(&format!("{number}@good.example"))).await, Status::SuccessSent).await;
+    }
+    // A claim finds it held back too.
+    app.database.execute("update pending set due_at = now(), obstacle = null").await;
+    until("it waits again", || async { app.database.count("pending where obstacle is not null").await == 1 }).await;
+    assert_eq!(app.database.scalar::<i32>(COPIES).await, 10);
+
+    main.switch().switch_to("none").unwrap();
+    app.send(email_to("bob@example.net")).await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    app.finish().await;
 }
 
 #[tokio::test]

@@ -17,7 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{arrivals, relay};
 
 /// An API that gives this answer to every request, except that it accepts emails to `good.example`.
-async fn api(status: StatusCode, answer: Value) -> (String, AbortOnDropHandle<std::io::Result<()>>) {
+pub async fn api(status: StatusCode, answer: Value) -> (String, AbortOnDropHandle<std::io::Result<()>>) {
     let respond = move |body: String| async move {
         if body.contains("@good.example") {
             (StatusCode::OK, Json(json!({"id": "mail"})))
@@ -150,11 +150,10 @@ async fn a_rejected_recipient_and_a_named_class_are_final() {
 
 /// A gateway that answers `{"ok": true}` sends its emails, so it must keep getting them, each one once.
 #[tokio::test]
-async fn after_a_foreign_answer_the_result_is_unknown_and_no_further_copy_is_sent() {
+async fn an_only_gateway_with_foreign_answers_gets_each_email_once() {
     for is_ok in [false, true] {
         let (gateway, _serving) = api(StatusCode::OK, json!({"ok": is_ok})).await;
-        let backup = relay("backup").await;
-        let app = TestApp::start(&Setup::new().http("first", &gateway).smtp("backup", backup.address())).await;
+        let app = TestApp::start(&Setup::new().http("first", &gateway)).await;
         for request in emails("invoice", 7).into_iter().chain([held(email_to("ada@example.net"))]) {
             let id = app.send(request).await;
             let status = app.wait(&id, |status| status.result() != EmailResult::Pending).await;
@@ -162,9 +161,28 @@ async fn after_a_foreign_answer_the_result_is_unknown_and_no_further_copy_is_sen
             assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN"]);
             assert!(format!("{status:?}").contains("the gateway's answer was not understood"), "{status:?}");
         }
-        assert_eq!(backup.inbox().count(), 0);
         app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn after_a_foreign_answer_the_backup_gets_the_email_unless_it_is_held() {
+    let (gateway, _serving) = api(StatusCode::OK, json!({"ok": false})).await;
+    let backup = relay("backup").await;
+    let setup = Setup::new().http("first", &gateway).smtp("backup", backup.address());
+    let app = TestApp::start(&setup).await;
+    let first = history_of(&app, email_to("ada@example.net"), Status::SuccessSent).await;
+    assert_eq!(first, ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT backup ACCEPTED"]);
+    until("the gateway is shown as failing", || is_failing(&app, "first")).await;
+    let later = history_of(&app, email_to("bob@example.net"), Status::SuccessSent).await;
+    assert_eq!(later, ["1 ATTEMPT backup ACCEPTED"]);
+    app.finish().await;
+
+    let app = TestApp::start(&setup).await;
+    let held = history_of(&app, held(email_to("cy@example.net")), Status::FailedOutcomeUnknown).await;
+    assert_eq!(held, ["1 ATTEMPT first OUTCOME_UNKNOWN"]);
+    assert_eq!(backup.inbox().count(), 2);
+    app.finish().await;
 }
 
 #[tokio::test]

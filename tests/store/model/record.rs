@@ -113,7 +113,8 @@ impl Record {
 
         let keyed = if setup.is_broken(Broken::HoldSentAgain) { &Provider::ALL } else { setup.keyed };
         let idempotent = Vec::from_iter(keyed.iter().map(|provider| provider.name()));
-        let claim = Claim { first: &first.name(), idempotent: &idempotent, max_rounds: setup.max_rounds.map(u32::from) };
+        let claim =
+            Claim { first: &first.name(), idempotent: &idempotent, max_rounds: setup.max_rounds.map(u32::from) };
         let mut row = taken.expand(setup);
         let Err(reason) = row.claim(&claim, at(now)) else {
             self.store(setup, &row, Some((token, now + LEASE)));

@@ -18,6 +18,7 @@ fn of_domain(domain: &str) -> BlockReason {
         sender_domain: Some(domain.into()),
         sender_hash: None,
         awaits_sign_after: None,
+        ignores_signs_from: Vec::new(),
         demotion_wait: None,
         limit_demand: None,
     }

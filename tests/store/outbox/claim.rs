@@ -284,6 +284,8 @@ impl ClaimSituation {
         let earlier_rounds = if self.begun { self.rounds } else { 0 };
         let policy = RetryPolicy { max_rounds: Some(MAX_ROUNDS - earlier_rounds), ..policy() };
         let standing = DeliveryState {
+            try_first: None,
+            skipped: Vec::new(),
             rounds: self.rounds - earlier_rounds,
             accepted_before: self.accepted_before,
             unknown_since: self.unknown_before.then_some(now - HOUR),

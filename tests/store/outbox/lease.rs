@@ -76,7 +76,11 @@ async fn a_released_message_is_due_immediately_and_unchanged() {
     assert_eq!(db.outbox.release(&[third.lease]).await.unwrap(), 1);
     assert_eq!((status().await.status, status().await.rounds), (Status::RequiredResend, 1));
     let fourth = claim(&db.outbox, 10).await.remove(0);
-    assert_eq!((fourth.provider.as_str(), fourth.state.try_first.is_some()), ("secondary", true), "it still is asked first");
+    assert_eq!(
+        (fourth.provider.as_str(), fourth.state.try_first.is_some()),
+        ("secondary", true),
+        "it still is asked first"
+    );
     assert_eq!(status().await.events.len(), 1, "a release is not part of the history");
 }
 
@@ -131,7 +135,11 @@ async fn the_start_of_an_attempt_records_earlier_ones_and_the_next_provider() {
 
     let_leases_run_out(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
-    assert_eq!((again.provider.as_str(), again.state.try_first.is_some()), ("secondary", true), "the second may have it");
+    assert_eq!(
+        (again.provider.as_str(), again.state.try_first.is_some()),
+        ("secondary", true),
+        "the second may have it"
+    );
     assert_eq!((again.open, again.state.accepted_before), (Some(vec![RecipientIndex(1)]), true));
 }
 

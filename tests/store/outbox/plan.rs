@@ -77,6 +77,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,
+        ignores_signs_from: Vec::new(),
         demotion_wait: None,
         limit_demand: None,
     };

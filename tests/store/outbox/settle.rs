@@ -96,7 +96,11 @@ async fn each_recipient_has_its_own_outcome() {
     let_delays_pass(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((again.open.as_deref(), again.state.accepted_before), (Some(&[RecipientIndex(2)][..]), true));
-    assert_eq!((again.provider.as_str(), again.state.try_first.is_some()), ("primary", false), "a deferral decides no order");
+    assert_eq!(
+        (again.provider.as_str(), again.state.try_first.is_some()),
+        ("primary", false),
+        "a deferral decides no order"
+    );
     let mut second = attempt("primary", &[OutcomeClass::RecipientRejected]);
     second.outcome.verdicts[0].0 = RecipientIndex(2);
     db.outbox.settle(&[settlement(&again, 3, vec![second.clone()])]).await.unwrap();
@@ -396,7 +400,8 @@ async fn no_other_provider_is_asked_for_recipients_accepted_late() {
 
         // The other recipients are due immediately, and continue where they were.
         let again = claim(&db.outbox, 10).await;
-        let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.state.try_first.is_some(), one.open.clone())).collect();
+        let asked: Vec<_> =
+            again.iter().map(|one| (one.provider.as_str(), one.state.try_first.is_some(), one.open.clone())).collect();
         assert_eq!(asked, left.into_iter().map(|left| ("secondary", true, Some(left))).collect::<Vec<_>>());
         assert_eq!(db.outbox.settle(&[settlement(&second, 3, tried)]).await.unwrap(), [SettleResult::Done]);
         assert_eq!(status(&db, first.lease.id).await.events.len(), 3, "reported again, it is recorded once");

@@ -224,6 +224,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,
+        ignores_signs_from: Vec::new(),
         demotion_wait: None,
         limit_demand: None,
     };
@@ -307,6 +308,7 @@ fn a_blocked_message_is_due_when_a_provider_that_is_set_aside_may_be_asked_again
         sender_domain: None,
         sender_hash: None,
         awaits_sign_after: None,
+        ignores_signs_from: Vec::new(),
         demotion_wait: None,
         limit_demand: None,
     };

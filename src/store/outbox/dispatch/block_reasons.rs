@@ -26,6 +26,8 @@ struct StoredBlockReason {
     /// In milliseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     awaits_sign_after: Option<i64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    ignores_signs_from: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sender_domain: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -230,6 +232,7 @@ pub(crate) fn write(block_reason: &BlockReason) -> Option<String> {
         awaits_sign_after: block_reason
             .awaits_sign_after
             .map(|at| at.unix_timestamp() * 1000 + i64::from(at.millisecond())),
+        ignores_signs_from: block_reason.ignores_signs_from.iter().map(ProviderName::to_string).collect(),
         sender_domain: block_reason.sender_domain.clone(),
         sender_hash: block_reason.sender_hash,
         daily_demand: block_reason.limit_demand.map(|demand| (demand.recipients, demand.is_bulk)),
@@ -261,6 +264,7 @@ fn read(json: &str) -> Option<BlockReason> {
         awaits_sign_after: stored
             .awaits_sign_after
             .map(|ms| OffsetDateTime::UNIX_EPOCH.saturating_add(Duration::milliseconds(ms))),
+        ignores_signs_from: stored.ignores_signs_from.iter().map(|provider| ProviderName::new(provider)).collect(),
         sender_domain: stored.sender_domain,
         sender_hash: stored.sender_hash,
         demotion_wait: demotion_wait.map(Box::new),
@@ -313,6 +317,7 @@ mod tests {
             bound_to: None,
             left_out: Vec::new(),
             awaits_sign_after: None,
+            ignores_signs_from: Vec::new(),
             sender_domain: None,
             sender_hash: None,
             demotion_wait: None,

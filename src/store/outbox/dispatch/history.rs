@@ -179,19 +179,29 @@ pub(super) struct StoredCopy<Time = Timestamp> {
     provider: String,
     /// In RFC 3339 format.
     at: Time,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refused_at: Option<Time>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_unread: bool,
 }
 
 /// The possible copies as they are stored; `None` if there are none.
 pub(super) fn stored_copies(copies: &PossibleCopies) -> Option<Vec<StoredCopy>> {
-    let stored = copies.0.iter().map(|copy| StoredCopy { provider: copy.provider.to_string(), at: Timestamp(copy.at) });
+    let stored = copies.0.iter().map(|copy| StoredCopy {
+        provider: copy.provider.to_string(),
+        at: Timestamp(copy.at),
+        refused_at: copy.refused_at.map(Timestamp),
+        is_unread: copy.is_unread,
+    });
     (!copies.0.is_empty()).then(|| stored.collect())
 }
 
 /// Copies that cannot be read are no reason not to send the message, so they are left out.
 pub(super) fn copies_from_json(json: Option<&serde_json::Value>) -> PossibleCopies {
     let stored = json.and_then(|json| Vec::<StoredCopy<String>>::deserialize(json).ok()).unwrap_or_default();
-    let copies = stored.into_iter().filter_map(|StoredCopy { provider, at }| {
-        Some(PossibleCopy { provider: ProviderName::new(&provider), at: OffsetDateTime::parse(&at, &Rfc3339).ok()? })
+    let copies = stored.into_iter().filter_map(|StoredCopy { provider, at, refused_at, is_unread }| {
+        let (at, refused_at) = (read_time(Some(at)).ok()??, read_time(refused_at).ok()?);
+        Some(PossibleCopy { provider: ProviderName::new(&provider), at, refused_at, is_unread })
     });
     PossibleCopies(copies.collect())
 }

@@ -2,9 +2,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use postrider_email::{
-    delivery::{self, Next, Round},
-};
+use postrider_email::delivery::{self, Next, Round};
 use postrider_primitives::boxed;
 use sqlx::types::Json;
 use uuid::Uuid;

@@ -95,7 +95,8 @@ impl Outbox {
     #[boxed]
     pub async fn earlier_attempts(&self, id: MessageId) -> Result<EarlierAttempts, StoreError> {
         let statement = || {
-            sqlx::query_file!("outbox/dispatch/earlier_attempts.sql", id.as_uuid()).fetch_one(&self.database.general_pool)
+            sqlx::query_file!("outbox/dispatch/earlier_attempts.sql", id.as_uuid())
+                .fetch_one(&self.database.general_pool)
         };
         let row = self.database.general_pool.with_retries("recover", statement).await?;
         let lost_replies = row.lost_replies.iter().map(|provider| ProviderName::new(provider)).collect();
