@@ -56,7 +56,12 @@ pub fn add_emails(history: &History, seed: u64) -> Report {
 
     let before = ways("without other emails", history);
     let mut after = ways("with other emails", &with_others);
+    // The other emails can take the last slots of a slow provider. An email then waits for the calls before it.
+    let calls = Vec::from_iter(after.iter().flat_map(|way| way.calls.clone()));
+    let slow_calls = calls.iter().filter(|call| call.fault == Some(Fault::Slow)).count();
+    let allowance = wait_for_slot(&calls, 0) * slow_calls.div_ceil(CONCURRENCY) as u32;
     after.retain(|way| emails[way.index].1);
+    after.iter_mut().for_each(|way| way.allowance += allowance);
     for (before, after) in before.iter().zip(&after) {
         report.add("other emails make no email later", &after.subject(), is_no_later(history, before, after));
     }
@@ -75,7 +80,7 @@ struct Way {
 fn ways(title: &str, history: &History) -> Vec<Way> {
     let run = world::run_without_jitter(history);
     print_if_alone(title, history, &run);
-    let allowance = wait_for_slot(&run.calls);
+    let allowance = wait_for_slot(&run.calls, 1);
     let emails = history.emails.iter().enumerate();
     let mut ways: Vec<Way> =
         emails.map(|(index, email)| Way { index, email: *email, calls: Vec::new(), allowance }).collect();
@@ -89,12 +94,12 @@ fn ways(title: &str, history: &History) -> Vec<Way> {
     ways
 }
 
-/// If a burst fills all slots of a backup, its further emails wait for one attempt of the others: for a slot, or to be
-/// claimed.
-fn wait_for_slot(calls: &[Call]) -> Duration {
-    let at_backups: Vec<&Call> = calls.iter().filter(|call| call.provider > 0).collect();
-    let open_at = |at: Duration| at_backups.iter().filter(|call| (call.start..call.end).contains(&at)).count();
-    let filling = at_backups.iter().filter(|call| open_at(call.start) >= CONCURRENCY);
+/// If a burst fills all slots of the providers from `first` on, its further emails wait for one attempt of the others:
+/// for a slot, or to be claimed.
+fn wait_for_slot(calls: &[Call], first: usize) -> Duration {
+    let calls: Vec<&Call> = calls.iter().filter(|call| call.provider >= first).collect();
+    let open_at = |at: Duration| calls.iter().filter(|call| (call.start..call.end).contains(&at)).count();
+    let filling = calls.iter().filter(|call| open_at(call.start) >= CONCURRENCY);
     filling.map(|call| call.end - call.start).max().unwrap_or_default()
 }
 

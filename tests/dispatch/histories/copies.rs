@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use postrider_email::delivery::{OutcomeClass, Status};
+use postrider_email::delivery::{EmailResult, OutcomeClass, Status};
 
 use super::{
     assert_promises,
-    history::{Account, DAY, Email, Fault, HOUR, History, Kind, MINUTE, SECOND},
+    history::{Account, Action, DAY, Email, Fault, Feature, HOUR, History, Kind, MINUTE, SECOND},
     promises::{Finding, require},
     provider::Call,
     world::{self, Run},
@@ -26,9 +26,9 @@ impl<'a> Copies<'a> {
     pub fn of(email: usize, history: &'a History, run: &'a Run) -> Self {
         let mut calls: Vec<Call> = Vec::new();
         for call in run.calls.iter().filter(|call| call.email == email && call.is_unclear) {
-            let has_keys = history.providers[call.provider].kind == Kind::ApiWithKeys;
-            let is_same = |earlier: &Call| earlier.provider == call.provider && call.start < earlier.start + DAY;
-            if !(has_keys && calls.iter().any(is_same)) {
+            let Account { kind, key_window, .. } = history.providers[call.provider];
+            let is_same = |earlier: &Call| earlier.provider == call.provider && call.start < earlier.start + key_window;
+            if !(kind == Kind::ApiWithKeys && calls.iter().any(is_same)) {
                 calls.push(*call);
             }
         }
@@ -43,10 +43,11 @@ impl<'a> Copies<'a> {
         })
     }
 
-    /// Whether the provider can have been held back for the email at that time. One with keys forgets them after a day.
+    /// Whether the provider can have been held back for the email at that time. One with keys forgets them after a while.
     fn hold_back(&self, provider: usize, at: Duration) -> bool {
-        let has_keys = self.history.providers[provider].kind == Kind::ApiWithKeys;
-        let is_unknown_there = |call: &Call| call.provider == provider && (!has_keys || call.start + DAY <= at);
+        let Account { kind, key_window, .. } = self.history.providers[provider];
+        let is_unknown_there =
+            |call: &Call| call.provider == provider && (kind != Kind::ApiWithKeys || call.start + key_window <= at);
         self.calls.len() > 1 && self.calls.iter().any(is_unknown_there)
     }
 
@@ -72,15 +73,20 @@ impl<'a> Copies<'a> {
         sign_at.map(|at| at + AFTER_SIGN).into_iter().chain(without_sign).min()
     }
 
-    /// Whether the early steps may have been used before the recovery: a provider has accepted another email, or its
-    /// checks have recovered.
+    /// Whether the early steps may have been used before the recovery: a provider that may have sent the email has
+    /// accepted another one, or its checks have recovered. It gives no sign once it has refused the email.
     fn has_had_false_sign(&self, recovery: Duration) -> bool {
-        let during = self.calls[0].start..recovery;
-        let mut incidents = self.history.providers.iter().flat_map(|account| &account.incidents);
-        self.run.calls.iter().any(|call| is_accepted(call) && during.contains(&call.start))
-            || incidents.any(|(fault, fault_time)| {
-                fault.fails_checks() && fault_time.end < recovery && during.start < fault_time.end + 5 * MINUTE
-            })
+        self.calls.iter().any(|copy| {
+            let there = || self.run.calls.iter().filter(|call| call.provider == copy.provider);
+            let is_refusal = |call: &&Call| call.email == copy.email && call.start > copy.start && call.fault.is_none();
+            let during = copy.start..there().find(is_refusal).map_or(recovery, |call| call.end.min(recovery));
+            let mut incidents = self.history.providers[copy.provider].incidents.iter();
+            there().any(|call| is_accepted(call) && during.contains(&call.start))
+                || incidents.any(|(fault, time)| {
+                    let shows_end = fault.fails_checks() || *fault == Fault::TurnedOff;
+                    shows_end && time.end < during.end && self.calls[0].start < time.end + 5 * MINUTE
+                })
+        })
     }
 }
 
@@ -168,6 +174,33 @@ fn the_provider_that_shows_a_sign_gets_the_email_before_two_that_still_fail() {
         let run = assert_promises(&History { providers, emails: vec![Email::ordinary(MINUTE)] });
         assert!(left_at(&run, 0) < recovery + AFTER_SIGN, "{recovering}: {:#?}", run.calls);
     }
+}
+
+#[test]
+fn a_backup_that_cannot_get_an_email_leaves_its_early_steps_for_the_recovery() {
+    let recovery = 3 * HOUR;
+    let backup = Account { refuses: Some(Feature::Large), ..Account::healthy(Kind::Api) };
+    let mut emails = vec![Email { feature: Some(Feature::Large), ..Email::ordinary(MINUTE) }];
+    emails.extend((1..=40).map(|n| Email::ordinary(5 * MINUTE * n)));
+    let run = assert_promises(&History { providers: vec![erring(Kind::Api, recovery), backup], emails });
+    assert!(left_at(&run, 0) < recovery + 5 * MINUTE + AFTER_SIGN, "{:?}", run.fates[0]);
+}
+
+#[test]
+fn a_provider_that_recovers_and_declines_an_email_lets_the_backup_go_early() {
+    let recovery = MINUTE + 165 * SECOND;
+    let first = Account { refuses: Some(Feature::Large), errs_first: true, ..erring(Kind::Api, recovery) };
+    let mut emails = vec![Email { feature: Some(Feature::Large), ..Email::ordinary(MINUTE) }];
+    emails.extend((0..200).map(|n| Email::ordinary(recovery + SECOND * n)));
+    let run = assert_promises(&History { providers: vec![first, erring(Kind::Api, recovery)], emails });
+    assert!(left_at(&run, 0) < recovery + 20 * SECOND && run.fates[0].claims.len() < 20, "{:?}", run.fates[0]);
+}
+
+#[test]
+fn an_email_that_is_suppressed_after_a_500_may_have_arrived() {
+    let email = Email { action: Some((Action::Suppress, SECOND)), ..Email::ordinary(MINUTE) };
+    let run = assert_promises(&History { providers: vec![erring(Kind::Api, DAY)], emails: vec![email] });
+    assert_eq!(run.fates[0].results, [EmailResult::Unknown]);
 }
 
 #[test]

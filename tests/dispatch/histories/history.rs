@@ -12,14 +12,14 @@ pub const HOUR: Duration = Duration::from_secs(3_600);
 pub const DAY: Duration = Duration::from_secs(86_400);
 
 /// Times count from the start of the history.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct History {
     pub providers: Vec<Account>,
     /// Oldest first.
     pub emails: Vec<Email>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Account {
     pub kind: Kind,
     pub incidents: Vec<(Fault, Range<Duration>)>,
@@ -30,6 +30,8 @@ pub struct Account {
     pub refuses: Option<Feature>,
     /// The providers that have a weight share the first position.
     pub weight: Option<u32>,
+    /// For how long an API with keys recognizes one.
+    pub key_window: Duration,
     /// It reports each delivery after this time.
     pub reports_after: Option<Duration>,
     /// While it answers with errors, it does so also for the emails that it would refuse.
@@ -115,7 +117,7 @@ pub enum Limiter {
     FixedWindow,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Email {
     pub at: Duration,
     pub priority: Priority,
@@ -205,6 +207,11 @@ impl Fault {
         matches!(self, Down { fails_checks: true } | Errs { fails_checks: true, .. } | Silent | WrongKey)
     }
 
+    /// Whether the provider accepts emails, and does not deliver them.
+    pub fn drops_emails(self) -> bool {
+        matches!(self, Fault::DropsForQuota | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers)
+    }
+
     /// Whether it concerns all emails, and not single recipients or the rate.
     pub fn is_outage(self) -> bool {
         use Fault::{DefersOtherDomains, Greylists, RefusesOtherDomains, Throttles, TransientThrottle};
@@ -214,7 +221,17 @@ impl Fault {
 
 impl Account {
     pub fn healthy(kind: Kind) -> Self {
-        Self { kind, incidents: Vec::new(), limits: PlanLimits::default(), sent_before: 0, refuses: None, weight: None, reports_after: None, errs_first: false }
+        Self {
+            kind,
+            incidents: Vec::new(),
+            limits: PlanLimits::default(),
+            sent_before: 0,
+            refuses: None,
+            weight: None,
+            key_window: DAY,
+            reports_after: None,
+            errs_first: false,
+        }
     }
 
     pub fn with(mut self, fault: Fault, during: Range<Duration>) -> Self {
@@ -233,6 +250,10 @@ impl Account {
             Some(Feature::OtherSender) => self.kind == Kind::Api,
             Some(Feature::Greylisted) | None => false,
         }
+    }
+
+    pub fn is_ever_turned_off(&self) -> bool {
+        self.incidents.iter().any(|(fault, _)| *fault == Fault::TurnedOff)
     }
 
     pub fn fault_at(&self, time: Duration) -> Option<(Fault, Range<Duration>)> {
@@ -272,7 +293,7 @@ impl Email {
 
 impl History {
     pub fn generate(seed: u64) -> Self {
-        let mut generator = Generator(Random::seed_from_u64(seed));
+        let mut generator = Generator::new(seed);
         let mut history = match seed % 20 {
             0 => generator.throttled_burst(),
             1 => generator.blocked_mailing(),
@@ -291,7 +312,7 @@ impl History {
     }
 
     /// In two of seven histories, turns most of these faults into errors after which the email may have been sent.
-    fn with_errors(mut self, seed: u64, is_replaced: fn(Fault) -> bool) -> Self {
+    pub fn with_errors(mut self, seed: u64, is_replaced: fn(Fault) -> bool) -> Self {
         let mut random = Random::seed_from_u64(seed.rotate_left(32));
         for (fault, _) in self.providers.iter_mut().flat_map(|account| &mut account.incidents) {
             if [4, 6].contains(&(seed % 7)) && is_replaced(*fault) && random.random_bool(0.8) {
@@ -306,7 +327,7 @@ impl History {
     /// A mailing and a few sign-in codes, with one or two backups whose plans are smaller than the mailing. For half an
     /// hour, the first provider is slowed down or has an outage.
     pub fn generate_with_small_backups(seed: u64, limit: u64) -> Self {
-        let mut generator = Generator(Random::seed_from_u64(seed));
+        let mut generator = Generator::new(seed);
         let account = generator.account();
         let relay = Account::healthy(Kind::Relay);
         let during = Duration::ZERO..30 * MINUTE;
@@ -339,7 +360,7 @@ impl Account {
     /// A second provider that works, is down, throttles, has reached a plan limit, or reaches it soon. It refuses the
     /// emails of the history that have a feature.
     pub fn generate_backup(history: &History, seed: u64) -> Self {
-        let mut generator = Generator(Random::seed_from_u64(!seed));
+        let mut generator = Generator::new(!seed);
         let account = Self { refuses: history.emails.iter().find_map(|email| email.feature), ..generator.account() };
         let always = Duration::ZERO..3 * DAY;
         match generator.0.random_range(0..8) {
@@ -358,7 +379,7 @@ impl Account {
 impl Email {
     /// Further emails among those of a history, to dead domains or to the own domain: a burst, or one beside each.
     pub fn generate_others(history: &History, seed: u64) -> Vec<Self> {
-        let mut generator = Generator(Random::seed_from_u64(!seed));
+        let mut generator = Generator::new(!seed);
         let mut times: Vec<Duration> = history.emails.iter().take(40).map(|email| email.at).collect();
         if generator.0.random_bool(0.5) {
             times = vec![generator.pick(&times); generator.pick(&[3, 6, 25])];
@@ -373,7 +394,7 @@ impl History {
     /// Each of one to three providers gives one kind of temporary answer, or loses its replies, from the start until the
     /// returned time. After that, at least one of them works.
     pub fn generate_long_outage(seed: u64) -> (Self, Duration) {
-        let mut generator = Generator(Random::seed_from_u64(seed));
+        let mut generator = Generator::new(seed);
         let end = HOUR * generator.pick(&[1, 1, 2, 2, 4, 4, 12, 48]) + generator.time(SECOND..10 * MINUTE);
         let weights = generator.pick(&[[None; 3], [None; 3], [Some(19), Some(1), None], [Some(1), Some(2), Some(1)]]);
         let count = generator.pick(&[1, 2, 2, 3]);
@@ -414,18 +435,22 @@ pub const TEMPORARY_FAULTS: &[(Kind, Fault)] = &[
     (Kind::Relay, Fault::FailsOtherDomains),
 ];
 
-struct Generator(Random);
+pub struct Generator(pub Random);
 
 impl Generator {
-    fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+    pub fn new(seed: u64) -> Self {
+        Self(Random::seed_from_u64(seed))
+    }
+
+    pub fn pick<T: Copy>(&mut self, values: &[T]) -> T {
         *values.choose(&mut self.0).unwrap()
     }
 
-    fn time(&mut self, within: Range<Duration>) -> Duration {
+    pub fn time(&mut self, within: Range<Duration>) -> Duration {
         Duration::from_millis(self.0.random_range(within.start.as_millis() as u64..within.end.as_millis() as u64))
     }
 
-    fn account(&mut self) -> Account {
+    pub fn account(&mut self) -> Account {
         Account::healthy(self.pick(&[Kind::Relay, Kind::Api, Kind::ApiWithKeys]))
     }
 
@@ -434,7 +459,7 @@ impl Generator {
     }
 
     /// Emails at these times. Some sites mark none of them, some all, and some mix.
-    fn emails(&mut self, times: Vec<Duration>) -> Vec<Email> {
+    pub fn emails(&mut self, times: Vec<Duration>) -> Vec<Email> {
         let site = self.pick(&["unmarked", "codes", "mixed", "mixed"]);
         let email = |at| match site {
             "unmarked" => Email::ordinary(at),
@@ -477,7 +502,7 @@ impl Generator {
         ])
     }
 
-    fn outages(&mut self) -> History {
+    pub fn outages(&mut self) -> History {
         let (mut providers, emails) = (self.accounts(), self.traffic());
         for (index, account) in providers.iter_mut().enumerate() {
             let mut start = emails[0].at - 2 * MINUTE;
@@ -492,7 +517,7 @@ impl Generator {
     }
 
     /// Some emails have a feature, for which one of several providers refuses them.
-    fn outages_and_refusals(&mut self) -> History {
+    pub fn outages_and_refusals(&mut self) -> History {
         let mut history = self.outages();
         if history.providers.len() == 1 {
             history.providers.push(self.account());
@@ -507,7 +532,7 @@ impl Generator {
     }
 
     /// A relay that works, but turns single recipients away.
-    fn refusing_relay(&mut self) -> History {
+    pub fn refusing_relay(&mut self) -> History {
         let mut emails = self.traffic();
         let domains = self.pick(&[
             &[Domain::Customer][..],

@@ -1,6 +1,7 @@
 //! Holds the promises of failover against generated histories. `make histories` runs 10,000 of them.
 //!
-//! To look at one history, with all its calls:
+//! A failure prints its seed, and the shortest part of its history that still fails. To look at one history, with all
+//! its calls:
 //! `POSTRIDER_TEST_HISTORIES=17..18 cargo test --test dispatch generated_histories -- --ignored --nocapture`.
 //!
 //! `make fingerprints` writes a hash of the calls and results of each of 2,000 histories to a file. To show that a
@@ -13,12 +14,15 @@ mod long_outages;
 mod outbox;
 mod overview;
 mod process;
+mod production;
 mod promises;
 mod provider;
 mod records;
 mod refusals;
 mod reserve;
 mod round;
+mod shrink;
+mod truth;
 mod world;
 
 use std::{collections::BTreeMap, env, ops::Range, time::Duration};
@@ -47,6 +51,19 @@ const MIN_ASSERTIONS: &[(&str, usize)] = &[
     ("a limit that is reached is kept", 2),
 ];
 
+/// The same for the histories of `production.rs`.
+const MIN_ASSERTIONS_IN_PRODUCTION: &[(&str, usize)] = &[
+    ("every email ends", 2_000),
+    ("it leaves in time", 1_700),
+    ("HOLD causes no duplicate", 140),
+    ("its results are true", 2_000),
+    ("it is not sent after its end", 1_100),
+    ("it is not sent after its report", 20),
+    ("its claims are few", 120),
+    ("a foreign answer is not asked for twice", 80),
+    ("a gateway with foreign answers is asked last", 10),
+];
+
 fn assert_promises(history: &History) -> world::Run {
     let run = world::run(history, 0);
     assert_eq!(promises::check(history, &run).breaches, [""; 0]);
@@ -62,17 +79,34 @@ fn seeds() -> Range<u64> {
 /// Prints all calls, if only one history is run.
 fn print_if_alone(title: &str, history: &History, run: &world::Run) {
     if seeds().count() == 1 {
-        eprintln!("== {title}\n{:?}", history.providers);
-        history.emails.iter().zip(&run.fates).enumerate().for_each(|email| eprintln!("{email:?}"));
-        run.calls.iter().for_each(|call| eprintln!("{call:?}"));
+        eprintln!("== {title}");
+        print_run(history, run);
     }
+}
+
+fn print_run(history: &History, run: &world::Run) {
+    history.providers.iter().for_each(|account| eprintln!("{account:?}"));
+    history.emails.iter().zip(&run.fates).enumerate().for_each(|email| eprintln!("{email:?}"));
+    run.calls.iter().for_each(|call| eprintln!("{call:?}"));
+}
+
+/// Prints the shortest part of a history that breaks the same promise.
+fn print_shortest(history: History, seed: u64, breach: &str, check: impl Fn(&History, u64) -> promises::Report) {
+    let (promise, _) = breach.split_once(':').unwrap();
+    let find = |history: &History| check(history, seed).breaches.into_iter().find(|breach| breach.starts_with(promise));
+    let shortest = shrink::shrink(history, |history| find(history).is_some());
+    eprintln!("== seed {seed}, shortened: {}", find(&shortest).unwrap());
+    print_run(&shortest, &world::run(&shortest, seed));
 }
 
 #[test]
 fn a_sample_of_histories_keeps_every_promise() {
     for seed in 0..4 {
         let history = History::generate(seed);
-        assert_eq!(promises::check(&history, &world::run(&history, seed)).breaches, [""; 0], "seed {seed}");
+        assert_eq!(check_promises(&history, seed).breaches, [""; 0], "seed {seed}");
+    }
+    for seed in 4..8 {
+        assert_eq!(check_promises(&History::generate_in_production(seed), seed).breaches, [""; 0], "seed {seed}");
     }
 }
 
@@ -87,31 +121,52 @@ fn a_history_runs_the_same_way_each_time() {
 #[test]
 #[ignore = "slow"]
 fn generated_histories_keep_every_promise() {
-    assert_generated(MIN_ASSERTIONS, |history, seed| {
-        let run = world::run(history, seed);
-        eprintln!("history {seed}: {} calls, fingerprint {}", run.calls.len(), run.fingerprint());
-        print_if_alone("as generated", history, &run);
-        promises::check(history, &run)
-    });
+    assert_generated(History::generate, MIN_ASSERTIONS, check_promises);
+}
+
+#[test]
+#[ignore = "slow"]
+fn generated_histories_in_production_keep_every_promise() {
+    assert_generated(History::generate_in_production, MIN_ASSERTIONS_IN_PRODUCTION, check_promises);
+}
+
+fn check_promises(history: &History, seed: u64) -> promises::Report {
+    let run = world::run(history, seed);
+    promises::Report {
+        fingerprint: Some(format!("{} calls, fingerprint {}", run.calls.len(), run.fingerprint())),
+        ..promises::check(history, &run)
+    }
 }
 
 #[test]
 #[ignore = "slow"]
 fn in_generated_histories_a_backup_makes_no_email_later() {
-    assert_generated(&[("a backup makes no email later", 2_000)], comparisons::add_backup);
+    assert_generated(History::generate, &[("a backup makes no email later", 2_000)], comparisons::add_backup);
 }
 
 #[test]
 #[ignore = "slow"]
 fn in_generated_histories_other_emails_make_no_email_later() {
-    assert_generated(&[("other emails make no email later", 1_500)], comparisons::add_emails);
+    assert_generated(History::generate, &[("other emails make no email later", 1_500)], comparisons::add_emails);
 }
 
-fn assert_generated(min_assertions: &[(&str, usize)], check: impl Fn(&History, u64) -> promises::Report) {
+fn assert_generated(
+    generate: fn(u64) -> History,
+    min_assertions: &[(&str, usize)],
+    check: impl Fn(&History, u64) -> promises::Report,
+) {
     let mut broken = Vec::new();
     let mut reached = BTreeMap::<_, usize>::new();
     for seed in seeds() {
-        let promises::Report { breaches, assertions } = check(&History::generate(seed), seed);
+        let promises::Report { breaches, assertions, fingerprint } = check(&generate(seed), seed);
+        if let Some(fingerprint) = fingerprint {
+            eprintln!("history {seed}: {fingerprint}");
+        }
+        match breaches.first() {
+            Some(breach) if broken.is_empty() => print_shortest(generate(seed), seed, breach, &check),
+            None if seeds().count() == 1 => print_run(&generate(seed), &world::run(&generate(seed), seed)),
+            _ => {}
+        }
         for (promise, count) in assertions {
             *reached.entry(promise).or_default() += count;
         }
@@ -141,6 +196,13 @@ fn an_email_that_looks_like_the_fault_and_a_circuit_that_opens_by_its_ratio_keep
         let history = History::generate(seed);
         assert_eq!(promises::check(&history, &world::run(&history, seed)).breaches, [""; 0], "seed {seed}");
     }
+}
+
+#[test]
+fn a_burst_does_not_wait_for_the_probes_of_an_only_provider_that_is_slow() {
+    let only = Account::healthy(Kind::Api).with(Fault::Slow, SECOND..DAY);
+    let run = assert_promises(&History { providers: vec![only], emails: vec![Email::ordinary(MINUTE); 64] });
+    assert!(run.fates.iter().all(|fate| fate.end.unwrap().1 < MINUTE + 52 * SECOND), "{:?}", run.calls);
 }
 
 #[test]

@@ -6,8 +6,8 @@ use std::{sync::Arc, time::Duration};
 use postrider_chain::Chain;
 use postrider_email::{
     delivery::{
-        Attempt, DeliveryEvent, DeliveryEventKind, DeliveryState, EmailResult, OutcomeClass, OutcomeScope, ProviderName,
-        RecordedEvent, RetryPolicy, Status, SuppressedRecipients, Verdict,
+        Attempt, DeliveryEvent, DeliveryEventKind, DeliveryState, EmailResult, OutcomeClass, OutcomeScope,
+        ProviderName, RecordedEvent, RetryPolicy, Status, SuppressedRecipients, Verdict,
     },
     message::{Message, RecipientIndex, UnknownOutcome},
 };
@@ -77,6 +77,13 @@ impl Stored {
         self.row.settle(settlement, settlement.attempts.last().is_some_and(is_closed), now);
         self.record_attempts(HistoryKind::Attempt, &settlement.attempts);
         self.settle_reported(PartialReports::Ignore, now);
+    }
+
+    /// It has no effect if a report has ended the message.
+    pub fn release(&mut self, now: OffsetDateTime) {
+        if self.row.status == Status::InProcess {
+            self.row.release(now);
+        }
     }
 
     /// `retry.sql`, for an operator who accepts a duplicate. Returns whether the message was retried.

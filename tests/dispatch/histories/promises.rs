@@ -24,9 +24,10 @@ use postrider_email::{
 
 use super::{
     copies::Copies,
-    history::{Account, Domain, Email, Fault, Feature, Flaw, HOUR, History, Kind, MINUTE, SECOND},
+    history::{Account, Action, Domain, Email, Fault, Flaw, HOUR, History, Kind, MINUTE, Recipient, SECOND},
     provider::Call,
     records::period_end,
+    truth::is_foreign,
     world::{Fate, Run, START, STATEMENT},
 };
 
@@ -44,6 +45,8 @@ pub struct Report {
     pub breaches: Vec<String>,
     /// How many assertions each promise has reached.
     pub assertions: BTreeMap<&'static str, usize>,
+    /// Identifies the run that was checked.
+    pub fingerprint: Option<String>,
 }
 
 impl Report {
@@ -60,7 +63,7 @@ pub fn check(history: &History, run: &Run) -> Report {
     for (index, (email, fate)) in history.emails.iter().zip(&run.fates).enumerate() {
         let calls: Vec<Call> = run.calls.iter().filter(|call| call.email == index).copied().collect();
         let case = Case { history, run, email, fate, calls, copies: Copies::of(index, history, run) };
-        let overview = run.overviews.get(&index);
+        let overview = run.overviews.get(&index).filter(|_| !case.follows_start() && !case.follows_declined_probe());
         let checks = [
             ("every email ends", case.ends()),
             ("it leaves in time", case.leaves_in_time()),
@@ -74,6 +77,13 @@ pub fn check(history: &History, run: &Run) -> Report {
             ("what is shown is done", case.respects_what_is_shown()),
             ("the overview names its provider", overview.and_then(|overview| overview.check(email, &case.calls))),
             ("a stuck provider is shown as failing", case.sees_stuck_provider_failing()),
+            ("HOLD causes no duplicate", case.is_held_from_duplicates()),
+            ("its results are true", case.has_true_results()),
+            ("it is not sent after its end", case.is_not_sent_after_its_end()),
+            ("it is not sent after its report", case.is_not_sent_after_its_report()),
+            ("its claims are few", case.is_claimed_seldom()),
+            ("a foreign answer is not asked for twice", case.spares_foreign_gateway()),
+            ("a gateway with foreign answers is asked last", case.asks_foreign_gateway_last()),
         ];
         for (promise, finding) in checks {
             report.add(promise, &format!("email {index}"), finding);
@@ -87,7 +97,12 @@ pub fn check(history: &History, run: &Run) -> Report {
         for (fault, during) in &account.incidents {
             let calls: Vec<Call> = calls.iter().filter(|call| during.contains(&call.start)).copied().collect();
             let subject = format!("{fault:?}");
-            report.add("an outage gets few calls", &subject, is_spared(*fault, &calls));
+            // A process may crash before it has stored what it has found out, and an operator's `on` clears that.
+            let turned_on = account.incidents.iter().filter(|(fault, _)| *fault == Fault::TurnedOff);
+            let resets = Vec::from_iter(turned_on.map(|(_, during)| during.end).chain(run.crashes.iter().copied()));
+            for calls in calls.chunk_by(|call, next| !resets.iter().any(|at| (call.start..next.start).contains(at))) {
+                report.add("an outage gets few calls", &subject, is_spared(*fault, calls));
+            }
             report.add("a throttled provider is used", &subject, carries_its_rate(*fault, &calls));
             report.add("few emails are lost", &subject, loses_few_emails(history, *fault, &calls));
         }
@@ -171,44 +186,57 @@ fn works(account: &Account, during: Range<Duration>) -> bool {
 }
 
 /// One email, and the calls for it.
-struct Case<'a> {
-    history: &'a History,
-    run: &'a Run,
-    email: &'a Email,
-    fate: &'a Fate,
-    calls: Vec<Call>,
+pub struct Case<'a> {
+    pub history: &'a History,
+    pub run: &'a Run,
+    pub email: &'a Email,
+    pub fate: &'a Fate,
+    pub calls: Vec<Call>,
     copies: Copies<'a>,
 }
 
 impl Case<'_> {
-    fn kind(&self, call: &Call) -> Kind {
+    pub fn kind(&self, call: &Call) -> Kind {
         self.history.providers[call.provider].kind
     }
 
-    fn lost_replies(&self) -> impl Iterator<Item = &Call> {
+    pub fn lost_replies(&self) -> impl Iterator<Item = &Call> {
         self.calls.iter().filter(|call| call.class == OutcomeClass::OutcomeUnknown)
+    }
+
+    /// Whether Postrider must think that it may have been sent: a reply was lost, or a crash has left an attempt open.
+    pub fn may_be_sent(&self) -> bool {
+        self.lost_replies().next().is_some() || self.fate.interruptions.iter().any(|one| one.provider.is_some())
+    }
+
+    pub fn has_had(&self, action: Action) -> bool {
+        self.fate.acted_at.is_some() && self.email.action.is_some_and(|(own, _)| own == action)
+    }
+
+    /// Whether the caller or an operator accepts a duplicate.
+    fn is_resent(&self) -> bool {
+        self.email.policy == UnknownOutcome::Resend || self.has_had(Action::Retry)
     }
 
     fn has_class(&self, class: OutcomeClass) -> bool {
         self.calls.iter().any(|call| call.class == class)
     }
 
-    /// Whether a relay has deferred its recipient, and no backup would take it. It then rightly waits for its backoff.
+    /// Whether a relay has turned its recipient away, and no backup would take it. It then rightly waits for its backoff.
     fn is_deferred_by_all(&self) -> bool {
-        let has_no_way_out = match self.email.domain {
-            Domain::Dead | Domain::Throttling => {
-                self.history.providers.iter().all(|account| account.kind == Kind::Relay)
-            }
-            Domain::Customer | Domain::Own => self.history.providers.len() == 1 || self.is_greylisted_without_backup(),
-        };
-        has_no_way_out
-            && self.calls.iter().any(|call| call.class == OutcomeClass::Deferred && call.fault != Some(Fault::Defers))
+        let has_only_relays = self.history.providers.iter().all(|account| account.kind == Kind::Relay);
+        let is_deferred_everywhere = has_only_relays && matches!(self.email.domain, Domain::Dead | Domain::Throttling);
+        let is_deferral = |call: &&Call| call.class == OutcomeClass::Deferred && call.fault != Some(Fault::Defers);
+        let is_set_aside =
+            |call: &&Call| call.fault == Some(Fault::RefusesOtherDomains) && self.history.providers.len() > 1;
+        let mut deferrals = self.calls.iter().filter(|call| is_deferral(call) || is_set_aside(call));
+        deferrals.any(|call| is_deferred_everywhere || !self.has_working_backup(call.provider, call.start))
     }
 
-    /// Whether the first provider has deferred it at a time when no other worked.
-    fn is_greylisted_without_backup(&self) -> bool {
-        self.email.feature == Some(Feature::Greylisted)
-            && self.refusals_by(0).any(|call| !self.has_working_backup(0, call.start))
+    /// Whether a relay has deferred a further recipient while it failed the first.
+    fn is_partly_deferred(&self) -> bool {
+        let fails_first = |call: &Call| self.kind(call) == Kind::Relay && call.is_unclear && call.offered[0];
+        self.email.recipients().any(|recipient| recipient == Recipient::Deferred) && self.calls.iter().any(fails_first)
     }
 
     /// The calls in which the provider has refused it for its feature.
@@ -218,7 +246,7 @@ impl Case<'_> {
     }
 
     fn is_held(&self) -> bool {
-        self.email.policy == UnknownOutcome::Hold && self.lost_replies().next().is_some()
+        self.email.policy == UnknownOutcome::Hold && self.may_be_sent()
     }
 
     fn has_flawed_company(&self) -> bool {
@@ -233,28 +261,51 @@ impl Case<'_> {
 
     /// The providers that take the email while they work, with their indexes.
     fn accounts(&self) -> impl Iterator<Item = (usize, &Account)> {
-        self.history.providers.iter().enumerate().filter(|(_, account)| account.takes(self.email))
+        let is_unread = |index| self.calls.iter().any(|call| call.provider == index && is_foreign(call));
+        let accounts = self.history.providers.iter().enumerate();
+        accounts.filter(move |(index, account)| account.takes(self.email) && !is_unread(*index))
     }
 
-    /// When a provider began to accept it.
+    /// Whether no provider takes it for one of its recipients.
+    fn has_no_provider(&self) -> bool {
+        let is_declined = self.email.recipients().any(|recipient| recipient == Recipient::Declined);
+        let declines_recipient =
+            |(index, account): (usize, &Account)| is_declined && index == 0 && account.kind == Kind::Relay;
+        (self.history.providers.len() == 1 && self.has_class(OutcomeClass::Declined))
+            || self.accounts().all(declines_recipient)
+    }
+
+    /// When a provider began to accept it, or to send it and report that.
     fn left_at(&self) -> Option<Duration> {
-        self.calls.iter().find(|call| call.class == OutcomeClass::Accepted).map(|call| call.start)
+        let is_reported = |call: &Call| call.delivers && self.history.providers[call.provider].reports_after.is_some();
+        self.calls.iter().find(|call| call.class == OutcomeClass::Accepted || is_reported(call)).map(|call| call.start)
     }
 
     fn ends(&self) -> Finding {
         let Some((status, at)) = self.fate.end else {
             // A history ends long before `retry.longest_wait`.
-            return require(self.is_deferred_by_all() && self.left_at().is_none(), || "it has not ended".to_owned());
+            let is_deferred =
+                self.is_deferred_by_all() && (self.left_at().is_none() || self.email.recipients().count() > 1);
+            let is_refused = (0..self.history.providers.len()).any(|index| self.refusals_by(index).next().is_some());
+            return require(is_deferred || (is_refused && (self.has_no_provider() || self.is_held())), || {
+                "it has not ended".to_owned()
+            });
         };
         let has_expired = self.email.valid_for.is_some_and(|time| self.email.at + time <= at);
-        let may_be_sent = self.lost_replies().next().is_some();
+        let (may_be_sent, is_canceled) = (self.may_be_sent(), self.has_had(Action::Cancel));
+        let has_no_provider = self.has_no_provider() || self.has_had(Action::Suppress);
+        let has_reached_some = self.email.recipients().count() > 1 && self.calls.iter().any(|call| call.delivers);
         let is_allowed = match status {
-            Status::SuccessSent => self.left_at().is_some(),
+            Status::SuccessSent => self.left_at().is_some() || has_reached_some,
             Status::Expired => has_expired && !may_be_sent,
-            Status::FailedOutcomeUnknown => self.is_held() || (has_expired && may_be_sent),
-            Status::FailedNotRetryable => self.history.providers.len() == 1 && self.has_class(OutcomeClass::Declined),
+            Status::Canceled => is_canceled && !may_be_sent,
+            Status::FailedOutcomeUnknown => {
+                self.is_held() || (may_be_sent && (has_expired || is_canceled || has_no_provider))
+            }
+            Status::FailedNotRetryable => has_no_provider,
+            _ if has_expired && has_reached_some => true,
             // Ten rounds with the default backoff take 45 minutes, less their jitter.
-            _ => self.email.flaw.is_some() && self.email.at + 40 * MINUTE <= at,
+            _ => (self.email.flaw.is_some() || has_no_provider) && self.email.at + 40 * MINUTE <= at,
         };
         require(is_allowed, || format!("it ended as {status:?} at {at:?}"))
     }
@@ -280,7 +331,8 @@ impl Case<'_> {
                 _ => Duration::ZERO,
             }
         };
-        self.calls.iter().map(excused_until).fold(self.email.at, Duration::max)
+        let lease_ends = self.fate.interruptions.iter().map(|interruption| interruption.lease_end);
+        self.calls.iter().map(excused_until).chain(lease_ends).fold(self.email.at, Duration::max)
     }
 
     /// A provider that recognizes a retry also gets one when the email has come back to it from another provider.
@@ -295,6 +347,11 @@ impl Case<'_> {
     /// further lost reply at a provider without keys, unless a backup works and the first was lost in the last 3 minutes.
     fn backs_off(&self) -> bool {
         let Some(first) = self.lost_replies().next() else { return false };
+        // An interrupted attempt is a lost reply too.
+        let interrupted = self.fate.interruptions.iter().find(|interruption| interruption.provider.is_some());
+        if interrupted.is_some_and(|interruption| self.lost_replies().any(|call| interruption.lease_end < call.start)) {
+            return true;
+        }
         let mut risky = self.lost_replies().skip(1).filter(|call| self.kind(call) != Kind::ApiWithKeys);
         risky.any(|call| !self.has_working_backup(call.provider, call.start) || first.start + 3 * MINUTE <= call.end)
     }
@@ -338,9 +395,15 @@ impl Case<'_> {
 
     /// Promises 1, 2, 3 and 5: the delay after its arrival, after a lost reply, and after a recovery.
     fn leaves_in_time(&self) -> Finding {
-        let has_failed = self.fate.end.is_some_and(|(status, _)| status == Status::FailedNotRetryable);
-        let waits_for_backoff = self.backs_off() || self.is_deferred_by_all() || self.looks_at_fault();
-        if self.email.flaw.is_some() || has_failed || self.is_held() || waits_for_backoff {
+        let has_failed = self.fate.end.is_some_and(|(status, _)| status.is_failed()) && self.has_no_provider();
+        let waits_for_backoff =
+            self.backs_off() || self.is_deferred_by_all() || self.is_partly_deferred() || self.looks_at_fault();
+        if self.email.flaw.is_some()
+            || has_failed
+            || self.fate.acted_at.is_some()
+            || self.is_held()
+            || waits_for_backoff
+        {
             return None;
         }
         let (free_from, allowed) = (self.free_from(), self.allowed_delay());
@@ -354,7 +417,7 @@ impl Case<'_> {
         }
         // One transient error is no reason to wait for the end of its incident.
         if allowed == 10 * SECOND {
-            deadlines.push(self.email.at + allowed);
+            deadlines.push(free_from + allowed);
         }
         let deadline = deadlines.into_iter().min()?;
         let expires_before = self.email.valid_for.is_some_and(|time| self.email.at + time <= deadline);
@@ -374,7 +437,13 @@ impl Case<'_> {
         let backup_works = !backup.is_failing
             && self.history.providers[1].takes(self.email)
             && works(&self.history.providers[1], at.saturating_sub(4 * MINUTE)..at + SECOND * 3);
-        if !first.is_failing || !backup_works || self.has_flawed_company() || self.history.emails.len() > 300 {
+        let is_disturbed = self.fate.acted_at.is_some() || !self.fate.interruptions.is_empty();
+        if !first.is_failing
+            || !backup_works
+            || is_disturbed
+            || self.has_flawed_company()
+            || self.history.emails.len() > 300
+        {
             return None;
         }
         // The views learn with the next periodic job that a slow call has succeeded.
@@ -410,16 +479,25 @@ impl Case<'_> {
         if self.calls.len() < 2 {
             return None;
         }
-        let copies = self.calls.iter().filter(|call| call.delivers).count();
+        let copies_for = |recipient: usize| self.calls.iter().filter(|call| call.reached[recipient]).count();
+        let copies = (0..3).map(copies_for).max()?;
         let unclear = || self.calls.iter().filter(|call| call.is_unclear);
-        let may_resend =
-            |call: &Call| self.email.policy == UnknownOutcome::Resend || call.class != OutcomeClass::OutcomeUnknown;
+        let may_resend = |call: &Call| self.is_resent() || call.class != OutcomeClass::OutcomeUnknown;
         let may_double = unclear().any(|call| call.delivers && call.fault != Some(Fault::Slow) && may_resend(call));
         // While a backup works, each provider that gives no clear answer sends one copy at most.
-        let had_backup = unclear().all(|call| self.has_working_backup(call.provider, call.start));
+        let is_turned_away =
+            self.email.recipients().any(|one| matches!(one, Recipient::Deferred | Recipient::Declined));
+        let had_backup = !is_turned_away && unclear().all(|call| self.has_working_backup(call.provider, call.start));
         // Otherwise promise 9 allows 20 without a clear answer, and the accepted one follows.
         let max = if had_backup { self.history.providers.len() } else { 21 };
-        require(copies <= if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
+        // A crash can lose the record of an acceptance.
+        // Another account does not know the keys.
+        let is_replaced =
+            self.history.emails.iter().any(|email| email.crash.is_some_and(|crash| crash.replaces_accounts));
+        let crashes =
+            if is_replaced && self.is_resent() { self.run.crashes.len() } else { self.fate.interruptions.len() };
+        let further = crashes + usize::from(self.has_had(Action::Retry));
+        require(copies <= further + if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
     }
 
     /// A provider that recognizes a retry is asked again before another one, unless it is down.
@@ -430,9 +508,15 @@ impl Case<'_> {
             |call: &&Call| call.provider == lost.provider && call.fault.is_some() && call.start <= next.start;
         let may_be_down = self.run.calls.iter().filter(is_recent_failure).count() >= 5
             || self.has_failed_half(lost.provider, next.start)
-            || self.history.providers[lost.provider].incidents.len() > 1;
+            || self.history.providers[lost.provider].incidents.len() > 1
+            || self.history.providers[lost.provider].is_ever_turned_off();
         let is_pressed = self.email.valid_for.is_some_and(|time| self.email.at + time < next.start + MINUTE);
-        if self.kind(lost) != Kind::ApiWithKeys || may_be_down || is_pressed {
+        if self.kind(lost) != Kind::ApiWithKeys
+            || is_foreign(lost)
+            || self.refusals_by(lost.provider).next().is_some()
+            || may_be_down
+            || is_pressed
+        {
             return None;
         }
         require(next.provider == lost.provider, || format!("{next:?}"))
@@ -451,7 +535,7 @@ impl Case<'_> {
     /// The first provider gets its traffic back within 5 minutes, and within one after a transient failure.
     fn returns_to_first_provider(&self) -> Finding {
         let [first, _, ..] = &self.history.providers[..] else { return None };
-        if !first.takes(self.email) {
+        if !first.takes(self.email) || !self.fate.interruptions.is_empty() {
             return None;
         }
         let is_transient = matches!(first.incidents[..], [(Fault::TransientError, _)]);
@@ -496,7 +580,13 @@ impl Case<'_> {
         let (index, account) = self.history.providers.iter().enumerate().find(|(_, one)| !one.takes(self.email))?;
         let offers = Vec::from_iter(self.refusals_by(index).map(|call| call.start));
         let has_waited = self.fate.end.is_none_or(|(_, at)| offers.first().is_some_and(|first| *first + MINUTE < at));
-        if !has_waited || (index == 0 && !account.declines()) {
+        // A crash loses the refusals of its round.
+        let is_deferred_elsewhere =
+            self.calls.iter().any(|call| call.provider != index && call.class == OutcomeClass::Deferred);
+        let waits_for_another = !self.has_no_provider() && !is_deferred_elsewhere && self.fate.interruptions.is_empty();
+        // An operator who turns it on ends its backoff.
+        let is_turned_on = account.is_ever_turned_off();
+        if !has_waited || !waits_for_another || self.is_held() || is_turned_on || (index == 0 && !account.declines()) {
             return None;
         }
         let per_hour = if account.declines() && self.email.valid_for.is_none() { 4 } else { 20 };
@@ -506,9 +596,21 @@ impl Case<'_> {
         })
     }
 
+    /// A process that has just started tests a refused account, since its settings may have been mended.
+    fn follows_start(&self) -> bool {
+        self.run.crashes.iter().any(|at| (*at..*at + MINUTE).contains(&self.email.at))
+    }
+
+    /// A declined probe stores nothing, so only its process knows that the next must wait.
+    fn follows_declined_probe(&self) -> bool {
+        let is_recent = |call: &&Call| (call.start..call.start + 16 * SECOND).contains(&self.email.at);
+        let mut recent = self.run.calls.iter().filter(is_recent);
+        recent.any(|call| call.class == OutcomeClass::Declined && self.fate.shown[call.provider].is_failing)
+    }
+
     /// A provider that is shown as unavailable when an email is offered does not get it.
     fn respects_what_is_shown(&self) -> Finding {
-        if !self.fate.shown.iter().any(|shown| shown.is_unavailable) {
+        if self.follows_start() || !self.fate.shown.iter().any(|shown| shown.is_unavailable) {
             return None;
         }
         let call = self.calls.first().filter(|call| call.start <= self.email.at + STATEMENT);

@@ -20,7 +20,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::history::{Account, DAY, Domain, Email, Fault, Feature, Flaw, Kind, Limiter, MINUTE, Recipient, SECOND};
+use super::history::{Account, Domain, Email, Fault, Feature, Flaw, Kind, Limiter, MINUTE, Recipient, SECOND};
 
 const LATENCY: Duration = Duration::from_millis(50);
 const FAILING: Signal = Signal::Failing { retry_after: None };
@@ -71,8 +71,8 @@ pub struct State {
     pub calls: Vec<Call>,
     /// How often its account was replaced.
     pub account: usize,
-    /// The requests that this account has sent. One for other recipients has another key.
-    keys: BTreeSet<(usize, Recipients)>,
+    /// When this account has sent each request. One for other recipients has another key.
+    keys: BTreeMap<(usize, Recipients), Duration>,
     /// The incidents whose transient error is used up, by their start.
     used_transient_errors: BTreeSet<Duration>,
     /// When each email was first greylisted.
@@ -101,9 +101,18 @@ fn after((class, scope, signal, _): Answer, duration: Duration) -> Answer {
 impl Adapter {
     pub fn new(index: usize, account: Account, emails: Vec<Email>, reports: UnboundedSender<Delivery>) -> Self {
         let mut capabilities = Capabilities::unlimited();
-        capabilities.idempotency = (account.kind == Kind::ApiWithKeys).then_some(DAY);
+        capabilities.idempotency = (account.kind == Kind::ApiWithKeys).then_some(account.key_window);
         let name = ProviderName::new(&format!("p{index}"));
-        Self { index, name, capabilities, account, emails, started_at: Instant::now(), reports, state: Mutex::default() }
+        Self {
+            index,
+            name,
+            capabilities,
+            account,
+            emails,
+            started_at: Instant::now(),
+            reports,
+            state: Mutex::default(),
+        }
     }
 
     /// The process has crashed, so the replies to its running calls are lost.
@@ -135,12 +144,13 @@ impl Adapter {
 
     /// A relay's own answer for a further recipient. It comes before the relay reads the email.
     fn recipient_verdict(&self, email: &Email, index: RecipientIndex) -> Option<Verdict> {
-        let (class, scope) = match email.recipients().nth(index.0.into()).filter(|_| self.account.kind == Kind::Relay)? {
-            Recipient::Unknown => (Class::RecipientRejected, Scope::Recipient),
-            Recipient::Deferred if self.started_at.elapsed() < email.at + 5 * MINUTE => (DEFERRED.0, DEFERRED.1),
-            Recipient::Declined if self.index == 0 => (Class::Declined, Scope::RecipientAtProvider),
-            Recipient::Ordinary | Recipient::Deferred | Recipient::Declined => return None,
-        };
+        let (class, scope) =
+            match email.recipients().nth(index.0.into()).filter(|_| self.account.kind == Kind::Relay)? {
+                Recipient::Unknown => (Class::RecipientRejected, Scope::Recipient),
+                Recipient::Deferred if self.started_at.elapsed() < email.at + 5 * MINUTE => (DEFERRED.0, DEFERRED.1),
+                Recipient::Declined if self.index == 0 => (Class::Declined, Scope::RecipientAtProvider),
+                Recipient::Ordinary | Recipient::Deferred | Recipient::Declined => return None,
+            };
         Some(Verdict { follows_login: true, ..Verdict::new(class, scope, "mock", "") })
     }
 
@@ -150,7 +160,7 @@ impl Adapter {
             let (reports, provider) = (self.reports.clone(), self.name.clone());
             tokio::spawn(async move {
                 sleep(delay).await;
-                let _ = reports.send(Delivery { provider, email, recipient });
+                reports.send(Delivery { provider, email, recipient }).ok();
             });
         }
     }
@@ -266,36 +276,52 @@ impl Provider for Adapter {
         let email = request.message.correlation_id.parse().unwrap();
         let mut state = self.state.lock();
         let (mut answer, mut fault) = self.answer(&request, email, &mut state);
-        let reads_email = matches!(answer.0, Class::Accepted | Class::OutcomeUnknown)
-            || matches!(fault, Some(Fault::Errs { .. }));
+        let reads_email =
+            matches!(answer.0, Class::Accepted | Class::OutcomeUnknown) || matches!(fault, Some(Fault::Errs { .. }));
         let own_verdict = |index: &RecipientIndex| self.recipient_verdict(&self.emails[email], *index);
-        let own_verdicts = Vec::from_iter(request.recipients.iter().map(|one| own_verdict(one).filter(|_| reads_email)));
+        let own_verdicts =
+            Vec::from_iter(request.recipients.iter().map(|one| own_verdict(one).filter(|_| reads_email)));
         // Without a recipient, a relay does not read the email.
         if let Some(first) = own_verdicts[0].as_ref().filter(|_| own_verdicts.iter().all(Option::is_some)) {
             (answer, fault) = ((first.class, first.scope, Signal::Healthy, LATENCY), None);
         }
         let (class, scope, signal, duration) = answer;
         let sends = match fault {
-            Some(Fault::DropsForQuota | Fault::Suspended | Fault::Blocked | Fault::NeverDelivers) => false,
-            Some(Fault::LosesReplies { sends, .. } | Fault::Errs { sends, .. } | Fault::AnswersForeign { sends }) => sends,
+            Some(fault) if fault.drops_emails() => false,
+            Some(Fault::LosesReplies { sends, .. } | Fault::Errs { sends, .. } | Fault::AnswersForeign { sends }) => {
+                sends
+            }
             Some(Fault::Slow | Fault::ConfirmsLate) => true,
             _ => matches!(class, Class::Accepted | Class::OutcomeUnknown),
         };
         let offered = [0, 1, 2].map(|index| request.recipients.contains(&RecipientIndex(index)));
-        let delivers = sends && (state.keys.insert((email, offered)) || self.account.kind != Kind::ApiWithKeys);
+        let start = self.started_at.elapsed();
+        let is_known = state.keys.get(&(email, offered)).is_some_and(|at| start < *at + self.account.key_window);
+        let delivers = sends && !(is_known && self.account.kind == Kind::ApiWithKeys);
+        state.keys.extend(delivers.then_some(((email, offered), start)));
         let mut reached = Recipients::default();
         for (recipient, own_verdict) in request.recipients.iter().zip(&own_verdicts) {
             reached[usize::from(recipient.0)] = delivers && own_verdict.is_none();
         }
         self.report_later(email, reached);
         let duration = duration.min(request.deadline - Instant::now());
-        let start = self.started_at.elapsed();
         let errs = matches!(fault, Some(Fault::Errs { .. }));
         let causes_error =
             fault.is_none() && class == Class::Unavailable && self.emails[email].flaw == Some(Flaw::CausesError);
         let is_unclear = class == Class::OutcomeUnknown || errs || causes_error;
         let end = start + duration;
-        state.calls.push(Call { provider: self.index, email, start, end, class, fault, is_unclear, delivers, offered, reached });
+        state.calls.push(Call {
+            provider: self.index,
+            email,
+            start,
+            end,
+            class,
+            fault,
+            is_unclear,
+            delivers,
+            offered,
+            reached,
+        });
         let call = state.calls.len() - 1;
         let awaits_greeting =
             self.account.kind == Kind::Relay && matches!(fault, Some(Fault::Silent | Fault::GreetsLate(_)));

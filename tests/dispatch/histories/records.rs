@@ -90,12 +90,15 @@ impl Records {
         ProviderSummary::new(&self.status(index, &row), record, now)
     }
 
-    /// Whether a cooldown has just ended. Each process adds a jitter of its own to it, which it does not share.
+    /// Whether a cooldown has just ended. Each process adds a jitter of its own to it, which it does not share. The time
+    /// of an open circuit may also end while an email is claimed.
     pub fn may_wait_for_jitter(&self) -> bool {
         let now = self.clock.now();
-        let mut ends =
-            self.rows.iter().filter_map(|row| row.lock().health.cooldown.as_ref().map(|cooldown| cooldown.until));
-        ends.any(|until| until <= now && now < until + 30 * SECOND)
+        self.rows.iter().any(|row| {
+            let health = &row.lock().health;
+            health.cooldown.as_ref().is_some_and(|cooldown| cooldown.until <= now && now < cooldown.until + 30 * SECOND)
+                || health.unavailable(now).is_some() != health.unavailable(now + STATEMENT).is_some()
+        })
     }
 
     /// Runs the periodic jobs for one provider. They run every 10 seconds, but are left out while nothing can be due.

@@ -23,12 +23,12 @@ const OPENED: &str = "an outage gets the whole limit";
 #[test]
 #[ignore = "slow"]
 fn in_generated_histories_the_reserve_is_for_marked_emails_and_outages() {
-    assert_generated(&[(LEFT, 50), (PASSED, 100), (OPENED, 30)], |_, seed| {
-        let history = History::generate_with_small_backups(seed, LIMIT as u64);
+    let generate = |seed| History::generate_with_small_backups(seed, LIMIT as u64);
+    assert_generated(generate, &[(LEFT, 50), (PASSED, 100), (OPENED, 30)], |history, seed| {
         // The last email comes after 20 minutes, and the promises are about the first 30.
-        let run = world::run_for(&history, seed, 10 * MINUTE);
-        print_if_alone("with small backups", &history, &run);
-        check(&history, &run)
+        let run = world::run_for(history, seed, 10 * MINUTE);
+        print_if_alone("with small backups", history, &run);
+        check(history, &run)
     });
 }
 

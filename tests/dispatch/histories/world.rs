@@ -62,9 +62,6 @@ pub struct Run {
 impl Run {
     /// A hash of all calls and fates, with their times.
     pub fn fingerprint(&self) -> String {
-        #[derive(Debug)] #[allow(dead_code)] struct Call { provider: usize, email: usize, start: Duration, end: Duration, class: OutcomeClass, fault: Option<Fault>, is_unclear: bool, delivers: bool } // TEMP
-        #[derive(Debug)] #[allow(dead_code)] struct Fate<'a> { shown: &'a [Shown], end: Option<(Status, Duration)> } // TEMP
-        if true { return hex::encode(&Sha256::digest(format!("{:?} {:?}", Vec::from_iter(self.calls.iter().map(|c| Call { provider: c.provider, email: c.email, start: c.start, end: c.end, class: c.class, fault: c.fault, is_unclear: c.is_unclear, delivers: c.delivers })), Vec::from_iter(self.fates.iter().map(|f| Fate { shown: &f.shown, end: f.end }))))[..8]); } // TEMP
         hex::encode(&Sha256::digest(format!("{:?} {:?}", self.calls, self.fates))[..8])
     }
 }
@@ -77,12 +74,19 @@ pub struct Fate {
     pub end: Option<(Status, Duration)>,
     /// What `GetStatus` says about each recipient at the end of the run.
     pub results: Vec<EmailResult>,
-    /// When it was claimed for a round in which no provider was asked.
-    pub idle_claims: Vec<Duration>,
+    pub claims: Vec<Claim>,
     /// The rounds that a crash has interrupted.
     pub interruptions: Vec<Interruption>,
     /// When an operator's action has changed it.
     pub acted_at: Option<Duration>,
+}
+
+/// The beginning of a round.
+#[derive(Clone, Copy, Debug)]
+pub struct Claim {
+    pub at: Duration,
+    /// Whether the round has asked no provider.
+    pub is_idle: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -162,7 +166,8 @@ fn run_with(history: &History, jitter: Jitter, length: Duration, retry: &Retry) 
 impl<'a> World<'a> {
     fn new(history: &'a History, mut jitter: Jitter, retry: &Retry) -> Self {
         let (reports, deliveries) = unbounded_channel();
-        let adapter = |(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone(), reports.clone()));
+        let adapter =
+            |(index, account)| Arc::new(Adapter::new(index, account, history.emails.clone(), reports.clone()));
         let adapters = Vec::from_iter(history.providers.iter().cloned().enumerate().map(adapter));
         let rows = history.providers.iter().map(|account| Row::new(account).into()).collect();
         let mut commands = BTreeSet::new();
@@ -307,9 +312,7 @@ impl<'a> World<'a> {
             ChainCapacity::UnavailableUntil(_) => 0,
         };
         for (_, index) in due {
-            let email = &self.history.emails[index];
-            if email.valid_for.is_some() && self.outbox[index].stored.lock().message.expire_at <= Some(now) {
-                self.jitter.next(); // TEMP
+            if self.outbox[index].stored.lock().message.expire_at.is_some_and(|expire_at| expire_at <= now) {
                 self.start_round(index);
             } else if free > 0 {
                 free -= 1;
@@ -338,6 +341,7 @@ impl<'a> World<'a> {
         let (chain, retry, now) = (self.process.chain().clone(), self.retry.clone(), self.now());
         let Some(claimed) = self.update(index, |stored| stored.claim(&chain, &retry, now)) else { return };
         self.run.claims += 1;
+        self.run.fates[index].claims.push(Claim { at: (now - START).unsigned_abs(), is_idle: false });
         let slot = self.outbox[index].clone();
         let (message, recipients) = {
             let Stored { message, row, suppressed, .. } = &*slot.stored.lock();
@@ -351,15 +355,14 @@ impl<'a> World<'a> {
     }
 
     fn settle(&mut self, (index, log, ending): (usize, Arc<RoundLog>, Ending)) {
-        let (now, elapsed) = (self.now(), self.elapsed());
+        let now = self.now();
         let settlement = match ending {
             Ending::Release => {
-                let is_held = |stored: &Stored| stored.row.status == Status::InProcess;
-                return self.update(index, |stored| drop(is_held(stored).then(|| stored.row.release(now))));
+                return self.update(index, |stored| stored.release(now));
             }
             Ending::Settlement(settlement) => *settlement,
             Ending::Round(round) => {
-                self.run.fates[index].idle_claims.extend(round.attempts.is_empty().then_some(elapsed));
+                self.run.fates[index].claims.last_mut().unwrap().is_idle = round.attempts.is_empty();
                 log.rules.settlement(*round, log.recorded(), now, self.jitter.next())
             }
         };
@@ -383,7 +386,7 @@ impl<'a> World<'a> {
         self.run.crashes.push(elapsed);
         let mut replaces_accounts = false;
         for index in 0..self.outbox.len() {
-            let row = self.outbox[index].stored.lock().row.clone();
+            let row = self.update(index, |stored| stored.row.clone());
             if row.status == Status::InProcess && row.due_at.is_none() {
                 let named = |name| self.process.chain().provider_names().position(|other| *other == name);
                 let provider = row.begun_at.and(row.provider).and_then(named);
@@ -397,7 +400,8 @@ impl<'a> World<'a> {
         }
         let records = self.process.records.clone();
         let jitter = self.jitter.next();
-        self.process = Process::start(self.history, &self.adapters, records.rows.clone(), records.clock.clone(), jitter);
+        self.process =
+            Process::start(self.history, &self.adapters, records.rows.clone(), records.clock.clone(), jitter);
         self.process.records.read_all();
         for reason in self.indexed.iter().filter_map(|(_, reason)| reason.clone()) {
             self.process.block_reasons.record(reason);
@@ -423,7 +427,9 @@ impl<'a> World<'a> {
             self.update(index, |Stored { row, .. }| {
                 let may_be_repaired = match &row.block_reason {
                     Some(reason) => !reason.left_out.is_empty(),
-                    None => row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured)),
+                    None => {
+                        row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured))
+                    }
                 };
                 if may_be_repaired && row.status != Status::InProcess {
                     (row.due_at, row.block_reason) = (row.due_at.min(Some(now)), None);
