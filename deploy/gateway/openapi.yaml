@@ -65,7 +65,7 @@ info:
     | response | class | what happens |
     | --- | --- | --- |
     | 2xx | ACCEPTED | finished, except for recipients for which the body says something else. An empty body or plain text counts too; only your ID is unknown then |
-    | 2xx with JSON of your own: a list with entries, `false`, `"ok": false`, an unknown `status`, or no value in `id`, `status` or `recipients` | OUTCOME_UNKNOWN | neither you nor another provider gets the email again. It needs manual action, and the problem MAPPING_MISSING is raised. The history keeps the start of the body, unless the email is sensitive |
+    | 2xx with JSON of your own: a list with entries, `false`, `"ok": false`, an unknown `status`, or no value in `id`, `status` or `recipients` | OUTCOME_UNKNOWN | you do not get the email again. It goes on to another provider unless it has HOLD, and the problem MAPPING_MISSING is raised. The history keeps the start of the body, unless the email is sensitive |
     | 2xx with an error in the body | as its `error.class`, else as 500 | |
     | 2xx with a web page | MISCONFIGURED | the response came from a proxy or a login page |
     | 2xx with an incomplete body | OUTCOME_UNKNOWN | as 504 |
@@ -81,7 +81,8 @@ info:
     | 409 | OUTCOME_UNKNOWN | you get the request again after a delay |
     | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried immediately |
     | other 4xx with Retry-After | THROTTLED | as 429 |
-    | 425, 503 | UNAVAILABLE | certainly not sent: the next provider is tried immediately; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
+    | 503 that is not JSON and takes 25 s or more, or in which Envoy reports a reset | as 500 | |
+    | 425, any other 503 | UNAVAILABLE | certainly not sent: the next provider is tried immediately; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
     | 502, 504, other 5xx | OUTCOME_UNKNOWN | you get the request again after a delay; counts as a failure for your circuit breaker |
     | none: timeout, connection lost, unreadable | OUTCOME_UNKNOWN | as 504 |
     | no connection | UNAVAILABLE | as 503 |
