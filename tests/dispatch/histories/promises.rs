@@ -63,7 +63,7 @@ pub fn check(history: &History, run: &Run) -> Report {
     for (index, (email, fate)) in history.emails.iter().zip(&run.fates).enumerate() {
         let calls: Vec<Call> = run.calls.iter().filter(|call| call.email == index).copied().collect();
         let case = Case { history, run, email, fate, calls, copies: Copies::of(index, history, run) };
-        let overview = run.overviews.get(&index).filter(|_| !case.follows_start() && !case.follows_declined_probe());
+        let overview = run.overviews.get(&index).filter(|_| !case.follows_start() && !case.follows_refused_probe());
         let checks = [
             ("every email ends", case.ends()),
             ("it leaves in time", case.leaves_in_time()),
@@ -99,7 +99,9 @@ pub fn check(history: &History, run: &Run) -> Report {
             let subject = format!("{fault:?}");
             // A process may crash before it has stored what it has found out, and an operator's `on` clears that.
             let turned_on = account.incidents.iter().filter(|(fault, _)| *fault == Fault::TurnedOff);
-            let resets = Vec::from_iter(turned_on.map(|(_, during)| during.end).chain(run.crashes.iter().copied()));
+            let mut resets = Vec::from_iter(turned_on.map(|(_, during)| during.end).chain(run.crashes.iter().copied()));
+            // A relay that turns all recipients away has not shown its fault, and seems to work.
+            resets.extend(calls.iter().filter(|call| call.fault.is_none() && !call.offered[0]).map(|call| call.start));
             for calls in calls.chunk_by(|call, next| !resets.iter().any(|at| (call.start..next.start).contains(at))) {
                 report.add("an outage gets few calls", &subject, is_spared(*fault, calls));
             }
@@ -496,7 +498,9 @@ impl Case<'_> {
             self.history.emails.iter().any(|email| email.crash.is_some_and(|crash| crash.replaces_accounts));
         let crashes =
             if is_replaced && self.is_resent() { self.run.crashes.len() } else { self.fate.interruptions.len() };
-        let further = crashes + usize::from(self.has_had(Action::Retry));
+        // Without a suppressed recipient, a retry is another request.
+        let is_changed = self.has_had(Action::Retry) || (self.has_had(Action::Suppress) && self.is_resent());
+        let further = crashes + usize::from(is_changed);
         require(copies <= further + if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
     }
 
@@ -581,8 +585,9 @@ impl Case<'_> {
         let offers = Vec::from_iter(self.refusals_by(index).map(|call| call.start));
         let has_waited = self.fate.end.is_none_or(|(_, at)| offers.first().is_some_and(|first| *first + MINUTE < at));
         // A crash loses the refusals of its round.
-        let is_deferred_elsewhere =
-            self.calls.iter().any(|call| call.provider != index && call.class == OutcomeClass::Deferred);
+        let has_deferred_recipient = self.email.recipients().any(|recipient| recipient == Recipient::Deferred);
+        let is_deferred_elsewhere = has_deferred_recipient
+            || self.calls.iter().any(|call| call.provider != index && call.class == OutcomeClass::Deferred);
         let waits_for_another = !self.has_no_provider() && !is_deferred_elsewhere && self.fate.interruptions.is_empty();
         // An operator who turns it on ends its backoff.
         let is_turned_on = account.is_ever_turned_off();
@@ -601,11 +606,14 @@ impl Case<'_> {
         self.run.crashes.iter().any(|at| (*at..*at + MINUTE).contains(&self.email.at))
     }
 
-    /// A declined probe stores nothing, so only its process knows that the next must wait.
-    fn follows_declined_probe(&self) -> bool {
+    /// A probe that is refused for a reason of its own does not renew the stored failure,
+    /// so only its process knows that the next must wait.
+    fn follows_refused_probe(&self) -> bool {
         let is_recent = |call: &&Call| (call.start..call.start + 16 * SECOND).contains(&self.email.at);
         let mut recent = self.run.calls.iter().filter(is_recent);
-        recent.any(|call| call.class == OutcomeClass::Declined && self.fate.shown[call.provider].is_failing)
+        recent.any(|call| {
+            call.fault.is_none() && call.class != OutcomeClass::Accepted && self.fate.shown[call.provider].is_failing
+        })
     }
 
     /// A provider that is shown as unavailable when an email is offered does not get it.
