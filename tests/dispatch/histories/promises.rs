@@ -507,6 +507,10 @@ impl Case<'_> {
     /// A provider that recognizes a retry is asked again before another one, unless it is down.
     fn retries_under_its_key(&self) -> Finding {
         let position = self.calls.iter().position(|call| call.class == OutcomeClass::OutcomeUnknown)?;
+        // After a crash, that call is the retry.
+        if self.fate.interruptions.iter().any(|interruption| interruption.lease_end < self.calls[position].start) {
+            return None;
+        }
         let [lost, next, ..] = &self.calls[position..] else { return None };
         let is_recent_failure =
             |call: &&Call| call.provider == lost.provider && call.fault.is_some() && call.start <= next.start;
