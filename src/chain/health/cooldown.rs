@@ -270,6 +270,13 @@ impl Cooldowns {
         call
     }
 
+    /// A call that hangs gives up its place in the slow start. It could otherwise keep it for ten minutes.
+    pub(super) fn leave_slow_start(&mut self, call: &mut CooldownCall) {
+        if let Some((slow_start, id)) = self.slow_start.as_mut().zip(call.slow_start.take()) {
+            slow_start.finish_call(id, false);
+        }
+    }
+
     /// A call to pass to [`Cooldowns::finish_call`] for a result that is decided only after the real call has ended.
     pub(super) fn past_call(&self) -> CooldownCall {
         CooldownCall { generation: self.generation, ..CooldownCall::default() }

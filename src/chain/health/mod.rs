@@ -223,6 +223,7 @@ impl ProviderHealth {
     pub(crate) fn on_slow_call(&mut self, call: &mut StartedCall, now: ClockPair) {
         let cause = Some(HealthCause::SLOW);
         self.tell_breaker(call.breaker.take(), CallResult::Failure { retry_after: None }, &cause, now.instant);
+        self.cooldowns.leave_slow_start(&mut call.cooldown);
         self.evidence.record_failed_email(FailureKind::Outage, Failure { cause, ..Failure::new(now.time, true) });
         self.announce(now.instant);
         self.wake_if_failing(now);

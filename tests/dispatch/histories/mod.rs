@@ -199,6 +199,15 @@ fn an_email_that_looks_like_the_fault_and_a_circuit_that_opens_by_its_ratio_keep
 }
 
 #[test]
+fn calls_that_hang_after_a_cooldown_do_not_keep_an_only_provider_from_its_emails() {
+    let only = Account::healthy(Kind::Relay).with(Fault::QuotaUsedUp, SECOND..70 * SECOND);
+    let only = only.with(Fault::LosesReplies { hangs: true, sends: true }, 2 * MINUTE..6 * MINUTE);
+    let emails = [1, 4, 5, 8].map(|minutes| Email::sign_in_code(MINUTE * minutes)).to_vec();
+    let run = assert_promises(&History { providers: vec![only], emails });
+    assert_eq!(run.fates[3].end.unwrap().0, Status::SuccessSent);
+}
+
+#[test]
 fn a_burst_does_not_wait_for_the_probes_of_an_only_provider_that_is_slow() {
     let only = Account::healthy(Kind::Api).with(Fault::Slow, SECOND..DAY);
     let run = assert_promises(&History { providers: vec![only], emails: vec![Email::ordinary(MINUTE); 64] });
