@@ -357,7 +357,13 @@ async fn a_delayed_lane_has_no_card_while_the_problem_of_a_provider_counts_its_e
     assert_eq!((lane.severity(), lane.incident), (ProblemSeverity::Warning, shown[0].incident), "{list:#?}");
 
     // Emails that are overdue make it critical.
-    let list = list_after(&site.app, 1_200).await;
+    for _ in 0..100 {
+        list = list_after(&site.app, 1_200).await;
+        // A statement may have corrected the clock in between.
+        if list.problems.iter().any(|problem| problem.code == "LANE_DELAYED") {
+            break;
+        }
+    }
     let lane = list.problems.iter().find(|problem| problem.code == "LANE_DELAYED").expect("it is listed");
     assert_eq!((lane.severity(), lane.is_implied), (ProblemSeverity::Critical, false), "{list:#?}");
     site.app.finish().await;
