@@ -604,7 +604,7 @@ impl RoundSituation<'_> {
     }
 
     /// Whether the provider's last answer in this round is one that a short wait does not change. Unlike a
-    /// [refusal](crate::set_aside::refusal), that includes a fault of our account.
+    /// [refusal](postrider_email::delivery::refusal), that includes a fault of our account.
     fn has_lasting_failure_at(&self, candidate: &Candidate) -> bool {
         let temporary = [OutcomeClass::Unavailable, OutcomeClass::Throttled, OutcomeClass::QuotaUsedUp];
         let last = self.attempts_at(candidate).next_back();
