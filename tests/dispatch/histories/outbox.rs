@@ -1,7 +1,7 @@
 //! What the database holds about one email: its row, its history and the deliveries that providers have reported.
 //! [`Row`] has the rules for the row. This adds those of the statements that read the history.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use postrider_chain::Chain;
 use postrider_email::{
@@ -25,6 +25,9 @@ pub struct Stored {
     pub suppressed: SuppressedRecipients,
     events: Vec<HistoryEntry>,
     reports: Vec<RecordedEvent>,
+    /// The providers that have lost a reply, and those that have answered with an HTTP error.
+    lost: BTreeSet<ProviderName>,
+    erred: BTreeSet<ProviderName>,
 }
 
 impl Stored {
@@ -33,7 +36,8 @@ impl Stored {
         let state = DeliveryState::new(message.expire_at, now + retry.longest_wait, message.unknown_outcome);
         let row = Row::new(state, message.email.recipients().map(|(index, _)| index).collect(), now);
         let suppressed = SuppressedRecipients::default();
-        Self { message: Arc::new(message), row, suppressed, events: Vec::new(), reports: Vec::new() }
+        let (events, reports, lost, erred) = Default::default();
+        Self { message: Arc::new(message), row, suppressed, events, reports, lost, erred }
     }
 
     /// `None` if the message ends instead.
@@ -109,13 +113,9 @@ impl Stored {
 
     /// `earlier_attempts.sql`.
     pub fn earlier_attempts(&self) -> EarlierAttempts {
-        let is_lost = |entry: &&HistoryEntry| entry.class == Some(OutcomeClass::OutcomeUnknown);
-        let has_status = |entry: &HistoryEntry| entry.code.as_ref().is_some_and(|code| code.starts_with('5'));
-        let has_erred = |provider| self.events.iter().any(|entry| entry.provider == provider && has_status(entry));
-        let lost = self.events.iter().filter(is_lost).filter(|entry| !has_erred(entry.provider.clone()));
         EarlierAttempts {
             account: self.row.account.clone(),
-            lost_replies: lost.filter_map(|entry| entry.provider.clone()).collect(),
+            lost_replies: self.lost.difference(&self.erred).cloned().collect(),
         }
     }
 
@@ -186,6 +186,10 @@ impl Stored {
     ) {
         let open = verdicts.iter().find(|(_, verdict)| !verdict.class.is_final());
         let overall = open.or(verdicts.first()).map(|(_, verdict)| verdict.clone());
+        if let Some((provider, verdict)) = provider.as_ref().zip(overall.as_ref()) {
+            self.lost.extend((verdict.class == OutcomeClass::OutcomeUnknown).then(|| provider.clone()));
+            self.erred.extend(verdict.code.starts_with('5').then(|| provider.clone()));
+        }
         self.events.push(HistoryEntry {
             kind,
             at,
