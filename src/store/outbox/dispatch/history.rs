@@ -200,7 +200,8 @@ pub(super) fn stored_copies(copies: &PossibleCopies) -> Option<Vec<StoredCopy>> 
 pub(super) fn copies_from_json(json: Option<&serde_json::Value>) -> PossibleCopies {
     let stored = json.and_then(|json| Vec::<StoredCopy<String>>::deserialize(json).ok()).unwrap_or_default();
     let copies = stored.into_iter().filter_map(|StoredCopy { provider, at, refused_at, is_unread }| {
-        let (at, refused_at) = (read_time(Some(at)).ok()??, read_time(refused_at).ok()?);
+        let at = OffsetDateTime::parse(&at, &Rfc3339).ok()?;
+        let refused_at = read_time(refused_at).ok()?;
         Some(PossibleCopy { provider: ProviderName::new(&provider), at, refused_at, is_unread })
     });
     PossibleCopies(copies.collect())
