@@ -250,7 +250,7 @@ begin
                 when id in (select first_id from family) then true
                 -- This only saves the look-up: a provider reports on no canceled email.
                 when (select true from delivery_event where message_id = family.id limit 1) then true
-                else not is_canceled(id)
+                else not is_canceled_unsent(id)
             end as counts
         from family
     )
@@ -483,16 +483,17 @@ $$;
 
 COMMENT ON FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) IS 'The attempt that a lost lease has interrupted. It counts like a connection that was lost before the answer. Returns no row if no attempt had begun.';
 
-CREATE FUNCTION postrider.is_canceled(id uuid) RETURNS boolean
+CREATE FUNCTION postrider.is_canceled_unsent(id uuid) RETURNS boolean
     LANGUAGE plpgsql STABLE
     SET plan_cache_mode TO 'force_custom_plan'
     AS $$
 begin
-    return exists (select from event where message_id = id and status = 'CANCELED');
+    return exists (select from event where message_id = id and status = 'CANCELED')
+        and not exists (select from unconfirmed_attempts(id, id, id));
 end
 $$;
 
-COMMENT ON FUNCTION postrider.is_canceled(id uuid) IS 'Whether a message has ended as CANCELED.';
+COMMENT ON FUNCTION postrider.is_canceled_unsent(id uuid) IS 'Whether a message has ended as CANCELED, and cannot have been sent.';
 
 CREATE TABLE postrider.pending (
     id uuid NOT NULL,
@@ -539,7 +540,7 @@ CREATE TABLE postrider.pending (
     CONSTRAINT pending_in_process_names_a_provider CHECK (((status <> 'IN_PROCESS'::postrider.status) OR (provider IS NOT NULL))),
     CONSTRAINT pending_in_process_under_a_lease CHECK (((status = 'IN_PROCESS'::postrider.status) = (token IS NOT NULL))),
     CONSTRAINT pending_is_not_finished CHECK ((status <> ALL (ARRAY['EXPIRED'::postrider.status, 'CANCELED'::postrider.status, 'SUCCESS_SENT'::postrider.status]))),
-    CONSTRAINT pending_not_yet_sent_is_untried CHECK (((status <> 'NOT_YET_SENT'::postrider.status) OR ((attempts = 0) AND (rounds = 0) AND (unknown_since IS NULL)))),
+    CONSTRAINT pending_not_yet_sent_is_untried CHECK (((status <> 'NOT_YET_SENT'::postrider.status) OR ((attempts = 0) AND (rounds = 0)))),
     CONSTRAINT pending_remembers_its_last_attempt CHECK ((((attempts > 0) = (last_attempt_at IS NOT NULL)) AND ((attempts > 0) = (last_provider IS NOT NULL)) AND ((attempts > 0) = (last_class IS NOT NULL)))),
     CONSTRAINT pending_tried_is_not_untried CHECK (((status <> 'REQUIRED_RESEND'::postrider.status) OR (attempts > 0))),
     CONSTRAINT pending_waits_for_a_machine_or_a_person CHECK (((due_at IS NULL) = (failed_at IS NOT NULL)))
@@ -558,7 +559,7 @@ COMMENT ON COLUMN postrider.pending.expire_at IS 'The deadline that the caller s
 
 COMMENT ON COLUMN postrider.pending.give_up_at IS 'When it reaches retry.longest_wait.';
 
-COMMENT ON COLUMN postrider.pending.unknown_since IS 'When the first attempt with an unknown outcome began, if there was one.';
+COMMENT ON COLUMN postrider.pending.unknown_since IS 'When the first attempt with an unknown outcome began, or a restore was noticed. The release of a message with HOLD clears it.';
 
 COMMENT ON COLUMN postrider.pending.begun_at IS 'Since when an attempt may be in progress under this lease. If set when the lease expires, the outcome is unknown. Null: sending has not begun.';
 
@@ -602,7 +603,7 @@ COMMENT ON COLUMN postrider.pending.deferred_by IS 'A provider that deferred a r
 
 COMMENT ON COLUMN postrider.pending.deferrals IS 'Unused. Only 0.15.0 writes it.';
 
-COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, a ContentFault if its content was not read, or RESTORED. A blocked message becomes due when the reason is gone. Only valid while the message waits; RESTORED also while it is IN_PROCESS.';
+COMMENT ON COLUMN postrider.pending.obstacle IS 'Why it waits while its lane goes on: a block reason as JSON, a ContentFault if its content was not read, or RESTORED. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
 
 COMMENT ON COLUMN postrider.pending.waits_again IS 'Whether give_up_at was extended because it passed before any round had counted.';
 
@@ -619,6 +620,22 @@ COMMENT ON COLUMN postrider.pending.possible_copies IS 'The provider and the sta
 COMMENT ON COLUMN postrider.pending.crashes IS 'How many of its attempts were interrupted by the loss of their process. A retry by an operator resets it.';
 
 COMMENT ON COLUMN postrider.pending.due_before_restore IS 'While the obstacle is RESTORED, the earliest due time after the release.';
+
+CREATE FUNCTION postrider.is_held(message postrider.pending) RETURNS boolean
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    AS $$
+    select (message.obstacle = 'RESTORED' and message.failed_at is null and not message.cancel_requested) is true
+$$;
+
+COMMENT ON FUNCTION postrider.is_held(message postrider.pending) IS 'Whether a message waits for its release after a restore.';
+
+CREATE FUNCTION postrider.is_marked_sensitive(message_id uuid) RETURNS boolean
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select (select is_marked_itself from sensitive_message where id = message_id) is true
+$$;
+
+COMMENT ON FUNCTION postrider.is_marked_sensitive(message_id uuid) IS 'Whether its request or a phrase has marked a message as sensitive. Such an email holds a code or a link, which gets old.';
 
 CREATE FUNCTION postrider.is_scheduled(message postrider.pending) RETURNS boolean
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -921,6 +938,46 @@ $$;
 
 COMMENT ON FUNCTION postrider.record_ended_demotions() IS 'A trigger that copies the demotions that have ended to ended_demotion.';
 
+CREATE FUNCTION postrider.record_restore() RETURNS void
+    LANGUAGE sql
+    AS $$
+    with held as materialized (
+        select id, status, ask_first or begun_at is not null as ask_first
+        from pending
+        where is_held(pending)
+            and not is_scheduled(pending)
+        order by id
+        for update
+    ),
+    updated as (
+        update pending
+        set
+            unknown_since = coalesce(unknown_since, now()),
+            status = case when attempts = 0 then 'NOT_YET_SENT' else 'REQUIRED_RESEND' end::status,
+            token = null,
+            begun_at = null,
+            ask_first = held.ask_first,
+            provider = case when held.ask_first then provider end
+        from held
+        where pending.id = held.id
+        returning pending.id, held.status as status_before, pending.status, rounds, open_recipients
+    ),
+    history as (
+        insert into event (message_id, at, kind, round, class, scope, code, detail, offered)
+        select
+            id, now(), 'TAKEOVER', rounds, 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
+            'the original database may have sent it since the backup', open_recipients
+        from updated
+    )
+    insert into tally (day, status, n)
+    select change.day, change.status, sum(change.n)
+    from updated
+    cross join tally_change(updated.id, updated.status_before, updated.status) as change
+    group by change.day, change.status
+$$;
+
+COMMENT ON FUNCTION postrider.record_restore() IS 'Gives each held message an unknown outcome, unless its send_at is still ahead.';
+
 CREATE FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) RETURNS TABLE(provider text, round integer, at timestamp with time zone, recipients smallint[])
     LANGUAGE sql STABLE PARALLEL SAFE
     AS $_$
@@ -1183,6 +1240,32 @@ CREATE FUNCTION postrider.tally_sum() RETURNS TABLE(day date, status postrider.s
 $$;
 
 COMMENT ON FUNCTION postrider.tally_sum() IS 'The number of messages for each day and status.';
+
+CREATE FUNCTION postrider.unconfirmed_attempts(id uuid, min_id uuid, max_id uuid) RETURNS TABLE(provider text, round integer, at timestamp with time zone, recipients smallint[], is_unknown boolean)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    AS $$
+    select
+        event.provider, event.round, event.at,
+        case
+            when event.verdicts is null then event.offered
+            else array(
+                select own.recipient
+                from jsonb_to_recordset(event.verdicts) as own (recipient smallint, class text)
+                where own.class = 'OUTCOME_UNKNOWN'
+            )
+        end,
+        true
+    from event
+    where event.message_id = id
+        and event.message_id >= min_id
+        and event.message_id <= max_id
+        and (event.class = 'OUTCOME_UNKNOWN' or event.verdicts @> '[{"class": "OUTCOME_UNKNOWN"}]')
+    union all
+    select error.provider, error.round, error.at, error.recipients, false
+    from server_errors(id, min_id, max_id) as error
+$$;
+
+COMMENT ON FUNCTION postrider.unconfirmed_attempts(id uuid, min_id uuid, max_id uuid) IS 'The entries of a history that may have sent the message: unknown outcomes and server errors. That of a restore has no provider. Null recipients: all.';
 
 CREATE FUNCTION postrider.unfinished_counts() RETURNS TABLE(waiting bigint, retrying bigint, failed bigint)
     LANGUAGE sql STABLE ROWS 1
@@ -1551,7 +1634,7 @@ COMMENT ON COLUMN postrider.event.ordinal IS 'Orders the events of a message.';
 
 COMMENT ON COLUMN postrider.event.at IS 'When it happened. For an attempt, when it began.';
 
-COMMENT ON COLUMN postrider.event.kind IS 'What happened. TAKEOVER: a dispatcher lost its lease. LATE_OUTCOME: an outcome arrived without the lease.';
+COMMENT ON COLUMN postrider.event.kind IS 'What happened. TAKEOVER: a dispatcher lost its lease or, without a provider, the database was restored. LATE_OUTCOME: an outcome arrived without the lease, from a dispatcher, a delivery event or an operator.';
 
 COMMENT ON COLUMN postrider.event.round IS 'The round of the attempt, from 1.';
 
@@ -1930,13 +2013,25 @@ COMMENT ON TABLE postrider.resend_cursor IS 'How far the job for automatic resen
 COMMENT ON COLUMN postrider.resend_cursor.resends_by_default IS 'Whether the job sends copies for all clients except `exceptions`, or only for those. Null means for all.';
 
 CREATE TABLE postrider.restore_marker (
-    xact xid8 NOT NULL,
-    database_oid oid NOT NULL,
-    table_oid oid NOT NULL,
-    written_at timestamp with time zone NOT NULL
+    xact xid8 DEFAULT '0'::xid8 NOT NULL,
+    database_oid oid DEFAULT 0 NOT NULL,
+    table_oid oid DEFAULT 0 NOT NULL,
+    written_at timestamp with time zone DEFAULT now() NOT NULL
 );
 
+ALTER TABLE ONLY postrider.restore_marker REPLICA IDENTITY FULL;
+
 COMMENT ON TABLE postrider.restore_marker IS 'A row that names the transaction that wrote it, its database and its table. In a restored database, they do not match.';
+
+CREATE VIEW postrider.restore_origin AS
+ SELECT restore_marker.xact,
+    restore_marker.written_at,
+    ((restore_marker.xmin = (restore_marker.xact)::xid) AND (restore_marker.table_oid = restore_marker.tableoid) AND (restore_marker.database_oid = ( SELECT pg_database.oid
+           FROM pg_database
+          WHERE (pg_database.datname = current_database())))) AS is_own
+   FROM postrider.restore_marker;
+
+COMMENT ON VIEW postrider.restore_origin IS 'Whether this database has written each marker. Messages are claimed only if there is one, and it has written all.';
 
 CREATE TABLE postrider.sensitive_message (
     id uuid NOT NULL,
@@ -2239,9 +2334,6 @@ ALTER TABLE ONLY postrider.report_check
 
 ALTER TABLE ONLY postrider.resend_cursor
     ADD CONSTRAINT resend_cursor_pkey PRIMARY KEY (is_only);
-
-ALTER TABLE ONLY postrider.restore_marker
-    ADD CONSTRAINT restore_marker_pkey PRIMARY KEY (xact);
 
 ALTER TABLE ONLY postrider.sensitive_message
     ADD CONSTRAINT sensitive_message_pkey PRIMARY KEY (id);

@@ -102,7 +102,7 @@ impl<'a> Services<'a> {
             tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
 
-        store.outbox.mark_or_hold_restored().await?;
+        store.outbox.hold_if_restored().await?;
 
         store.outbox =
             store.outbox.with_longest_wait(settings.retry.longest_wait).with_compression(settings.database.compression);

@@ -23,7 +23,7 @@ use super::{
     values::status_name,
 };
 
-/// The options that `cancel`, `retry` and `erase` share.
+/// The options that the commands share which change many messages.
 #[derive(Debug, Args)]
 pub(super) struct BulkOptions {
     /// Only count the messages.
@@ -116,7 +116,9 @@ impl Cancel {
         let mut operator = service.connect_as_operator().await?;
         let request = service.request(CancelEmailRequest { idempotency_key: key.to_owned(), ..Default::default() });
         let response = client.cancel_email(request).await.map_err(|status| key_error(&status))?.into_inner();
-        self.report(&response.message_id, &response, &mut client, &mut operator).await
+        let id = response.message_id.clone();
+        let response = self.end_as_operator(&id, Ok(response), &mut operator).await?;
+        self.report(&id, &response, &mut client, &mut operator).await
     }
 
     async fn cancel_each(&self, message_ids: &[String]) -> Result<ExitStatus, CommandError> {
@@ -141,8 +143,8 @@ impl Cancel {
         first_failure.map_or(Ok(worst), Err)
     }
 
-    /// Cancels one message as its client. If that is refused, tries it as an operator, who may cancel the messages of
-    /// every client.
+    /// Cancels one message as its client. If that is refused, or leaves the message to an operator, tries it as an
+    /// operator, who may cancel the messages of every client.
     async fn cancel_one(
         &self,
         id: &str,
@@ -151,12 +153,25 @@ impl Cancel {
     ) -> Result<CancelEmailResponse, Status> {
         let request =
             self.options.service.request(CancelEmailRequest { message_id: id.to_owned(), ..Default::default() });
-        let refusal = match client.cancel_email(request).await {
-            Err(refusal) if matches!(refusal.code(), Code::NotFound | Code::PermissionDenied) => refusal,
-            answer => return answer.map(Response::into_inner),
+        let as_client = client.cancel_email(request).await.map(Response::into_inner);
+        self.end_as_operator(id, as_client, operator).await
+    }
+
+    async fn end_as_operator(
+        &self,
+        id: &str,
+        as_client: Result<CancelEmailResponse, Status>,
+        operator: &mut OperatorClient,
+    ) -> Result<CancelEmailResponse, Status> {
+        let needs_operator = match &as_client {
+            Ok(response) => response.status() == v1::Status::FailedOutcomeUnknown,
+            Err(refusal) => matches!(refusal.code(), Code::NotFound | Code::PermissionDenied),
         };
+        if !needs_operator {
+            return as_client;
+        }
         match self.cancel_as_operator(id, operator).await {
-            Err(status) if status.code() == Code::PermissionDenied => Err(refusal),
+            Err(status) if status.code() == Code::PermissionDenied => as_client,
             answer => answer,
         }
     }
@@ -228,7 +243,7 @@ impl Cancel {
             v1::Status::SuccessSent if unsent.is_none() => "  it was sent to at least one recipient",
             v1::Status::SuccessSent => "  it was sent",
             v1::Status::Canceled | v1::Status::Expired if may_have_been_sent => {
-                "  it may still arrive or have arrived, after a server error or by a copy; see `postrider status`"
+                "  it may still arrive or have arrived, by an earlier attempt or by a copy; see `postrider status`"
             }
             _ if may_have_been_sent => "  it may have been sent; no further attempt starts",
             _ => "",

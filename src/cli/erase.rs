@@ -13,7 +13,7 @@ use super::{
     bulk::{BulkOptions, run_batches},
     confirmation,
     connection::OperatorClient,
-    filter::{id_selection, require_version, subjects_table},
+    filter::{id_selection, subjects_table},
     output,
 };
 
@@ -66,10 +66,7 @@ impl Erase {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let target = self.target()?;
         let BulkOptions { dry_run, format, service, .. } = &self.options;
-        let mut client = service.connect_as_operator().await?;
-        if !matches!(target, Target::Person(_)) {
-            require_version("0.16.0", service, &mut client).await?;
-        }
+        let mut client = self.options.filter.connect(service).await?;
         if self.options.needs_confirmation() {
             self.confirm(&target, &mut client).await?;
         }

@@ -97,6 +97,9 @@ pub(super) struct FilterArgs {
     /// Those scheduled for later: `included`, `excluded` or `only`.
     #[arg(long, value_name = "WORD")]
     scheduled: Option<String>,
+    /// Those that are held because the database was restored.
+    #[arg(long)]
+    held: bool,
     /// Whose last attempt ended with this class, such as MISCONFIGURED.
     #[arg(long, value_name = "CLASS")]
     outcome: Option<String>,
@@ -119,8 +122,8 @@ impl FilterArgs {
         let filter = self.read()?;
         let mut client = service.connect_as_operator().await?;
         if filter != MessageFilter::default() {
-            // A condition that a later release adds must raise this.
-            let needed = if filter.results.is_empty() && filter.scheduled == 0 { version::PREVIOUS } else { "0.16.0" };
+            // A condition that the previous release lacks needs this one.
+            let needed = if filter.held { version::NUMBER } else { version::PREVIOUS };
             require_version(needed, service, &mut client).await?;
         }
         Ok(client)
@@ -164,6 +167,7 @@ impl FilterArgs {
             delivery: delivery.into(),
             cause: cause.into(),
             scheduled: scheduled.into(),
+            held: self.held,
         })
     }
 }
@@ -176,7 +180,7 @@ pub(super) async fn require_version(
 ) -> Result<(), CommandError> {
     let running = match client.get_overview(service.request(GetOverviewRequest::default())).await {
         Ok(overview) => overview.into_inner().versions,
-        // Only the scope `list` can select messages but not ask this. The previous release does not have that scope.
+        // Only the scope `list` can select messages but not ask this. It changes none of them.
         Err(status) if status.code() == Code::PermissionDenied => return Ok(()),
         Err(status) => return Err(status.into()),
     };
@@ -283,6 +287,7 @@ pub(super) fn id_selection(message_ids: Vec<String>) -> MessageSelection {
 const BATCH_SIZE: usize = 1_000;
 
 /// The selected messages that a command has not processed yet.
+#[derive(Clone)]
 pub(super) enum SelectedMessages {
     Ids(Vec<String>),
     /// All messages that match `filter`, starting at the page `page_token`.

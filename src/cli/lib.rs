@@ -6,6 +6,7 @@ mod bounce;
 mod bulk;
 mod check_config;
 mod config_file;
+mod confirm;
 mod confirmation;
 mod connection;
 mod demo;
@@ -137,6 +138,7 @@ Examples:
     Watch(watch::Watch),
     Events(events::Events),
     Cancel(bulk::Cancel),
+    Confirm(confirm::Confirm),
     Erase(erase::Erase),
     Webhooks(webhooks::Webhooks),
     Suppressions(suppressions::Suppressions),
@@ -161,7 +163,7 @@ Examples:
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Service commands", &["serve", "migrate", "check-config", "ready", "key", "intake", "bounce"]),
     ("Client commands", &["send", "status", "watch", "events"]),
-    ("Message commands", &["list", "show", "resend", "retry", "cancel", "erase"]),
+    ("Message commands", &["list", "show", "resend", "retry", "cancel", "confirm", "erase"]),
     ("Operator commands", &["problems", "overview", "providers", "lanes", "suppressions", "webhooks", "release"]),
     ("Other commands", &["dev", "demo", "bench", "proto", "completions", "version"]),
 ];
@@ -237,6 +239,7 @@ impl Cli {
             Command::Problems(problems) => problems.run().boxed_local().await,
             Command::Overview(overview) => overview.run().boxed_local().await,
             Command::Lanes(lanes) => lanes.run().boxed_local().await,
+            Command::Confirm(confirm) => confirm.run().boxed_local().await,
             Command::Release(release) => release.run().boxed_local().await,
             Command::Completions(completions) => completions.run(),
             Command::Proto(proto) => proto.run(),

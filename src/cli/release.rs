@@ -1,59 +1,114 @@
 //! `postrider release`.
 
 use clap::Args;
+use postrider_email::delivery::Status;
+use postrider_monitoring::{telemetry::version, wording::SubjectCounts};
 use postrider_primitives::plural::counted;
-use postrider_proto::v1::ReleaseRestoredMessagesRequest;
+use postrider_proto::v1::{MessageSelection, ReleaseRestoredMessagesRequest, ReleaseRestoredMessagesResponse};
 use serde_json::json;
 
 use super::{
     CommandError, ExitStatus,
-    confirmation::{self, Confirmation},
-    connection::{ConnectionOptions, OperatorClient},
-    output::Format,
+    bulk::{BulkOptions, run_batches},
+    connection::OperatorClient,
+    filter::{SelectedMessages, require_version},
+    output,
 };
 
 /// Send the emails that are held because the database was restored.
 ///
-/// They may have been sent or canceled since the backup, so first cancel those that must not be sent. `postrider
-/// problems` says how to list them.
+/// They may have been sent or canceled since the backup, so first confirm or cancel those. Without IDs or filters, it
+/// releases all. Emails with HOLD stay held, and sensitive emails that have waited too long fail.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   postrider release --dry-run
-  postrider release")]
+  postrider release --of-client shop
+  postrider release --include-outcome-unknown")]
 pub(super) struct Release {
-    /// Only count them.
+    /// Message IDs.
+    #[arg(value_name = "MESSAGE_ID")]
+    message_ids: Vec<String>,
+    /// Every held message, as without a selection.
     #[arg(long)]
-    dry_run: bool,
+    all: bool,
+    /// Include those with HOLD, which may then arrive twice.
+    #[arg(long)]
+    include_outcome_unknown: bool,
     #[command(flatten)]
-    confirmation: Confirmation,
-    #[command(flatten)]
-    format: Format,
-    #[command(flatten)]
-    service: ConnectionOptions,
+    options: BulkOptions,
 }
 
 impl Release {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let mut operator = self.service.connect_as_operator().await?;
-        if !self.dry_run && self.confirmation.is_needed() {
-            let count = self.call(&mut operator, ReleaseRestoredMessagesRequest { dry_run: true }).await?;
-            if count > 0 {
-                confirmation::ask(&self.service, "", &format!("Release {}?", counted(count, "email", "emails")))?;
+        let BulkOptions { service, dry_run, .. } = &self.options;
+        let all = self.all || self.message_ids.is_empty();
+        let mut selected = self.options.select(&self.message_ids, all, Status::is_queued)?;
+        if let SelectedMessages::Matching { filter, .. } = &mut selected {
+            filter.held = true;
+        }
+        let mut client = service.connect_as_operator().await?;
+        // The previous release would release every held email.
+        require_version(version::NUMBER, service, &mut client).await?;
+        if self.options.needs_confirmation() {
+            let count = async |client: &mut OperatorClient, selection| {
+                let answer = self.call(client, selection, true).await?;
+                Ok(answer.count.unsigned_abs() + answer.too_old)
+            };
+            // Without a question, the call below still says why emails stay held.
+            let confirmed = selected.clone().confirm("Release", service, &mut client, count).await?;
+            if !matches!(confirmed, SelectedMessages::Nothing) {
+                selected = confirmed;
             }
         }
-        let count = self.call(&mut operator, ReleaseRestoredMessagesRequest { dry_run: self.dry_run }).await?;
-        let result = if self.dry_run { "would be released" } else { "released" };
-        self.format.print_line(&json!({ "count": count, "dry_run": self.dry_run }), &format!("{count} {result}\n"))?;
+        let mut subjects = SubjectCounts::default();
+        let mut still_held = 0;
+        let mut too_old = 0;
+        let count = run_batches(
+            *dry_run,
+            |count| format!("{count} released"),
+            async || {
+                let Some(selection) = selected.next_batch(service, &mut client, &mut subjects).await? else {
+                    return Ok(None);
+                };
+                let answer = self.call(&mut client, selection, *dry_run).await?;
+                still_held += answer.still_held;
+                too_old += answer.too_old;
+                Ok(Some(answer.count.unsigned_abs()))
+            },
+        );
+        let count = count.await?;
+        self.options.preview(&subjects)?;
+        self.print(count, still_held, too_old)?;
         Ok(ExitStatus::Done)
     }
 
     async fn call(
         &self,
-        operator: &mut OperatorClient,
-        request: ReleaseRestoredMessagesRequest,
-    ) -> Result<u64, CommandError> {
-        let response = operator.release_restored_messages(self.service.request(request)).await?;
-        Ok(response.into_inner().count.unsigned_abs())
+        client: &mut OperatorClient,
+        selection: MessageSelection,
+        dry_run: bool,
+    ) -> Result<ReleaseRestoredMessagesResponse, CommandError> {
+        let include_outcome_unknown = self.include_outcome_unknown;
+        let request = ReleaseRestoredMessagesRequest { selection: Some(selection), dry_run, include_outcome_unknown };
+        Ok(client.release_restored_messages(self.options.service.request(request)).await?.into_inner())
+    }
+
+    fn print(&self, count: u64, still_held: u64, too_old: u64) -> Result<(), CommandError> {
+        let dry_run = self.options.dry_run;
+        let json = json!({ "count": count, "still_held": still_held, "too_old": too_old, "dry_run": dry_run });
+        let result = if dry_run { "would be released" } else { "released" };
+        self.options.format.print_line(&json, &format!("{count} {result}\n"))?;
+        if still_held > 0 {
+            let emails = counted(still_held, "email with HOLD stays", "emails with HOLD stay");
+            output::print_note(&format!(
+                "{emails} held; confirm or cancel those that were sent, then add --include-outcome-unknown"
+            ))?;
+        }
+        if too_old > 0 {
+            let emails = counted(too_old, "sensitive email fails", "sensitive emails fail");
+            output::print_note(&format!("{emails} instead, since retry.longest_wait is over"))?;
+        }
+        Ok(())
     }
 }

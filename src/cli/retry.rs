@@ -19,7 +19,8 @@ use super::{
 ///
 /// These are the messages with a FAILED_ status. Their rounds are counted from zero again. The same message is sent to
 /// the recipients that are not finished. Messages that may have arrived, were canceled or erased, or whose expire_at
-/// has passed, are skipped. For each ID that is skipped, the cause is printed; if none is retried, the exit code is not 0.
+/// has passed, are skipped. So is a sensitive email that has waited too long, unless its ID is the only one. For each ID
+/// that is skipped, the cause is printed; if none is retried, the exit code is not 0.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -82,7 +83,8 @@ impl Retry {
         let (dry_run, include_outcome_unknown) = (self.options.dry_run, self.include_outcome_unknown);
         // With `explain`, the response says why each message was skipped. That works only for a selection by IDs.
         let explain = !self.message_ids.is_empty();
-        RetryMessagesRequest { selection: Some(selection), dry_run, include_outcome_unknown, explain }
+        let from_list = self.message_ids.len() != 1;
+        RetryMessagesRequest { selection: Some(selection), dry_run, include_outcome_unknown, explain, from_list }
     }
 
     async fn call(

@@ -70,7 +70,7 @@ pub use events::{ComplaintScope, Events, Suppression};
 pub use log_filter::read_log_filter;
 pub use memory::Budgets;
 pub use open_files::raise_file_limit;
-pub use policy::{ClientPolicy, Policy};
+pub use policy::{ClientPolicy, Policy, UnknownOutcome};
 pub use process::{LogFormat, Process, Role, Roles, Telemetry, Web};
 pub use profile::Profile;
 pub use providers::{

@@ -4,13 +4,25 @@ use std::{env, ops::RangeInclusive};
 
 use super::{
     Settings,
-    reader::{EXPECTED_DOMAIN_PATTERN, GIB, SettingsProblems, is_domain_pattern, section},
+    reader::{EXPECTED_DOMAIN_PATTERN, GIB, SettingsProblems, is_domain_pattern, section, setting_enum},
 };
 
 const RECIPIENTS_RANGE: RangeInclusive<usize> = 1..=10_000;
 const MESSAGE_BYTES_RANGE: RangeInclusive<usize> = 1024..=GIB;
 const ATTACHMENTS_RANGE: RangeInclusive<usize> = 0..=1000;
 const EMAILS_PER_HOUR_RANGE: RangeInclusive<u32> = 0..=1_000_000;
+
+setting_enum! {
+    /// What to do with a message when it is unknown whether a provider accepted it.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Hash)]
+    pub enum UnknownOutcome {
+        /// Send it again, so that it may arrive twice.
+        #[default]
+        Resend = "RESEND",
+        /// Leave it to an operator.
+        Hold = "HOLD",
+    }
+}
 
 section! {
     /// What may be sent.
@@ -42,6 +54,8 @@ section! {
         /// Whether an email that bounces because the receiver blocks its provider is sent again through another
         /// provider.
         resend_blocked: bool = false => any,
+        /// What follows an unknown outcome, for the emails whose request does not say.
+        unknown_outcome_policy: UnknownOutcome = UnknownOutcome::Resend => any,
     }
 }
 
@@ -69,6 +83,8 @@ section! {
         emails_per_recipient_per_hour: Option<u32> => optional_within(EMAILS_PER_HOUR_RANGE),
         /// Replaces [`Policy::resend_blocked`].
         resend_blocked: Option<bool> => optional,
+        /// Replaces [`Policy::unknown_outcome_policy`].
+        unknown_outcome_policy: Option<UnknownOutcome> => optional,
     }
 }
 
@@ -90,6 +106,7 @@ impl ClientPolicy {
                 .emails_per_recipient_per_hour
                 .unwrap_or(general.emails_per_recipient_per_hour),
             resend_blocked: self.resend_blocked.unwrap_or(general.resend_blocked),
+            unknown_outcome_policy: self.unknown_outcome_policy.unwrap_or(general.unknown_outcome_policy),
         }
     }
 }

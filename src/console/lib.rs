@@ -157,7 +157,7 @@ impl Console {
 async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let _permit = match context.input.page.as_str() {
         // These pages take `count_permit` themselves if they need it.
-        "retry" | "cancel" | "resend-all" => None,
+        "retry" | "cancel" | "confirm" | "release" | "resend-all" => None,
         "messages" | "count" | "refused" | "address" | "message" | "resend" | "preview" | "download" | "attachment"
         | "export" | "export-refused" => context.console.message_permits.acquire().await.ok(),
         _ => context.console.page_permits.acquire().await.ok(),
@@ -190,7 +190,8 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
         "provider-mode" => pages::provider_mode::confirm(operate()?).await,
         "test-provider" => pages::provider_checks::confirm(operate()?).await,
         "lane-mode" => pages::lanes::confirm(operate()?).await,
-        "release" => pages::restored::confirm(operate()?).await,
+        "confirm" => pages::bulk::confirm(operate()?, BulkAction::Confirm).await,
+        "release" => pages::bulk::confirm(operate()?, BulkAction::Release).await,
         "retry-webhooks" => pages::webhooks::confirm(operate()?).await,
         "add-suppression" => Ok(pages::suppressions::add_form(operate()?, None).into()),
         "remove-suppression" => pages::suppressions::confirm_removal(operate()?).await,
@@ -220,7 +221,8 @@ async fn change(context: &PageContext) -> Result<PageReply, PageError> {
         "provider-mode" => pages::provider_mode::set_mode(context).await,
         "test-provider" => pages::provider_checks::test(context).await,
         "lane-mode" => pages::lanes::set_mode(context).await,
-        "release" => pages::restored::release(context).await,
+        "confirm" => pages::bulk::run(context, BulkAction::Confirm).await,
+        "release" => pages::bulk::run(context, BulkAction::Release).await,
         "mark-seen" => Box::pin(pages::refused::mark_seen(context)).await,
         "retry-webhooks" => pages::webhooks::retry(context).await,
         "add-suppression" => pages::suppressions::add(context).await,

@@ -26,6 +26,9 @@ use postrider_chain::{Chain, Chains};
 /// After a claim that found nothing, a due time does not trigger another claim for this long.
 const MIN_IDLE_DELAY: Duration = Duration::from_millis(5);
 
+/// Replaces `MIN_IDLE_DELAY` while no lane can be scanned, because a dump has not loaded its restore marker yet.
+const MARKER_DELAY: Duration = Duration::from_secs(1);
+
 /// After a connection is lost, how long its running statement usually takes to end and release its locks.
 const LOST_STATEMENT_DURATION: Duration = Duration::from_secs(1);
 
@@ -44,8 +47,6 @@ pub(crate) struct ClaimLoop<'a> {
     /// When this process may reclaim messages again after an outage. The delay lets other processes renew their leases
     /// first.
     reclaim_from: Option<Instant>,
-    /// Whether a step has failed since the last check for a restore. The database may have come back from a backup.
-    may_be_restored: bool,
     lane_index: SharedLaneIndex,
     block_reasons: BlockReasonTracker,
     content_wait: ContentWait,
@@ -79,7 +80,6 @@ impl<'a> ClaimLoop<'a> {
             sender,
             outage,
             reclaim_from: None,
-            may_be_restored: false,
             lane_index,
             block_reasons,
             poll_schedule: PollSchedule::new(&dispatcher.settings),
@@ -101,7 +101,6 @@ impl<'a> ClaimLoop<'a> {
                     self.wait(until, stop).await;
                 }
                 Err(error) => {
-                    self.may_be_restored = true;
                     self.outage.report(&error);
                     tokio::select! {
                         () = sleep(backoff.next_delay()) => {}
@@ -115,10 +114,6 @@ impl<'a> ClaimLoop<'a> {
     async fn step(&mut self) -> Result<LoopStep, StoreError> {
         self.refresh_chains().await;
         self.recover_after_outage().await?;
-        if self.may_be_restored {
-            self.dispatcher.outbox.hold_if_restored().await?;
-            self.may_be_restored = false;
-        }
         // A claim is unconfirmed if the database's reply to it was lost. It may have leased messages that nobody is
         // sending. Release them, and scan the lanes to find them again.
         if self.dispatcher.outbox.release_unconfirmed().await? > 0 {
@@ -334,6 +329,8 @@ impl<'a> ClaimLoop<'a> {
         let found = claims.lanes.iter().any(|lane| lane.found > 0);
         if found {
             self.poll_schedule.reset_poll_delay();
+        } else if claims.lanes.is_empty() {
+            self.ignore_due_times_until = Instant::now() + MARKER_DELAY;
         } else {
             self.ignore_due_times_until = Instant::now() + MIN_IDLE_DELAY;
         }
@@ -388,6 +385,8 @@ impl ClaimLoop<'_> {
         let lanes = self.dispatcher.outbox.list_lanes().await?;
         // Blocked messages have a due time too, so if no lane has one, no message is blocked.
         if lanes.iter().any(|lane| lane.earliest.is_some()) {
+            // No claim would notice a restore while all messages are scheduled, or wait for a provider.
+            self.dispatcher.outbox.hold_if_restored().await?;
             self.block_reasons.add_known(self.dispatcher.outbox.block_reasons().await?);
             self.content_wait.record_scan();
         }

@@ -117,6 +117,7 @@ impl RequestParser {
     fn parse_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Violations> {
         let Message { priority, unknown_outcome, correlation_id, tracking_opt_outs, mut email, .. } = first;
         let priority = Some(priority);
+        let unknown_outcome = Some(unknown_outcome);
         let request =
             EmailRequest { priority, unknown_outcome, correlation_id, tracking_opt_outs, ..EmailRequest::default() };
         let to = set_recipients(&mut email, options.recipients);

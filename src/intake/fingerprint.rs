@@ -80,8 +80,8 @@ fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
         Some(Priority::Bulk) => hasher.bytes(5, &3_i32.to_be_bytes()),
     }
     match unknown_outcome {
-        UnknownOutcome::Resend => {}
-        UnknownOutcome::Hold => hasher.bytes(6, &2_i32.to_be_bytes()),
+        None | Some(UnknownOutcome::Resend) => {}
+        Some(UnknownOutcome::Hold) => hasher.bytes(6, &2_i32.to_be_bytes()),
     }
     if *ignore_suppression {
         hasher.bytes(9, &[1]);
@@ -273,7 +273,7 @@ mod tests {
             }),
             send_at: Some(datetime!(2027-01-15 08:00:00.000_000_005 UTC)),
             priority: Some(Priority::High),
-            unknown_outcome: UnknownOutcome::Hold,
+            unknown_outcome: Some(UnknownOutcome::Hold),
             correlation_id: "c-1".into(),
             ..Default::default()
         }
@@ -348,7 +348,7 @@ mod tests {
             changed(|r| r.expire_at = r.send_at.take()),
             changed(|r| r.priority = Some(Priority::Bulk)),
             changed(|r| r.priority = Some(Priority::Normal)),
-            changed(|r| r.unknown_outcome = UnknownOutcome::Resend),
+            changed(|r| r.unknown_outcome = Some(UnknownOutcome::Resend)),
             changed(|r| r.sensitive = true),
             changed_email(|e| e.from = None),
             changed_email(|e| e.from = e.to.pop()),

@@ -478,7 +478,7 @@ impl RequestParser {
             correlation_id,
             trace: request.trace.unwrap_or_else(|| trace.clone()),
             priority,
-            unknown_outcome: request.unknown_outcome,
+            unknown_outcome: request.unknown_outcome.unwrap_or(self.policy.unknown_outcome),
             ignores_suppression: request.ignore_suppression,
             sensitive,
             marked_by: marked_by.map(str::to_owned),

@@ -95,8 +95,16 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
         }
         is_refused
     };
-    let commands = ["list", "list --output csv", "cancel --dry-run", "retry --dry-run", "resend --dry-run"];
-    for (version, refuses_sender, refuses_result) in
+    let commands = [
+        "list",
+        "list --output csv",
+        "cancel --dry-run",
+        "retry --dry-run",
+        "resend --dry-run",
+        "erase --dry-run",
+        "confirm --dry-run",
+    ];
+    for (version, refuses_sender, refuses_held) in
         [("99.0.0", false, false), (PREVIOUS, false, true), ("0.9.0", true, true)]
     {
         join(&app.database, version).await;
@@ -106,13 +114,9 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
                 refuses_sender,
                 "{version} {command}"
             );
-            assert_eq!(
-                is_refused(&format!("{command} --result not-arrived")).await,
-                refuses_result,
-                "{version} {command}"
-            );
+            assert_eq!(is_refused(&format!("{command} --held")).await, refuses_held, "{version} {command}");
         }
-        assert_eq!(is_refused("erase --dry-run --sender shop.example").await, refuses_result, "{version}");
+        assert_eq!(is_refused("release --dry-run").await, refuses_held, "{version}");
         assert!(!is_refused("list").await);
     }
     app.finish().await;

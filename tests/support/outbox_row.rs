@@ -149,13 +149,13 @@ impl Row {
 
     /// `settle_late.sql`, for the recipients that a late outcome shows as accepted.
     pub fn accept_late(&mut self, accepted: &[RecipientIndex]) {
-        use Status::{FailedOutcomeUnknown, FailedRetriesExhausted, InProcess, RequiredResend};
-        if matches!(self.status, InProcess | RequiredResend | FailedRetriesExhausted | FailedOutcomeUnknown) {
-            self.open.retain(|recipient| !accepted.contains(recipient));
-            self.state.accepted_before = true;
-            if self.open.is_empty() {
-                self.end(Status::SuccessSent);
-            }
+        if accepted.is_empty() || self.status == Status::SuccessSent {
+            return;
+        }
+        self.open.retain(|recipient| !accepted.contains(recipient));
+        self.state.accepted_before = true;
+        if self.open.is_empty() || self.status.is_finished() {
+            self.end(Status::SuccessSent);
         }
     }
 

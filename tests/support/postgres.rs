@@ -51,7 +51,13 @@ impl Database {
         let create = format!("create database {name} template {} strategy file_copy", server.template);
         server.execute(create).await.expect("a database for the test");
         CREATED.with_borrow_mut(|created| created.0.push(name.clone()));
-        Self::at(server.options.clone().database(&name)).await
+        let database = Self::at(server.options.clone().database(&name)).await;
+        // A copy of the template would count as a restored database.
+        let mark = "update postrider.restore_marker
+            set xact = pg_current_xact_id(),
+                database_oid = (select oid from pg_database where datname = current_database())";
+        sqlx::raw_sql(mark).execute(&database.sql).await.expect("the marker");
+        database
     }
 
     /// A fresh one on a separate server, for tests that depend on all transactions of a server.

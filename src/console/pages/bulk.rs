@@ -1,4 +1,4 @@
-//! Retries or cancels messages, after showing how many.
+//! Retries, cancels, confirms or releases messages, after showing how many.
 //!
 //! A filter selects only messages that were accepted before the count on the confirmation page. The messages are
 //! counted again when the operator confirms, and if the number has grown, the page asks again. The action changes at
@@ -10,7 +10,7 @@ use std::time::Duration;
 use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{delivery::Status, filter::Scheduled};
-use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_cancelable};
+use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_confirmed_by_filter};
 use postrider_primitives::named_enum;
 use postrider_store::Filter;
 use time::OffsetDateTime;
@@ -36,6 +36,8 @@ named_enum! {
     pub(crate) enum BulkAction {
         Retry = "retry",
         Cancel = "cancel",
+        Confirm = "confirm",
+        Release = "release",
     }
 }
 
@@ -93,8 +95,16 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
     }
 
     let changed = plan.call(context, Mode::Change { limit }).await?;
-    let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
+    let verb = match action {
+        BulkAction::Retry => "Retried",
+        BulkAction::Cancel => "Canceled",
+        BulkAction::Confirm => "Confirmed",
+        BulkAction::Release => "Released",
+    };
     let mut text = format!("{verb} {}.", format::count(changed.messages, "message"));
+    if changed.too_old > 0 {
+        text += &format!(" {} of them failed, since they had waited too long.", format::number(changed.too_old));
+    }
     if changed.may_have_been_sent > 0 {
         text += &format!(" {} of them may have been sent.", format::number(changed.may_have_been_sent));
     }
@@ -111,11 +121,11 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
 impl Plan {
     /// Reads the selection from the parameters: either message IDs, or `all` and a filter. Fails if neither is given.
     async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
-        let parameters = context.parameters().without(&["token", "count", "allow_more"]);
+        let parameters = context.parameters().without(&["token", "count", "allow_more", "note"]);
         let counted_at =
             filter::time(&parameters, "counted_at", context.now)?.unwrap_or(context.now).truncate_to_millisecond();
         let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
-        // `include_unknown` makes a retry include messages that may have arrived. Only the value 1 is allowed: other
+        // `include_unknown` includes messages that may have arrived. Only the value 1 is allowed: other
         // code tests only whether the parameter is present, so 0 would mean true.
         parameters.choice("include_unknown", &["1"], |value| value)?;
         if parameters.choice("all", &["1"], |value| value)?.is_some() {
@@ -179,7 +189,10 @@ impl Plan {
             dry_run: mode == Mode::Count,
             include_outcome_unknown: self.parameters.has("include_unknown"),
             limit: if let Mode::Change { limit } = mode { limit } else { None },
+            // A list has its own address to return to, and the page of one message does not.
+            is_from_list: self.parameters.has("back"),
         };
+        let note = context.parameters().get("note").to_owned();
         let console = context.console.clone();
         let actor = context.session.actor();
         let action = self.action;
@@ -187,6 +200,12 @@ impl Plan {
             Ok(match action {
                 BulkAction::Retry => console.operator.retry(&actor, request).await?,
                 BulkAction::Cancel => console.operator.cancel(&actor, request).await?,
+                BulkAction::Confirm => console.operator.confirm(&actor, request, &note).await?,
+                BulkAction::Release => {
+                    // Those that fail are changed too, so the operator confirms their number.
+                    let counts = console.operator.release(&actor, request).await?;
+                    BulkCounts { messages: counts.messages + counts.too_old, ..counts }
+                }
             })
         }
     }
@@ -207,6 +226,10 @@ impl Plan {
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
         let controls = html! {
             div.stack {
+                @if self.action == BulkAction::Confirm {
+                    @let fields = forms::Fields { values: context.parameters(), invalid: None };
+                    (fields.text("note", "Note, such as the provider's ticket (optional)"))
+                }
                 @if confirmed_before.is_some() {
                     label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
                 }
@@ -245,7 +268,9 @@ impl Plan {
         let Selection::Filter(filter) = &self.selection else { return Ok(Html::default()) };
         let includes_unknown = self.parameters.has("include_unknown");
         let statuses = filter.statuses_among(|status| match self.action {
-            BulkAction::Cancel => is_cancelable(status),
+            BulkAction::Cancel => !status.is_finished(),
+            BulkAction::Confirm => is_confirmed_by_filter(status),
+            BulkAction::Release => status.is_queued(),
             BulkAction::Retry => status.is_failed() && (includes_unknown || status != Status::FailedOutcomeUnknown),
         });
         filter::subjects(context, Filter { statuses, ..Filter::clone(filter) }).await
@@ -291,35 +316,65 @@ impl Plan {
     }
 
     fn consequences(&self, counts: BulkCounts) -> Html {
-        let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
         html! {
-            @if self.action == BulkAction::Cancel {
-                p {
-                    "Waiting and failed messages are canceled, except those with the status "
-                    "“Failed: outcome unknown”. They get no further attempt. This cannot be undone."
-                }
-                @if counts.may_have_been_sent > 0 {
-                    p.notice.warning {
-                        (format::number(counts.may_have_been_sent)) " of them may have been sent already."
+            @match self.action {
+                BulkAction::Cancel => {
+                    p { "Waiting and failed messages are canceled. They get no further attempt. This cannot be undone." }
+                    @if counts.may_have_been_sent > 0 {
+                        p.notice.warning {
+                            (format::number(counts.may_have_been_sent)) " of them may have been sent already."
+                        }
                     }
                 }
-            } @else {
-                p {
-                    "Failed messages are retried, except those that have expired or were canceled or erased. "
-                    "Recipients that a provider has accepted do not get the email again."
+                BulkAction::Confirm => {
+                    p {
+                        "Failed, canceled and held messages count as sent to the recipients who may have got them. "
+                        "They get no further attempt, and their application is told. This cannot be undone."
+                    }
                 }
-                @if self.parameters.has("include_unknown") {
-                    p.notice.warning {
-                        "Messages that may have arrived are included. They may arrive twice. "
-                        "If the outcome is unknown again, they are resent automatically, and may arrive more often. "
-                        a href=(without_unknown.link("retry")) { "Leave them out" }
+                BulkAction::Retry => {
+                    p {
+                        "Failed messages are retried, except those that have expired or were canceled or erased. "
+                        "A sensitive email that has waited too long is retried only from its own page. "
+                        "Recipients that a provider has accepted do not get the email again."
                     }
-                } @else if counts.skipped > 0 {
-                    p.notice.warning {
-                        "The count leaves out " (format::count(counts.skipped, "message"))
-                        " that may have arrived, since a retry can send the email twice. "
-                        a href=(without_unknown.with("include_unknown", "1").link("retry")) { "Include them" }
+                    @let risk = "If the outcome is unknown again, they are resent automatically, and may arrive more often.";
+                    (self.unknown_notice(counts, "that may have arrived", risk))
+                }
+                BulkAction::Release => {
+                    p {
+                        "Held messages are sent, even if they were sent or canceled since the backup. "
+                        "So first confirm or cancel those."
                     }
+                    @if counts.too_old > 0 {
+                        p.notice.warning {
+                            (format::number(counts.too_old))
+                            " of them are sensitive and have waited too long, so they fail instead."
+                        }
+                    }
+                    @let risk = "They keep HOLD for their next lost reply.";
+                    (self.unknown_notice(counts, "with HOLD that may have arrived", risk))
+                }
+            }
+        }
+    }
+
+    /// Says whether messages that may have arrived are included, with a link that changes that. `which` describes them,
+    /// and `risk` what follows if they are.
+    fn unknown_notice(&self, counts: BulkCounts, which: &str, risk: &str) -> Html {
+        let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
+        let page = self.action.as_str();
+        html! {
+            @if self.parameters.has("include_unknown") {
+                p.notice.warning {
+                    "Messages " (which) " are included. They may arrive twice. " (risk) " "
+                    a href=(without_unknown.link(page)) { "Leave them out" }
+                }
+            } @else if counts.skipped > 0 {
+                p.notice.warning {
+                    "The count leaves out " (format::count(counts.skipped, "message")) " " (which)
+                    ", since a " (page) " can send the email twice. "
+                    a href=(without_unknown.with("include_unknown", "1").link(page)) { "Include them" }
                 }
             }
         }

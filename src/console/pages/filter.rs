@@ -58,7 +58,7 @@ pub(crate) async fn read_for_action(
     counted_at: OffsetDateTime,
 ) -> Result<Filter, PageError> {
     let filter = if parameters.has("search") {
-        Err(PageError::invalid("search", "cannot be used to retry or cancel. Select messages in the list"))
+        Err(PageError::invalid("search", "cannot be used for an action. Select messages in the list"))
     } else {
         read(context, parameters, counted_at).await
     };
@@ -190,6 +190,7 @@ pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Html {
 fn field(fields: &Fields<'_>, &Condition { name, label, kind, .. }: &Condition, now: OffsetDateTime) -> Html {
     match kind {
         ValueKind::Choice(words) => fields.select(name, label, &words()),
+        ValueKind::Flag => fields.select(name, label, &[ONLY]),
         ValueKind::Time => time_field(fields, name, label, now),
         ValueKind::Text => fields.text(name, label),
     }
@@ -210,7 +211,7 @@ fn time_field(fields: &Fields<'_>, name: &str, label: &str, now: OffsetDateTime)
 fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Html {
     html! {
         @match (condition.kind, parse_time(value, now)) {
-            (ValueKind::Choice(_), _) => (format::label(value)),
+            (ValueKind::Choice(_) | ValueKind::Flag, _) => (format::label(value)),
             (ValueKind::Time, Ok(time)) => (format::time(time)),
             _ => (value),
         }

@@ -156,9 +156,13 @@ fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &Me
             @if status.is_failed() && !message.forbids_retry && !status::is_resolved_failure(message, result) {
                 a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
             }
-            @if context.may(Access::Operate) && status != Status::FailedOutcomeUnknown {
-                a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
+        }
+        @if context.may(Access::Operate) {
+            @if message.is_restored { a.button href=(link("release", &[("id", id)])) { "Release…" } }
+            @if !status::confirmable_recipients(message).is_empty() {
+                a.button href=(link("confirm", &[("id", id)])) { "Confirm as sent…" }
             }
+            @if !status.is_finished() { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
         }
     }
 }
@@ -267,6 +271,8 @@ fn entry_headline(entry: &HistoryEntry) -> (Severity, String) {
     };
     match entry.kind {
         HistoryKind::Attempt => (severity, outcome),
+        HistoryKind::LateOutcome if entry.provider.is_none() => (severity, "Confirmed as sent".to_owned()),
+        HistoryKind::Reclaim if entry.is_restore() => (severity, format!("{outcome}; the database was restored")),
         HistoryKind::LateOutcome => (severity, format!("{outcome} (late outcome)")),
         HistoryKind::Reclaim if entry.class == Some(OutcomeClass::OutcomeUnknown) => {
             (severity, format!("{outcome}; reclaimed from a dispatcher whose lease had expired"))

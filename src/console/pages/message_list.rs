@@ -8,7 +8,7 @@ use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
     list::{Detail, ListCount, ListRow, ListedRecipient},
     operator::way::way,
-    status::Fate,
+    status::{Fate, confirmable_recipients},
 };
 use postrider_primitives::letter_case::fold;
 use postrider_store::{ListQuery, PageCursor, SearchText, Summary};
@@ -84,6 +84,10 @@ impl MessageList {
 
     pub(crate) fn has_unfinished(&self) -> bool {
         self.messages.iter().any(|row| is_unfinished(&row.summary))
+    }
+
+    pub(crate) fn has_confirmable(&self) -> bool {
+        self.messages.iter().filter_map(|row| row.status.as_ref()).any(|one| !confirmable_recipients(one).is_empty())
     }
 
     /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.

@@ -6,7 +6,7 @@ use axum::response::IntoResponse as _;
 use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{
-    delivery::EmailResult,
+    delivery::{EmailResult, Status},
     message::{EmailAddress, MessageId},
 };
 use postrider_operations::{list, operator};
@@ -241,7 +241,7 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
 fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let statuses = &query.filter.statuses;
     let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
-    let may_match_failed = statuses.is_empty() || statuses.iter().any(|status| status.is_failed());
+    let may_match_failed = !query.filter.is_held && !query.filter.statuses_among(Status::is_failed).is_empty();
     let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
     let filter = context.parameters().without(&["page"]);
     let offers_all = may_have_unfinished && query.search.is_none() && filter.pairs().next().is_some();
@@ -261,6 +261,8 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html
                 div.buttons {
                     @if list.has_unfinished() {
                         @if may_match_failed { button { "Retry selected…" } }
+                        @if query.filter.is_held { button formaction="release" { "Release selected…" } }
+                        @if list.has_confirmable() { button formaction="confirm" { "Confirm selected as sent…" } }
                         button formaction="cancel" { "Cancel selected…" }
                     }
                     @if let Some(link) = by_subject {
@@ -269,6 +271,12 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html
                     @if offers_all {
                         @if may_match_failed {
                             a.button href=(all.link("retry")) { "Retry all that match…" }
+                        }
+                        @if query.filter.is_held {
+                            a.button href=(all.link("release")) { "Release all that match…" }
+                        }
+                        @if list.has_confirmable() {
+                            a.button href=(all.link("confirm")) { "Confirm all that match as sent…" }
                         }
                         a.button href=(all.link("cancel")) { "Cancel all that match…" }
                     }

@@ -27,7 +27,6 @@ pub(crate) mod providers;
 pub(crate) mod refused;
 pub(crate) mod resend;
 mod resend_report;
-pub(crate) mod restored;
 pub(crate) mod setup;
 pub(crate) mod sign_in;
 pub(crate) mod suppressed;

@@ -214,7 +214,9 @@ fn buttons(context: &PageContext, problem: &Problem) -> Html {
                 }
             }
             ProblemCode::RestoredEmailsHeld => {
-                @if context.may(Access::Operate) { a.button href="release" { "Release…" } }
+                @if context.may(Access::Operate) {
+                    a.button href=(selected.clone().with("all", "1").link("release")) { "Release…" }
+                }
             }
             ProblemCode::LanePaused => {
                 a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
@@ -261,7 +263,8 @@ fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Paramet
         // outcome, no filter selects exactly those messages, so there are no buttons.
         @if context.may(Access::Operate) && problem.subject.outcome.is_some() {
             @if is_retryable { a.button href=(retry.link("retry")) { "Retry…" } }
-            @if !is_unknown { a.button href=(all.link("cancel")) { "Cancel…" } }
+            @if is_unknown { a.button href=(all.link("confirm")) { "Confirm as sent…" } }
+            a.button href=(all.link("cancel")) { "Cancel…" }
         }
     }
 }

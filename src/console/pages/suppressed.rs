@@ -3,7 +3,7 @@
 
 use http::StatusCode;
 use maud::{Html, html};
-use postrider_email::{delivery::Status, message::MessageId};
+use postrider_email::message::MessageId;
 use postrider_operations::{
     operator::{self, BulkRequest, Selection, SuppressedOnRetry},
     status::{self, Recipient},
@@ -61,7 +61,7 @@ fn warning(context: &PageContext, message: &MessageStatus, suppressed: &Suppress
                 }
                 // Omit the button if the outcome is unknown. A retry may then send a duplicate, so it needs its own
                 // confirmation.
-                @if context.may(Access::Operate) && message.status != Status::FailedOutcomeUnknown {
+                @if context.may(Access::Operate) {
                     a.button href=(link(PAGE, &[("id", &message.id.to_string())])) { "Remove from the list and retry…" }
                 }
             }
@@ -135,7 +135,7 @@ async fn find(context: &PageContext) -> Result<(MessageStatus, SuppressedOnRetry
 }
 
 fn retry_request(id: MessageId) -> BulkRequest {
-    BulkRequest { selection: Selection::Ids(vec![id]), dry_run: false, include_outcome_unknown: false, limit: None }
+    BulkRequest::new(Selection::Ids(vec![id]))
 }
 
 fn entry_count(suppressed: &SuppressedOnRetry) -> usize {

@@ -73,6 +73,8 @@ pub struct Filter {
     /// Whether it was canceled for the recipient who decides its result.
     pub is_canceled: Option<bool>,
     pub scheduled: Option<Scheduled>,
+    /// Whether it must be held because the database was restored.
+    pub is_held: bool,
 }
 
 /// A condition of a [`Filter`] that is written as text.
@@ -108,6 +110,8 @@ pub enum Privacy {
 pub enum ValueKind {
     Text,
     Time,
+    /// The word [`ONLY`]. Its option takes no value.
+    Flag,
     /// One of these words.
     Choice(fn() -> Vec<&'static str>),
 }
@@ -131,6 +135,7 @@ pub const CONDITIONS: &[Condition] = &[
     Condition::CAUSE,
     Condition::CANCELED,
     Condition::SCHEDULED,
+    Condition::HELD,
     Condition::ACCEPTED_AFTER,
     Condition::ACCEPTED_BEFORE,
 ];
@@ -320,6 +325,17 @@ impl Condition {
         write: |filter| filter.scheduled.map(|scheduled| scheduled.as_str().to_owned()),
     };
 
+    const HELD: Self = Self {
+        name: "held",
+        option: Some("--held"),
+        label: "Held after a restore",
+        audit_name: "held",
+        privacy: Privacy::Public,
+        kind: ValueKind::Flag,
+        read: |filter, text, _| choose(text, &[true], |_| ONLY).map(|is_held| filter.is_held = is_held),
+        write: |filter| filter.is_held.then(|| ONLY.to_owned()),
+    };
+
     const CANCELED: Self = Self {
         name: "canceled",
         option: None,
@@ -451,6 +467,7 @@ mod tests {
         let now = datetime!(2026-12-24 00:00 UTC);
         for condition in CONDITIONS {
             let texts = match condition.kind {
+                ValueKind::Flag => vec![ONLY],
                 ValueKind::Choice(words) => words(),
                 ValueKind::Time => vec!["2026-12-23T10:00:00.5Z"],
                 ValueKind::Text if condition.name == "recipient" => vec!["ada@example.com"],

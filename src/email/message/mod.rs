@@ -28,6 +28,7 @@ use std::{
 };
 
 use bytes::Bytes;
+pub use postrider_config::UnknownOutcome;
 use postrider_primitives::named_enum;
 use time::OffsetDateTime;
 
@@ -164,18 +165,6 @@ named_enum! {
         Normal = "NORMAL",
         /// Mass mailings.
         Bulk = "BULK",
-    }
-}
-
-named_enum! {
-    /// What to do with a message when it is unknown whether a provider accepted it.
-    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-    pub enum UnknownOutcome {
-        /// Send it again, first to the same provider.
-        #[default]
-        Resend = "RESEND",
-        /// Leave it to an operator.
-        Hold = "HOLD",
     }
 }
 

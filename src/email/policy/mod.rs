@@ -101,6 +101,8 @@ pub struct Policy {
     document_types: HashSet<String>,
     attachment_types: AttachmentRules,
     pub sensitive: SensitiveRule,
+    /// For the requests that name none.
+    pub unknown_outcome: config::UnknownOutcome,
 }
 
 /// The maximum number of entries in each list of an email.
@@ -133,6 +135,7 @@ impl Policy {
             document_types: settings.document_types.iter().cloned().collect(),
             attachment_types: AttachmentRules { allowed, setting: EXTRA_TYPES_SETTING.to_owned() },
             sensitive: SensitiveRule::default(),
+            unknown_outcome: settings.unknown_outcome_policy,
         }
     }
 

@@ -40,8 +40,8 @@ pub struct EmailRequest {
     pub expire_at: Option<OffsetDateTime>,
     /// The priority that the caller has stated, if any.
     pub priority: Option<Priority>,
-    /// What to do if it is unknown whether the email was sent.
-    pub unknown_outcome: UnknownOutcome,
+    /// What to do if it is unknown whether the email was sent, if the caller has stated that.
+    pub unknown_outcome: Option<UnknownOutcome>,
     /// The correlation id, which links the message to the caller's own records.
     pub correlation_id: String,
     /// Whether to check the request only, and to store nothing.

@@ -106,6 +106,8 @@ named_enum! {
         ManyEmailsToOneAddress = "MANY_EMAILS_TO_ONE_ADDRESS",
         /// The database was restored, and the emails that waited in it are held until an operator releases them.
         RestoredEmailsHeld = "RESTORED_EMAILS_HELD",
+        /// The database has no restore marker, as while a dump is loaded, so no waiting email is sent.
+        RestoreMarkerMissing = "RESTORE_MARKER_MISSING",
         /// An operator has paused a lane.
         LanePaused = "LANE_PAUSED",
         /// Messages in a lane are waiting too long.

@@ -2,30 +2,28 @@
 //!
 //! A call that ends early has handled some of the messages, and can be retried. No address is logged.
 
-use std::collections::BTreeSet;
-
 use postrider_email::{delivery, filter::Scheduled, message::MessageId};
 use postrider_primitives::{boxed, plural::counted};
-use postrider_store::{Actor, AuditAction, AuditTarget, CountFor, Filter, ListQuery, PageCursor, RetryOptions};
+use postrider_store::{Actor, AuditAction, CountFor, Filter, RetryOptions};
 
 use super::{
-    Error, Operator,
-    audit::{counts, target},
+    Error, Operator, Selection,
+    audit::counts,
+    selection::{BATCH_SIZE, SelectedMessages, batch_size},
 };
 use crate::{
-    list::{self, Detail, MAX_ROWS},
+    list::{self, MAX_ROWS},
     status::is_partly_sent,
 };
 
-/// How many of the messages that match a filter are handled in one batch.
-const BATCH_SIZE: usize = 1_000;
-
-/// A request to retry or to cancel.
+/// A request to retry, cancel, confirm or release.
 pub struct BulkRequest {
     pub selection: Selection,
     pub dry_run: bool,
-    /// Whether to retry messages that may have arrived. Canceling ignores it.
+    /// Whether a retry or a release includes messages that may have arrived.
     pub include_outcome_unknown: bool,
+    /// Whether the IDs are a page of a list. Even a single one is then not an operator's choice of that message.
+    pub is_from_list: bool,
     /// The maximum number of messages to change. More messages can start to match the filter during the action.
     pub limit: Option<u64>,
 }
@@ -36,15 +34,10 @@ pub struct BulkCounts {
     pub messages: u64,
     /// How many of the messages may have been sent. Only canceling sets it.
     pub may_have_been_sent: u64,
-    /// How many further messages a retry has skipped, because they may have arrived.
+    /// How many further messages a retry or a release has skipped, because they may have arrived.
     pub skipped: u64,
-}
-
-/// The messages that a request applies to.
-#[derive(Clone)]
-pub enum Selection {
-    Ids(Vec<MessageId>),
-    Filter(Box<Filter>),
+    /// How many further messages a release has failed, because they are sensitive and their longest wait is over.
+    pub too_old: u64,
 }
 
 /// A message that the request names by ID and that cannot be retried.
@@ -55,29 +48,33 @@ pub struct NotRetryable {
     pub reason: &'static str,
 }
 
-/// The messages that are still to be handled.
-enum SelectedMessages {
-    Ids(Vec<MessageId>),
-    Matching { filter: Box<Filter>, from: Option<PageCursor> },
-    Nothing,
+impl BulkRequest {
+    pub fn new(selection: Selection) -> Self {
+        Self { selection, dry_run: false, include_outcome_unknown: false, is_from_list: false, limit: None }
+    }
 }
 
 impl Operator {
     /// Retries messages. A dry run only counts them.
     #[boxed]
     pub async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
-        let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
-        let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
-        let retry = RetryOptions { include_outcome_unknown, longest_wait: self.longest_wait, dry_run, limit };
-        if dry_run {
+        let retry = self.retry_options(&request);
+        let (selected, mut target) = self.select(request.selection, delivery::Status::is_failed).await?;
+        if retry.dry_run {
             return self.count_retryable(selected, retry).await;
         }
-        if include_outcome_unknown {
+        if retry.include_outcome_unknown {
             target.description += ", including unknown outcomes";
         }
         let entry = self.begin_audit(actor, AuditAction::RetryMessages, target).await?;
         let retried = self.retry_selected(selected, retry).await;
         entry.close(retried, |counts| format!("{} retried", counts.messages)).await
+    }
+
+    fn retry_options(&self, request: &BulkRequest) -> RetryOptions {
+        let BulkRequest { ref selection, dry_run, include_outcome_unknown, is_from_list, limit } = *request;
+        let include_too_old = !is_from_list && matches!(selection, Selection::Ids(ids) if ids.len() == 1);
+        RetryOptions { include_outcome_unknown, include_too_old, longest_wait: self.longest_wait, dry_run, limit }
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
@@ -86,8 +83,8 @@ impl Operator {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
         let found = self.statuses.find_all(ids, None).await?;
         let include_outcome_unknown = request.include_outcome_unknown;
-        let longest_wait = self.longest_wait;
-        let dry_run = RetryOptions { include_outcome_unknown, longest_wait, dry_run: true, limit: None };
+        let dry_run = RetryOptions { dry_run: true, limit: None, ..self.retry_options(request) };
+        let by_id = RetryOptions { include_too_old: true, ..dry_run };
 
         let mut skipped = Vec::new();
         for id in ids {
@@ -112,8 +109,11 @@ impl Operator {
                 Some((id, _)) if !include_outcome_unknown && self.without_possible_arrivals(&[id]).await?.1 > 0 => {
                     "it may have been sent; set include_outcome_unknown (--include-outcome-unknown) to risk a duplicate"
                 }
-                Some((id, _)) if self.store.outbox.retry(&[id], dry_run).await?.is_empty() => {
+                Some((id, _)) if self.store.outbox.retry(&[id], by_id).await?.is_empty() => {
                     "it was canceled, its content is gone, a later copy replaces it, or its expire_at has passed"
+                }
+                Some((id, _)) if self.store.outbox.retry(&[id], dry_run).await?.is_empty() => {
+                    "it is sensitive, and has waited too long; retry it alone to send it all the same"
                 }
                 Some(_) => continue,
             };
@@ -192,7 +192,7 @@ impl Operator {
             );
             return Err(Error::invalid("selection.filter.accepted_before", cause));
         }
-        let (selected, target) = self.select(selection, is_cancelable).await?;
+        let (selected, target) = self.select(selection, |status| !status.is_finished()).await?;
         if dry_run {
             return self.count_cancelable(selected).await;
         }
@@ -215,7 +215,7 @@ impl Operator {
     async fn count_cancelable(&self, selected: SelectedMessages) -> Result<BulkCounts, Error> {
         let Some(filter) = selected.countable_filter() else { return self.cancel_selected(selected, true, None).await };
         let counts = self.store.outbox.count_matching(filter, CountFor::Cancel).await?;
-        Ok(BulkCounts { messages: counts.messages, may_have_been_sent: counts.maybe_sent, skipped: 0 })
+        Ok(BulkCounts { messages: counts.messages, may_have_been_sent: counts.maybe_sent, ..BulkCounts::default() })
     }
 
     async fn cancel_selected(
@@ -236,73 +236,6 @@ impl Operator {
             }
         }
         Ok(total)
-    }
-
-    /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
-    /// audit log. A filter is narrowed to the statuses for which `is_eligible` holds.
-    async fn select(
-        &self,
-        selection: Selection,
-        is_eligible: fn(delivery::Status) -> bool,
-    ) -> Result<(SelectedMessages, AuditTarget), Error> {
-        match selection {
-            Selection::Ids(ids) => {
-                let originals = self.store.outbox.originals_of(&ids).await?;
-                let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
-                let ids = Vec::from_iter(ids);
-                let target = target::ids(&ids);
-                Ok((SelectedMessages::Ids(ids), target))
-            }
-            Selection::Filter(filter) => {
-                let target = target::messages(&filter);
-                Ok((SelectedMessages::matching(filter, is_eligible), target))
-            }
-        }
-    }
-
-    /// Returns the next batch: all IDs of a selection by ID, or the next `size` messages that match the filter. Returns
-    /// `None` when no messages are left.
-    async fn next_batch(&self, selected: &mut SelectedMessages, size: usize) -> Result<Option<Vec<MessageId>>, Error> {
-        match std::mem::replace(selected, SelectedMessages::Nothing) {
-            SelectedMessages::Nothing => Ok(None),
-            SelectedMessages::Ids(ids) => Ok(Some(ids)),
-            SelectedMessages::Matching { filter, from } => {
-                let query = ListQuery { filter: *filter, search: None };
-                let page = list::page(&self.store.outbox, &query, Detail::Ids, from, size).await?;
-                if page.next.is_some() {
-                    *selected = SelectedMessages::Matching { filter: query.filter.into(), from: page.next };
-                }
-                Ok(Some(page.messages.iter().map(|row| row.summary.id).collect()))
-            }
-        }
-    }
-}
-
-impl SelectedMessages {
-    /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
-    fn countable_filter(&self) -> Option<&Filter> {
-        match self {
-            Self::Matching { filter, .. } if filter.is_countable() => Some(filter),
-            _ => None,
-        }
-    }
-
-    /// The messages that match a filter and have a status for which `is_eligible` holds.
-    fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
-        filter.statuses = filter.statuses_among(is_eligible);
-        if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
-    }
-}
-
-pub fn is_cancelable(status: delivery::Status) -> bool {
-    !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown
-}
-
-/// The size of the next batch; 0 once `changed` messages have reached the limit.
-fn batch_size(limit: Option<u64>, changed: u64) -> usize {
-    match limit {
-        Some(limit) => limit.saturating_sub(changed).min(BATCH_SIZE as u64) as usize,
-        None => BATCH_SIZE,
     }
 }
 

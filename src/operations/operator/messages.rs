@@ -77,9 +77,8 @@ impl Operator {
         let why = row.why(disclosure);
         let now = self.store.outbox.clock().now();
         let is_pending = row.headline().is_some_and(|headline| headline.result == EmailResult::Pending);
-        let is_waiting = |message: &&MessageStatus| {
-            matches!(message.status, Status::NotYetSent | Status::RequiredResend) || message.is_restored
-        };
+        let is_waiting =
+            |message: &&MessageStatus| matches!(message.status, Status::NotYetSent | Status::RequiredResend);
         let Some(message) = row.status.as_ref().filter(|_| is_pending).filter(is_waiting) else { return why };
         if let Some(banner) = self.statuses.banner(message, now) {
             return format!("it waits, since {}", banner.causes);

@@ -1,5 +1,5 @@
-//! Implements the actions of operators. They can list and read messages; retry, resend, cancel and erase them; turn
-//! providers on and off; pause and resume lanes; test providers; manage suppressions and failed webhooks. gRPC and the
+//! Implements the actions of operators. They can list and read messages; retry, resend, cancel, confirm and erase
+//! them; turn providers on and off; pause and resume lanes; test providers; manage suppressions and failed webhooks. gRPC and the
 //! console both call this module, so they share its rules and its audit log. gRPC and the console each check the
 //! caller's permission scopes before they call it.
 //!
@@ -12,6 +12,7 @@
 mod alert_tests;
 mod audit;
 mod bulk_actions;
+mod confirmations;
 mod deliveries;
 mod erasure;
 mod error;
@@ -27,6 +28,7 @@ mod providers;
 mod resend;
 mod resend_refusal;
 mod restored;
+mod selection;
 mod suppressed_recipients;
 mod suppressions;
 pub mod way;
@@ -47,7 +49,8 @@ use crate::{
     problems::{DemotionSearches, ReadFailureLog},
     status::StatusLookup,
 };
-pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection, is_cancelable};
+pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable};
+pub use confirmations::is_confirmed_by_filter;
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use erasure::{ErasePosition, EraseRequest, EraseSelectionRequest, ErasedPage, PersonHash};
 pub use error::Error;
@@ -62,6 +65,7 @@ pub use resend::{
     ResendStep, ResentRecipient, SkippedRecipient, resending_clients,
 };
 pub use resend_refusal::ResendRefusal;
+pub use selection::Selection;
 pub use suppressed_recipients::SuppressedOnRetry;
 pub use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 

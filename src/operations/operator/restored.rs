@@ -1,31 +1,63 @@
 //! Releases the messages that are held because the database was restored.
 
+use postrider_email::delivery::Status;
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction};
+use postrider_store::{Actor, AuditAction, Filter, ReleaseOptions};
 
-use super::{Error, Operator, audit::target};
+use super::{
+    BulkCounts, BulkRequest, Error, Operator, Selection,
+    audit::counts,
+    selection::{SelectedMessages, batch_size},
+};
 
 impl Operator {
-    /// Counts the messages that a release would let be sent.
+    /// Lets the held messages of a selection be sent. A dry run only counts them.
     #[boxed]
-    pub async fn count_restored(&self) -> Result<u64, Error> {
-        // A cached count could include messages that the operator has just canceled.
-        self.backlog.clear();
-        Ok(self.backlog.get().await?.restored)
+    pub async fn release(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let BulkRequest { selection, dry_run, include_outcome_unknown, limit, .. } = request;
+        let selection = match selection {
+            Selection::Filter(filter) => Selection::Filter(Filter { is_held: true, ..*filter }.into()),
+            ids => ids,
+        };
+        let (selected, mut target) = self.select(selection, Status::is_queued).await?;
+        let options = ReleaseOptions { include_outcome_unknown, dry_run };
+        if dry_run {
+            return self.release_selected(selected, options, None).await;
+        }
+        if include_outcome_unknown {
+            target.description += ", including unknown outcomes";
+        }
+        let entry = self.begin_audit(actor, AuditAction::ReleaseRestoredMessages, target).await?;
+        let released = self.release_selected(selected, options, limit).await;
+        if let Ok(total) = &released {
+            tracing::info!(messages = total.messages, "the messages of a restored database were released");
+        }
+        entry.close(released, describe_released).await
     }
 
-    /// Lets all held messages be sent, and returns how many there were.
-    #[boxed]
-    pub async fn release_restored(&self, actor: &Actor) -> Result<u64, Error> {
-        let target = target::described("messages of a restored database".to_owned());
-        let entry = self.begin_audit(actor, AuditAction::ReleaseRestoredMessages, target).await?;
-        let release = async {
-            let messages = self.store.outbox.release_restored().await?;
-            tracing::info!(messages, "the messages of a restored database were released");
-            self.notifier.lanes_changed();
-            self.backlog.clear();
-            Ok::<_, Error>(messages)
-        };
-        entry.close(release.await, |count| format!("{count} released")).await
+    async fn release_selected(
+        &self,
+        mut selected: SelectedMessages,
+        options: ReleaseOptions,
+        limit: Option<u64>,
+    ) -> Result<BulkCounts, Error> {
+        let mut total = BulkCounts::default();
+        while let size @ 1.. = batch_size(limit, total.messages + total.too_old)
+            && let Some(ids) = self.next_batch(&mut selected, size).await?
+        {
+            let counts = self.store.outbox.release_held(&ids, options).await?;
+            total.messages += counts.released;
+            total.skipped += counts.still_held;
+            total.too_old += counts.too_old;
+            if !options.dry_run {
+                self.notifier.lanes_changed();
+                self.backlog.clear();
+            }
+        }
+        Ok(total)
     }
+}
+
+fn describe_released(total: &BulkCounts) -> String {
+    counts(&[(total.messages, "released"), (total.skipped, "still held"), (total.too_old, "too old")])
 }

@@ -25,10 +25,6 @@ use super::{command, correct_rejection, some_names};
 const FAILED_STATUSES: [Status; 3] =
     [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown, Status::FailedNotRetryable];
 
-/// How long messages with an unknown outcome are listed as a problem. The time is limited because they cannot be
-/// canceled: an operator who has found that they arrived has no way to remove them.
-const UNKNOWN_OUTCOME_MAX_AGE: Duration = Duration::days(3);
-
 /// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
 const MANY_WRONG_ADDRESSES: u64 = 20;
 /// The threshold for wrong addresses per 100 sent messages.
@@ -47,7 +43,7 @@ pub(super) async fn find(
     let yesterday = (now - Duration::DAY).to_utc().date();
     let counts = store.outbox.counts_since(Some(yesterday)).await?;
     let mut problems: Vec<Problem> =
-        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(settings, backlog, status, now)).collect();
+        FAILED_STATUSES.into_iter().flat_map(|status| failed_groups(settings, backlog, status)).collect();
 
     let mut sent_in_hour: u64 = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
     let mut sent_since_yesterday = status_count(&counts, Status::SuccessSent);
@@ -101,16 +97,14 @@ fn status_count(counts: &[(Status, u64)], wanted: Status) -> u64 {
 
 /// Returns a problem for each group of failed messages with this status, the largest group first. The messages of a
 /// group have the same client, status, last provider and last outcome.
-fn failed_groups(settings: &Settings, backlog: &Backlog, status: Status, now: OffsetDateTime) -> Vec<Problem> {
-    let groups = backlog.failed.iter().filter(|group| group.status == status && needs_attention(group, now));
+fn failed_groups(settings: &Settings, backlog: &Backlog, status: Status) -> Vec<Problem> {
+    let groups = backlog.failed.iter().filter(|group| group.status == status && needs_attention(group));
     groups.map(|group| failed_group(settings, group)).collect()
 }
 
-fn needs_attention(group: &FailedGroup, now: OffsetDateTime) -> bool {
-    if group.status != Status::FailedOutcomeUnknown {
-        return true;
-    }
-    group.retryable > 0 && now - group.latest <= UNKNOWN_OUTCOME_MAX_AGE
+/// An email that may have been sent, and that was canceled or has expired since, leaves nothing to decide.
+fn needs_attention(group: &FailedGroup) -> bool {
+    group.status != Status::FailedOutcomeUnknown || group.retryable > 0
 }
 
 fn failed_group(settings: &Settings, group: &FailedGroup) -> Problem {
@@ -136,7 +130,7 @@ fn failed_group(settings: &Settings, group: &FailedGroup) -> Problem {
     let summary = format!("{count} of client {} {status_label}", group.client);
     let advice = match (group.status, &group.last_provider) {
         (Status::FailedOutcomeUnknown, _) => {
-            "Look them up at the provider, and retry those that it does not have".to_owned()
+            "Look them up at the provider. Confirm those that it has sent, and retry or cancel the others".to_owned()
         }
         (Status::FailedRetriesExhausted, _) if group.retryable == 0 => {
             "Cancel them, or send those again that are still wanted".to_owned()
@@ -167,7 +161,10 @@ fn failure_cause(group: &FailedGroup) -> String {
     };
     match group.count - group.retryable {
         0 => cause,
-        count => format!("{cause} {} cannot be retried: expired, canceled or erased.", wording::number(count)),
+        count => format!(
+            "{cause} {} cannot be retried: expired, canceled, erased, or sensitive and too old.",
+            wording::number(count)
+        ),
     }
 }
 

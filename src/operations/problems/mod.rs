@@ -39,6 +39,7 @@ use std::{collections::HashSet, num::NonZeroU32, sync::Arc, time::Duration};
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use postrider_config::{ProviderKind, Settings};
+use postrider_email::filter::ValueKind;
 use postrider_monitoring::{
     problem::{AffectedMessages, Problem, RELOAD, Situation, without_replaced},
     readiness::{DatabaseState, ProcessState},
@@ -234,9 +235,13 @@ fn with_delivery(provider: &str, delivery: DeliveryFilter) -> Filter {
 /// The command that selects these messages, in backticks.
 fn command(verb: &str, messages: &AffectedMessages) -> String {
     let options = messages.filter.conditions().filter_map(|(condition, value)| {
+        let option = condition.option?;
+        if matches!(condition.kind, ValueKind::Flag) {
+            return Some(format!(" {option}"));
+        }
         // A shell would not pass on the provider `(none)`.
         let quote = if value.starts_with('(') { "'" } else { "" };
-        Some(format!(" {} {quote}{value}{quote}", condition.option?))
+        Some(format!(" {option} {quote}{value}{quote}"))
     });
     format!("`postrider {verb}{}`", String::from_iter(options))
 }

@@ -111,7 +111,9 @@ impl WaitNotes {
 impl WaitNote {
     fn add(&mut self, provider: &str, emails: &WaitingEmails) {
         let other = emails.answers.answers.iter().find(|answer| answer.provider.as_str() != provider);
-        self.other = self.other.take().or(other.map(ProviderAnswer::brief));
+        let bound = emails.answers.bound_to.as_ref();
+        let hold = bound.map(|only| format!("HOLD allows no other provider after an unknown outcome at {only}"));
+        self.other = self.other.take().or(hold).or(other.map(ProviderAnswer::brief));
         self.count += emails.count;
         self.counted.push(emails.oldest);
         self.add_replies(emails);

@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_primitives::named_enum;
 use postrider_provider::events::bounce_of_reply;
-use postrider_store::{HistoryKind, MessageStatus};
+use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{
     Recipient, has_expired, is_open_after_server_error, is_partly_sent, is_unsent, recipients, was_canceled,
@@ -106,14 +106,17 @@ pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
         {
             Some(event) => RecipientFate::reported(event),
             None if status == Status::Expired && is_open_after_server_error(message, RecipientIndex(index)) => {
-                RecipientFate { reason: EXPIRED_IN_DOUBT, ..RecipientFate::unreported(Fate::Expired, recipient) }
+                RecipientFate {
+                    reason: EXPIRED_IN_DOUBT,
+                    ..RecipientFate::unreported(message, Fate::Expired, recipient)
+                }
             }
             // A cancellation does not change this status.
             None if status == Status::FailedOutcomeUnknown && was_canceled(message) => RecipientFate {
-                reason: lost_reply_reason(Fate::Canceled),
-                ..RecipientFate::unreported(Fate::OutcomeUnknown, recipient)
+                reason: lost_reply_reason(message, Fate::Canceled),
+                ..RecipientFate::unreported(message, Fate::OutcomeUnknown, recipient)
             },
-            None => RecipientFate::unreported(Fate::of_status(status), recipient),
+            None => RecipientFate::unreported(message, Fate::of_status(status), recipient),
         }
     });
     fates.collect()
@@ -151,10 +154,10 @@ impl RecipientFate {
         Self::new(Fate::of_event(event.kind), reason, Some(&event.provider), Some((&event.code, &event.detail)))
     }
 
-    fn unreported(fate: Fate, recipient: &Recipient<'_>) -> Self {
+    fn unreported(message: &MessageStatus, fate: Fate, recipient: &Recipient<'_>) -> Self {
         let verdict = recipient.verdict.filter(|_| !recipient.is_suppressed());
         let reply = verdict.map(|verdict| (&*verdict.code, &*verdict.detail));
-        Self::new(fate, unreported_reason(fate, recipient), recipient.provider, reply)
+        Self::new(fate, unreported_reason(message, fate, recipient), recipient.provider, reply)
     }
 
     fn new(fate: Fate, reason: &'static str, provider: Option<&ProviderName>, reply: Option<(&str, &str)>) -> Self {
@@ -185,11 +188,19 @@ pub(super) fn bounce_reason(reason: BounceReason) -> Option<&'static str> {
     }
 }
 
-pub(super) fn lost_reply_reason(fate: Fate) -> &'static str {
+pub(super) fn lost_reply_reason(message: &MessageStatus, fate: Fate) -> &'static str {
     match fate {
+        Fate::Canceled if is_unknown_by_restore(message) => "it was canceled after a restore, so it may have been sent",
+        _ if is_unknown_by_restore(message) => "the database was restored, so it may have been sent",
         Fate::Canceled => "it was canceled after a lost reply, so it may have been sent",
         _ => "a reply was lost, so it may have been sent",
     }
+}
+
+/// Whether its latest unknown outcome is that of a restore.
+fn is_unknown_by_restore(message: &MessageStatus) -> bool {
+    let latest = message.events.iter().rfind(|entry| entry.class == Some(OutcomeClass::OutcomeUnknown));
+    latest.is_some_and(HistoryEntry::is_restore)
 }
 
 fn is_mailbox_full(verdict: &Verdict) -> bool {
@@ -197,12 +208,12 @@ fn is_mailbox_full(verdict: &Verdict) -> bool {
 }
 
 /// Why an email has not been sent to a recipient. The last verdict says it, unless something else has ended the email.
-fn unreported_reason(fate: Fate, recipient: &Recipient<'_>) -> &'static str {
+fn unreported_reason(message: &MessageStatus, fate: Fate, recipient: &Recipient<'_>) -> &'static str {
     match (fate, recipient.verdict.map(|verdict| verdict.class)) {
         _ if recipient.verdict.is_some_and(Verdict::is_unread_answer) => {
             "the gateway's answer was not understood, so it may have been sent"
         }
-        (Fate::OutcomeUnknown, _) | (_, Some(OutcomeClass::OutcomeUnknown)) => lost_reply_reason(fate),
+        (Fate::OutcomeUnknown, _) | (_, Some(OutcomeClass::OutcomeUnknown)) => lost_reply_reason(message, fate),
         (Fate::Expired, _) => "it expired before it could be sent",
         _ if recipient.is_suppressed() => "the address is on the suppression list",
         (Fate::Canceled, Some(OutcomeClass::RecipientRejected)) => "it was canceled after the address was rejected",

@@ -74,7 +74,8 @@ pub fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
             recipient: *recipient,
             verdict,
             provider: entry.provider.as_ref(),
-            is_late: entry.kind == HistoryKind::LateOutcome,
+            // A restore must not hide which provider was asked last, and what it answered.
+            is_late: entry.kind == HistoryKind::LateOutcome || entry.is_restore(),
         })
     });
     let latest = latest_verdicts(message.recipients.len(), verdicts);

@@ -40,7 +40,10 @@ pub(crate) use provider_answers::{ProviderAnswer, ProviderAnswers, WaitCause};
 pub(crate) use result::deciding_recipient;
 pub use result::{DecidingCopy, MessageResult, RecipientEmailResult};
 pub use summary::{Disclosure, describe_copies};
-pub use unsent::{has_expired, is_resolved_failure, is_unsent, possibly_reached, unsent_recipients, was_canceled};
+pub use unsent::{
+    confirmable_recipients, has_expired, is_resolved_failure, is_unsent, possibly_reached, unsent_recipients,
+    was_canceled,
+};
 pub(crate) use unsent::{is_open_after_server_error, is_partly_sent, retried_recipients, was_canceled_after_copy};
 
 /// Looks up the status of messages.

@@ -16,6 +16,8 @@ pub(crate) struct ProviderAnswers {
     pub(crate) answers: Vec<ProviderAnswer>,
     /// Whether no provider takes the message.
     pub(crate) finds_no_provider: bool,
+    /// The only provider that may get it, because that one may have it already and it has `HOLD`.
+    pub(crate) bound_to: Option<ProviderName>,
 }
 
 pub(crate) struct ProviderAnswer {
@@ -71,7 +73,7 @@ impl ProviderAnswers {
             answers.clear();
         }
         let finds_no_provider = !answers.is_empty() && (is_blocked(message) || answers.len() == providers.len());
-        Self { answers, finds_no_provider }
+        Self { answers, finds_no_provider, bound_to: message.bound_to.clone() }
     }
 
     /// Such as "main and backup are failing", if there are several and that is all there is to say.

@@ -134,7 +134,7 @@ pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailR
                 (EmailResult::Unknown, "it was reported both as delivered and as bounced")
             }
             EmailResult::NotArrived if has_unresolved_lost_reply(message, index) => {
-                (EmailResult::Unknown, lost_reply_reason(fate.fate))
+                (EmailResult::Unknown, lost_reply_reason(message, fate.fate))
             }
             EmailResult::NotArrived if is_open_after_server_error(message, index) => {
                 let reason = match fate.fate {
@@ -184,7 +184,7 @@ fn has_unnamed_bounce(message: &MessageStatus) -> bool {
 }
 
 /// Whether a reply was lost, and not every attempt that may have reached the recipient is known to have bounced.
-fn has_unresolved_lost_reply(message: &MessageStatus, recipient: RecipientIndex) -> bool {
+pub(super) fn has_unresolved_lost_reply(message: &MessageStatus, recipient: RecipientIndex) -> bool {
     let is_lost = |entry: &HistoryEntry| class_for(entry, recipient) == Some(OutcomeClass::OutcomeUnknown);
     let may_be_taken = |entry: &&HistoryEntry| match class_for(entry, recipient) {
         Some(OutcomeClass::Accepted) => entry.kind == HistoryKind::Attempt,
@@ -194,9 +194,14 @@ fn has_unresolved_lost_reply(message: &MessageStatus, recipient: RecipientIndex)
     // A bounce does not say which of several attempts at its provider it is about.
     let is_resolved = |attempt: &HistoryEntry| {
         has_bounced_there(message, attempt, recipient)
-            && attempts.iter().filter(|other| other.provider == attempt.provider).count() == 1
+            && attempts.iter().filter(|other| may_share_provider(attempt, other)).count() == 1
     };
     attempts.iter().any(|attempt| is_lost(attempt)) && !attempts.iter().all(|attempt| is_resolved(attempt))
+}
+
+/// The original of a restored database may have used any provider.
+fn may_share_provider(one: &HistoryEntry, other: &HistoryEntry) -> bool {
+    one.is_restore() || other.is_restore() || one.provider == other.provider
 }
 
 /// Whether the provider of the attempt has reported a bounce.
@@ -204,7 +209,7 @@ fn has_bounced_there(message: &MessageStatus, attempt: &HistoryEntry, recipient:
     message.delivery_events.iter().any(|recorded| {
         recorded.recipient_index == Some(recipient)
             && recorded.event.kind == DeliveryEventKind::Bounced
-            && attempt.provider.as_ref() == Some(&recorded.event.provider)
+            && (attempt.is_restore() || attempt.provider.as_ref() == Some(&recorded.event.provider))
     })
 }
 

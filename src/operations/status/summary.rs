@@ -8,7 +8,7 @@ use postrider_email::{
 };
 use postrider_monitoring::wording;
 use postrider_primitives::{named_enum, rfc3339};
-use postrider_store::MessageStatus;
+use postrider_store::{HistoryEntry, MessageStatus};
 
 use super::{
     EmailResult, MessageResult, Recipient, fate::bounce_reason, is_open_after_server_error, is_resolved_failure,
@@ -79,7 +79,10 @@ pub fn describe_copies(result: &MessageResult) -> String {
 fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
     let address = disclosure.address(recipient).unwrap_or("the recipient");
     let Some(event) = recipient.delivery else {
-        let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
+        let through = match recipient.provider {
+            Some(provider) => format!(" through provider {provider}"),
+            None => ", as an operator has confirmed".to_owned(),
+        };
         return format!("Sent to {address}{through}; no delivery or bounce has been reported");
     };
     let reply = disclosure.reply(&event.code, &event.detail);
@@ -141,9 +144,9 @@ fn describe_not_sent(
         }
         (Status::Canceled, _) => "Canceled before it was sent".to_owned(),
         (Status::Expired, _) => "Expired before it could be sent".to_owned(),
-        (Status::InProcess, _) if message.is_restored => format!("It may have been sent: {waiting}"),
         (Status::InProcess, _) => format!("Being sent: {waiting}"),
         (status, reply) if status.is_failed() => format!("Needs {waiting_for}{}", reply.unwrap_or_default()),
+        _ if message.events.last().is_some_and(HistoryEntry::is_restore) => format!("It may have been sent: {waiting}"),
         (_, Some(reply)) => format!("The last attempt failed{reply}; {waiting}"),
         (_, None) => format!("Not sent yet: {waiting}"),
     }

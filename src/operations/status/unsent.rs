@@ -6,7 +6,10 @@ use postrider_email::{
 };
 use postrider_store::{HistoryKind, MessageStatus};
 
-use super::{EmailResult, MessageResult, Recipient, recipients, result::own_results};
+use super::{
+    EmailResult, MessageResult, Recipient, recipients,
+    result::{has_unresolved_lost_reply, own_results},
+};
 
 /// Whether the recipient gets nothing unless an operator acts.
 pub fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
@@ -41,8 +44,7 @@ pub(super) fn has_unconfirmed_recipient(message: &MessageStatus) -> bool {
 }
 
 /// Whether the message has failed, but a retry could only make duplicates: each recipient whom no provider has accepted
-/// has got the email all the same, or has a copy on its way. A message that may have been sent cannot be canceled, so
-/// it keeps its failed status.
+/// has got the email all the same, or has a copy on its way.
 pub fn is_resolved_failure(message: &MessageStatus, result: &MessageResult) -> bool {
     if !message.status.is_failed() {
         return false;
@@ -53,6 +55,17 @@ pub fn is_resolved_failure(message: &MessageStatus, result: &MessageResult) -> b
     };
     let unaccepted = unaccepted_indexes(message);
     !unaccepted.is_empty() && unaccepted.iter().all(is_served)
+}
+
+/// The recipients for whom an operator can confirm that the email was sent: those who may have got it, although no
+/// provider has accepted them. There are none while it is being sent or awaits its retry.
+pub fn confirmable_recipients(message: &MessageStatus) -> Vec<RecipientIndex> {
+    if message.status.is_queued() && !message.is_restored {
+        return Vec::new();
+    }
+    let mut indexes = unaccepted_indexes(message);
+    indexes.retain(|index| has_unresolved_lost_reply(message, *index) || is_open_after_server_error(message, *index));
+    indexes
 }
 
 fn unaccepted_indexes(message: &MessageStatus) -> Vec<RecipientIndex> {

@@ -27,7 +27,7 @@ pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
         send_at: unreadable.take(time("send_at", request.send_at)).flatten(),
         expire_at: unreadable.take(time("expire_at", request.expire_at)).flatten(),
         priority: unreadable.take(priority(request.priority)).unwrap_or_default(),
-        unknown_outcome: unreadable.take(unknown_outcome(request.unknown_outcome_policy)).unwrap_or_default(),
+        unknown_outcome: unreadable.take(unknown_outcome(request.unknown_outcome_policy)).flatten(),
         correlation_id: request.correlation_id,
         validate_only: request.validate_only,
         ignore_suppression: request.ignore_suppression,
@@ -115,11 +115,12 @@ pub(crate) fn lane(priority: i32, client: &str) -> Result<(Priority, ClientId), 
     }
 }
 
-fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {
+fn unknown_outcome(value: i32) -> Result<Option<UnknownOutcome>, Violation> {
     use pb::UnknownOutcomePolicy as Wire;
     match Wire::try_from(value) {
-        Ok(Wire::Resend | Wire::Unspecified) => Ok(UnknownOutcome::Resend),
-        Ok(Wire::Hold) => Ok(UnknownOutcome::Hold),
+        Ok(Wire::Unspecified) => Ok(None),
+        Ok(Wire::Resend) => Ok(Some(UnknownOutcome::Resend)),
+        Ok(Wire::Hold) => Ok(Some(UnknownOutcome::Hold)),
         Err(_) => Err(unknown_enum_value("unknown_outcome_policy", value)),
     }
 }
@@ -177,7 +178,7 @@ mod tests {
     #[test]
     fn unset_fields_get_their_defaults() {
         let (email, read) = read(request()).expect("valid");
-        assert_eq!((read.priority, read.unknown_outcome), (None, UnknownOutcome::Resend));
+        assert_eq!((read.priority, read.unknown_outcome), (None, None));
         assert_eq!((read.send_at, read.expire_at, read.correlation_id.as_str()), (None, None, ""));
         assert_eq!(email.to[0].name.as_deref(), Some("Ada"));
         assert_eq!(email.bcc[0].address.as_str(), "archive@example.com");
@@ -196,7 +197,7 @@ mod tests {
         let (_, read) = read(request).expect("valid");
         assert_eq!(read.send_at, Some(datetime!(2026-12-01 12:01:00.000_001_999 UTC)));
         assert_eq!(read.expire_at, Some(datetime!(2026-12-01 12:02 UTC)));
-        assert_eq!((read.priority, read.unknown_outcome), (Some(Priority::Bulk), UnknownOutcome::Hold));
+        assert_eq!((read.priority, read.unknown_outcome), (Some(Priority::Bulk), Some(UnknownOutcome::Hold)));
         assert_eq!(read.correlation_id, "order 4711");
     }
 

@@ -49,6 +49,8 @@ named_enum! {
         ResendMessages = "RESEND_MESSAGES",
         /// Canceled messages.
         CancelMessages = "CANCEL_MESSAGES",
+        /// Confirmed that messages with an unknown outcome were sent.
+        ConfirmMessages = "CONFIRM_MESSAGES",
         /// Released the messages that were held because the database was restored.
         ReleaseRestoredMessages = "RELEASE_RESTORED_MESSAGES",
         /// Erased the messages of a person.

@@ -47,6 +47,7 @@ pub use dispatch::{
     IdempotencyKey, Lane, LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining,
     SettleResult, Settlement,
     block_reasons::{ContentFault, UnblockedLane},
+    confirmed::Confirmation,
     reported::PartialReports,
     waits::{LANE_WAIT_INTERVAL, Wait},
 };
@@ -71,6 +72,7 @@ pub use manage::{
 pub use partitions::PartitionStatus;
 pub use partly_sent::PartlySentGroup;
 pub use refuse::{RefusedRequest, SearchFields};
+pub use restored::{Marker, ReleaseCounts, ReleaseOptions};
 pub use retention::{RetentionBacklog, RetentionJob, RetentionResult, purge::ContentPurge};
 pub use tally::QuotaReservation;
 

@@ -133,6 +133,8 @@ pub struct Email {
     /// What an operator does to it, and how long after its arrival.
     pub action: Option<(Action, Duration)>,
     pub crash: Option<Crash>,
+    /// At most one email of a history has this.
+    pub restore: Option<Restore>,
 }
 
 /// How relays answer a further recipient. An API accepts them all.
@@ -163,6 +165,27 @@ pub struct Crash {
     pub after_steps: u8,
     /// Whether the next process has other accounts at the providers. These do not know the earlier keys.
     pub replaces_accounts: bool,
+}
+
+/// The outbox is backed up, and later restored. Each time counts from the one before, and the first from the arrival of
+/// the email.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Restore {
+    pub backup_after: Duration,
+    pub restore_after: Duration,
+    pub review_after: Duration,
+    pub review: Review,
+}
+
+/// What the operator does with the held emails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Review {
+    /// Releases them without a look, so that those with `HOLD` stay held.
+    Release,
+    Cancel,
+    /// Looks into the providers' logs. Confirms those that all have got, cancels those that only some have, and
+    /// releases the others, also with `HOLD`.
+    ByLogs,
 }
 
 /// The domain of an email's recipient.
@@ -274,6 +297,7 @@ impl Email {
             further_recipients: [None; 2],
             action: None,
             crash: None,
+            restore: None,
         }
     }
 

@@ -20,6 +20,7 @@ mod provider;
 mod records;
 mod refusals;
 mod reserve;
+mod restores;
 mod round;
 mod shrink;
 mod truth;

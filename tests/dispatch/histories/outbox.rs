@@ -11,7 +11,7 @@ use postrider_email::{
     },
     message::{Message, RecipientIndex, UnknownOutcome},
 };
-use postrider_operations::status::Copies;
+use postrider_operations::status::{Copies, confirmable_recipients};
 use postrider_store::{
     AttemptStart, ClaimedMessage, EarlierAttempts, HistoryEntry, HistoryKind, LaneId, Lease, MessageStatus,
     PartialReports, Settlement,
@@ -19,10 +19,13 @@ use postrider_store::{
 use postrider_test_support::outbox_row::{Claim, Row};
 use time::OffsetDateTime;
 
+#[derive(Clone)]
 pub struct Stored {
     pub message: Arc<Message>,
     pub row: Row,
     pub suppressed: SuppressedRecipients,
+    /// While it is held after a restore, the earliest due time after its release.
+    due_before_restore: Option<OffsetDateTime>,
     events: Vec<HistoryEntry>,
     reports: Vec<RecordedEvent>,
     /// The providers that have lost a reply, and those that have answered with an HTTP error.
@@ -37,7 +40,7 @@ impl Stored {
         let row = Row::new(state, message.email.recipients().map(|(index, _)| index).collect(), now);
         let suppressed = SuppressedRecipients::default();
         let (events, reports, lost, erred) = Default::default();
-        Self { message: Arc::new(message), row, suppressed, events, reports, lost, erred }
+        Self { message: Arc::new(message), row, suppressed, due_before_restore: None, events, reports, lost, erred }
     }
 
     /// `None` if the message ends instead.
@@ -107,8 +110,61 @@ impl Stored {
             self.row.open = self.message.email.recipients().map(|(index, _)| index).collect();
         }
         self.row.release(now);
+        self.due_before_restore = None;
         self.record(HistoryKind::Retried, None, Vec::new(), now);
         true
+    }
+
+    pub fn is_held(&self) -> bool {
+        self.due_before_restore.is_some() && self.row.status.is_queued()
+    }
+
+    /// `hold.sql` and `record_restore`.
+    pub fn hold(&mut self, now: OffsetDateTime) {
+        let row = &mut self.row;
+        if !row.status.is_queued() || row.state.cancel_requested {
+            return;
+        }
+        self.due_before_restore = row.due_at.filter(|_| row.block_reason.is_none() && row.status != Status::InProcess);
+        self.due_before_restore.get_or_insert(now);
+        row.state.unknown_since.get_or_insert(now);
+        if row.begun_at.is_some() {
+            row.state.try_first = row.provider.clone();
+        }
+        row.release(now);
+        (row.due_at, row.block_reason) = (row.state.expire_at, None);
+        let restored = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "restored", "");
+        let verdicts = row.open.iter().map(|recipient| (*recipient, restored.clone())).collect();
+        self.record(HistoryKind::Reclaim, None, verdicts, now);
+    }
+
+    /// `Outbox::release_held`. Returns whether the message was released.
+    pub fn release_held(&mut self, includes_unknown: bool, now: OffsetDateTime) -> bool {
+        self.settle_reported(PartialReports::Ignore, now);
+        let has_hold = self.row.state.unknown_outcome == UnknownOutcome::Hold;
+        if !self.is_held() || (has_hold && !includes_unknown) {
+            return false;
+        }
+        let due_at = self.due_before_restore.take().unwrap().max(now);
+        self.row.due_at = Some(due_at.min(self.row.state.expire_at.unwrap_or(due_at)));
+        self.row.state.unknown_since.take_if(|_| has_hold);
+        true
+    }
+
+    /// `cancel.sql` for an operator, and a message that nobody is sending.
+    pub fn cancel_as_operator(&mut self, now: OffsetDateTime) {
+        self.row.status = if self.row.state.accepted_before { Status::SuccessSent } else { Status::Canceled };
+        self.row.due_at = None;
+        self.record(HistoryKind::Canceled, None, Vec::new(), now);
+    }
+
+    /// `Operator::confirm`.
+    pub fn confirm(&mut self, now: OffsetDateTime) {
+        let recipients = confirmable_recipients(&self.status());
+        let confirmed = Verdict::new(OutcomeClass::Accepted, OutcomeScope::Recipient, "confirmed", "");
+        let verdicts = recipients.iter().map(|recipient| (*recipient, confirmed.clone())).collect();
+        self.record(HistoryKind::LateOutcome, None, verdicts, now);
+        self.row.accept_late(&recipients);
     }
 
     /// `earlier_attempts.sql`.
@@ -137,14 +193,15 @@ impl Stored {
     /// `Outbox::settle_reported`.
     pub fn settle_reported(&mut self, partial: PartialReports, now: OffsetDateTime) -> bool {
         let reported = Vec::from_iter(self.row.open.iter().filter_map(|one| Some((*one, self.reported_at(*one)?))));
-        let is_complete = self.row.status.is_failed() || reported.len() == self.row.open.len();
+        let is_untried = self.row.attempts == 0 && self.row.begun_at.is_none();
+        let is_complete = self.row.status.is_failed() || is_untried || reported.len() == self.row.open.len();
         if reported.is_empty() || self.row.status.is_finished() || !(is_complete || partial == PartialReports::Settle) {
             return false;
         }
         let before = self.row.open.len();
         for (recipient, provider) in reported {
             let accepted = Verdict::new(OutcomeClass::Accepted, OutcomeScope::Recipient, "reported", "");
-            self.record(HistoryKind::LateOutcome, provider, vec![(recipient, accepted)], now);
+            self.record(HistoryKind::LateOutcome, Some(provider), vec![(recipient, accepted)], now);
             self.row.accept_late(&[recipient]);
         }
         self.row.open.len() < before
@@ -156,7 +213,7 @@ impl Stored {
     }
 
     /// `reported.sql`: the provider of the attempt that a delivery to this recipient settles.
-    fn reported_at(&self, recipient: RecipientIndex) -> Option<Option<ProviderName>> {
+    fn reported_at(&self, recipient: RecipientIndex) -> Option<ProviderName> {
         let settles = |report: &RecordedEvent, entry: &HistoryEntry| {
             let is_same_provider = entry.provider.as_ref() == Some(&report.event.provider);
             let is_about_current = self.row.provider.as_ref() == Some(&report.event.provider)
@@ -167,8 +224,10 @@ impl Stored {
             })
         };
         let mut reports = self.reports.iter().filter(|report| report.recipient_index == Some(recipient));
-        let entry = reports.find_map(|report| self.events.iter().find(|entry| settles(report, entry)))?;
-        Some(entry.provider.clone())
+        reports.find_map(|report| {
+            let entry = self.events.iter().find(|entry| settles(report, entry))?;
+            Some(entry.provider.as_ref().unwrap_or(&report.event.provider).clone())
+        })
     }
 
     fn record_attempts(&mut self, kind: HistoryKind, attempts: &[Attempt]) {
@@ -208,8 +267,12 @@ impl Stored {
 
     /// What `GetStatus` says about each recipient.
     pub fn results(&self) -> Vec<EmailResult> {
+        Copies::default().result(&self.status()).recipients.into_iter().map(|recipient| recipient.result).collect()
+    }
+
+    fn status(&self) -> MessageStatus {
         let Message { id, client, accepted_at, email, .. } = &*self.message;
-        let status = MessageStatus {
+        MessageStatus {
             id: *id,
             client: client.clone(),
             status: self.row.status,
@@ -221,7 +284,7 @@ impl Stored {
             priority: None,
             is_paused: false,
             lacks_dispatcher: false,
-            is_restored: false,
+            is_restored: self.is_held(),
             content_fault: None,
             skipped: self.row.state.skipped.clone(),
             bound_to: None,
@@ -238,7 +301,6 @@ impl Stored {
             has_removed_copy: false,
             events: self.events.clone(),
             delivery_events: self.reports.clone(),
-        };
-        Copies::default().result(&status).recipients.into_iter().map(|recipient| recipient.result).collect()
+        }
     }
 }

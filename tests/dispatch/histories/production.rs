@@ -94,7 +94,7 @@ impl Generator {
         }
     }
 
-    fn add_holds(&mut self, history: &mut History) {
+    pub fn add_holds(&mut self, history: &mut History) {
         self.change_some(history, 0.5, |_, email| email.policy = UnknownOutcome::Hold);
     }
 
@@ -114,7 +114,7 @@ impl Generator {
         });
     }
 
-    fn add_reports(&mut self, history: &mut History) {
+    pub fn add_reports(&mut self, history: &mut History) {
         for account in &mut history.providers {
             account.reports_after = self.pick(&[None, Some(2 * SECOND), Some(20 * SECOND), Some(3 * MINUTE)]);
         }

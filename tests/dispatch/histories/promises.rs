@@ -60,9 +60,8 @@ impl Report {
 
 pub fn check(history: &History, run: &Run) -> Report {
     let mut report = Report::default();
-    for (index, (email, fate)) in history.emails.iter().zip(&run.fates).enumerate() {
-        let calls: Vec<Call> = run.calls.iter().filter(|call| call.email == index).copied().collect();
-        let case = Case { history, run, email, fate, calls, copies: Copies::of(index, history, run) };
+    for (index, email) in history.emails.iter().enumerate().take(run.fates.len()) {
+        let case = Case::new(index, history, run);
         let overview = run.overviews.get(&index).filter(|_| !case.follows_start() && !case.follows_refused_probe());
         let checks = [
             ("every email ends", case.ends()),
@@ -197,7 +196,13 @@ pub struct Case<'a> {
     copies: Copies<'a>,
 }
 
-impl Case<'_> {
+impl<'a> Case<'a> {
+    pub fn new(index: usize, history: &'a History, run: &'a Run) -> Self {
+        let calls = run.calls.iter().filter(|call| call.email == index).copied().collect();
+        let (email, fate) = (&history.emails[index], &run.fates[index]);
+        Self { history, run, email, fate, calls, copies: Copies::of(index, history, run) }
+    }
+
     pub fn kind(&self, call: &Call) -> Kind {
         self.history.providers[call.provider].kind
     }

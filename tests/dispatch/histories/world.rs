@@ -13,7 +13,7 @@ use postrider_config::{Dispatch, Events, Retry};
 use postrider_dispatch::{CheckedRecipients, RoundRules};
 use postrider_email::{
     delivery::{BlockReason, EmailResult, OutcomeClass, RetryPolicy, Status, SuppressionReason},
-    message::{self, ClientId, Clock, Message, MessageId},
+    message::{self, ClientId, Clock, Message, MessageId, RecipientIndex},
 };
 use postrider_shared_health::ProviderMode;
 use postrider_store::PartialReports;
@@ -27,11 +27,11 @@ use tokio::{
 };
 
 use super::{
-    history::{Action, Email, Fault, Feature, Flaw, HOUR, History, SECOND},
+    history::{Action, Email, Fault, Feature, Flaw, HOUR, History, Review, SECOND},
     outbox::Stored,
     overview::Overview,
     process::Process,
-    provider::{Adapter, Call, Delivery},
+    provider::{Adapter, Call, Delivery, Recipients},
     records::{Row, Shown},
     round::{Ending, RoundLog, Slot},
 };
@@ -57,6 +57,8 @@ pub struct Run {
     pub crashes: Vec<Duration>,
     /// What the overview said when an email arrived while no other was being sent, by the index of that email.
     pub overviews: BTreeMap<usize, Overview>,
+    /// The emails that a restore has held, by their index.
+    pub held: BTreeMap<usize, Held>,
 }
 
 impl Run {
@@ -81,6 +83,15 @@ pub struct Fate {
     pub acted_at: Option<Duration>,
 }
 
+#[derive(Clone, Copy, Debug)]
+pub struct Held {
+    pub since: Duration,
+    /// When the operator has released it.
+    pub released_at: Option<Duration>,
+    /// The recipients whose delivery was reported while it was held.
+    pub reported: Recipients,
+}
+
 /// The beginning of a round.
 #[derive(Clone, Copy, Debug)]
 pub struct Claim {
@@ -102,6 +113,9 @@ enum Command {
     TurnOff(usize),
     TurnOn(usize),
     Act(usize),
+    BackUp,
+    Restore,
+    Review(Review),
 }
 
 struct World<'a> {
@@ -111,6 +125,7 @@ struct World<'a> {
     policy: DemotionPolicy,
     retry: RetryPolicy,
     outbox: Vec<Arc<Slot>>,
+    backup: Vec<Stored>,
     /// The due time of each message, and the reason why it is blocked, as of its last change.
     indexed: Vec<(Option<OffsetDateTime>, Option<BlockReason>)>,
     /// The messages that are neither being sent nor finished, by their due time.
@@ -184,6 +199,7 @@ impl<'a> World<'a> {
             policy: DemotionPolicy { slow_after, has_test_emails: false, send_slots },
             retry: RetryPolicy::from(retry),
             outbox: Vec::new(),
+            backup: Vec::new(),
             indexed: Vec::new(),
             waiting: BTreeSet::new(),
             commands,
@@ -215,7 +231,8 @@ impl<'a> World<'a> {
                 self.accept(email);
             }
             let next_email = self.history.emails.get(self.outbox.len()).map(|email| email.at);
-            let has_actions = self.commands.iter().any(|(_, command)| matches!(command, Command::Act(_)));
+            let has_actions =
+                self.commands.iter().any(|(_, command)| !matches!(command, Command::TurnOff(_) | Command::TurnOn(_)));
             if next_email.is_none() && self.waiting.is_empty() && self.process.rounds.is_empty() && !has_actions {
                 break;
             }
@@ -256,6 +273,12 @@ impl<'a> World<'a> {
         let steps_to_crash = Mutex::new(email.crash.map(|crash| crash.after_steps));
         self.outbox.push(Arc::new(Slot { stored: Stored::new(message, &self.retry).into(), steps_to_crash }));
         self.commands.extend(email.action.map(|(_, delay)| (email.at + delay, Command::Act(index))));
+        if let Some(restore) = email.restore {
+            let backup_at = email.at + restore.backup_after;
+            let restore_at = backup_at + restore.restore_after;
+            self.commands.extend([(backup_at, Command::BackUp), (restore_at, Command::Restore)]);
+            self.commands.insert((restore_at + restore.review_after, Command::Review(restore.review)));
+        }
 
         let Process { records, settings, rounds, .. } = &self.process;
         let summaries = Vec::from_iter((0..self.history.providers.len()).map(|index| records.summary(index)));
@@ -374,6 +397,9 @@ impl<'a> World<'a> {
 
     fn report(&mut self, Delivery { provider, email, recipient }: &Delivery) {
         let now = self.now();
+        if let Some(held) = self.run.held.get_mut(email) {
+            held.reported[usize::from(recipient.0)] |= self.outbox[*email].stored.lock().is_held();
+        }
         self.update(*email, |stored| {
             stored.report_delivery(provider, *recipient, now);
             stored.settle_reported(PartialReports::Ignore, now);
@@ -416,6 +442,54 @@ impl<'a> World<'a> {
                 self.end_waits_after_repair();
             }
             Command::Act(index) => self.act(index),
+            Command::BackUp => self.backup = self.outbox.iter().map(|slot| slot.stored.lock().clone()).collect(),
+            Command::Restore => self.restore(),
+            Command::Review(review) => self.review(review),
+        }
+    }
+
+    /// Puts the backup in the place of the outbox, and starts a process on it. Later emails are gone.
+    fn restore(&mut self) {
+        let (now, elapsed) = (self.now(), self.elapsed());
+        for index in 0..self.outbox.len() {
+            let Some(earlier) = self.backup.get(index).cloned() else {
+                self.update(index, |stored| stored.cancel_as_operator(now));
+                continue;
+            };
+            // The database has forgotten a cancellation or a suppression. A retry may have caused a duplicate.
+            let is_remembered = earlier.row.state.cancel_requested || !earlier.suppressed.0.is_empty();
+            let is_retry = self.history.emails[index].action.is_some_and(|(action, _)| action == Action::Retry);
+            self.run.fates[index].acted_at.take_if(|_| !is_remembered && !is_retry);
+            let is_held = self.update(index, |stored| {
+                *stored = earlier;
+                stored.hold(now);
+                stored.is_held()
+            });
+            self.run
+                .held
+                .extend(is_held.then_some((index, Held { since: elapsed, released_at: None, reported: [false; 3] })));
+        }
+        self.crash();
+    }
+
+    fn review(&mut self, review: Review) {
+        let now = self.now();
+        let calls = Vec::from_iter(self.adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()));
+        for index in Vec::from_iter(self.run.held.keys().copied()) {
+            let is_reached =
+                |one: &RecipientIndex| calls.iter().any(|call| call.email == index && call.reached[usize::from(one.0)]);
+            let is_released = self.update(index, |stored| {
+                let reached = stored.row.open.iter().filter(|one| is_reached(one)).count();
+                match review {
+                    _ if !stored.is_held() => {}
+                    Review::Release => return stored.release_held(false, now),
+                    Review::ByLogs if reached == 0 => return stored.release_held(true, now),
+                    Review::ByLogs if reached == stored.row.open.len() => stored.confirm(now),
+                    Review::ByLogs | Review::Cancel => stored.cancel_as_operator(now),
+                }
+                false
+            });
+            self.run.held.get_mut(&index).unwrap().released_at = is_released.then_some(self.elapsed());
         }
     }
 
@@ -424,8 +498,10 @@ impl<'a> World<'a> {
         use OutcomeClass::{Misconfigured, QuotaUsedUp, Throttled};
         let now = self.now();
         for (_, index) in self.waiting.clone() {
-            self.update(index, |Stored { row, .. }| {
+            self.update(index, |stored| {
+                let (is_held, row) = (stored.is_held(), &mut stored.row);
                 let may_be_repaired = match &row.block_reason {
+                    _ if is_held => false,
                     Some(reason) => !reason.left_out.is_empty(),
                     None => {
                         row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured))

@@ -87,6 +87,7 @@ const WITHOUT_CASE: &[(&str, &str)] = &[
     ("EVENTS_REFUSED", "`console::silent_faults` runs its command"),
     ("RETENTION_FAILING", "`outbox::retention` runs its query"),
     ("RESTORED_EMAILS_HELD", "`database::restored` runs its commands"),
+    ("RESTORE_MARKER_MISSING", "`database::restored` runs its statement"),
     ("LIST_INCOMPLETE", "no command: the log has the cause"),
     ("CONTENT_STORE_NOT_SWEPT", "no command: a process has to start, or the store needs a repair"),
     ("MESSAGES_STUCK", "no command: PostgreSQL needs a repair"),

@@ -1,5 +1,6 @@
 //! Delivery events, status events and the suppression list.
 
+mod confirmations;
 mod demotion_check;
 mod figures;
 mod history;

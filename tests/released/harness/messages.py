@@ -67,7 +67,7 @@ class StoredMessages:
         answer.pop("oldestDue", None)
         for lane in answer.get("lanes", []):
             lane.pop("counts", None)
-        return self.to_recorded(answer)
+        return self.to_recorded(without_restore(answer))
 
     def answers(self, clients):
         """What is answered of each message, given by its id and its client, while nothing is sent."""
@@ -107,7 +107,7 @@ class StoredMessages:
         """Resumes, as an operator, what was paused or turned off, and retries what waits for a person."""
         # Since 0.16.0, a database notices that it was restored, and holds the emails that waited in it.
         if "restore_marker" in (self.program.folder / "data.sql").read_text():
-            code, _, errors = self.program.run_as("operations", "release")
+            code, _, errors = self.program.run_as("operations", "release", "--include-outcome-unknown")
             if code:
                 raise RuntimeError(f"postrider release fails: {errors.strip()}")
         for lane in self.caller.call("operations", "OperatorService/ListLanes", {}).get("lanes", []):
@@ -129,6 +129,19 @@ class StoredMessages:
             yield id, {"status": now.get("status"), "recipients": recipients}
 
 
+def without_restore(answer: object) -> object:
+    """An answer without the entry that each waiting email gets in its history, because the check has restored a dump."""
+    if isinstance(answer, list):
+        return [without_restore(one) for one in answer if not (isinstance(one, dict) and is_restore(one))]
+    if isinstance(answer, dict):
+        return {name: without_restore(value) for name, value in answer.items()}
+    return answer
+
+
+def is_restore(entry: dict) -> bool:
+    return entry.get("kind") == "EVENT_KIND_TAKEOVER" and entry.get("code") == "restored"
+
+
 def corrected(call: dict) -> dict:
     """The recorded answer of a call, with the wrong results that later versions have corrected."""
     answer = copy.deepcopy(call["answer"])
@@ -144,6 +157,9 @@ def corrected(call: dict) -> dict:
     # A second code under the same key was dropped. A phrase has marked this email, and its body is removed.
     if call["what"] == "repeated under its key, sent, a Password Reset, by post":
         answer = {"refused": {"code": "ALREADY_EXISTS", "reason": "IDEMPOTENCY_KEY_REUSED"}}
+    # Up to 0.16.0, an operator could not cancel the three emails of v1 with FAILED_OUTCOME_UNKNOWN.
+    if call["what"] == "a dry run" and call["method"].endswith("CancelMessages") and answer.get("count") == "7":
+        answer["count"] = "10"
     if call["request"].get("filter") == {"delivery": "DELIVERY_FILTER_NOT_ARRIVED"}:
         select_by_result(answer)
     return with_corrected_result(answer)
@@ -192,6 +208,9 @@ def corrected_output(command: dict) -> dict | list:
         for row in output:
             if row["status"] == "NOT_YET_SENT" and "reason" in row:
                 row["reason"] = "waiting"
+                # The check has restored their dump, so from v21 on they may have been sent.
+                for recipient in row.get("recipient_fates", []):
+                    del recipient["reason"]
         if "not-arrived" in command["arguments"] and WITH_ONLY_AN_EXTRA_COPY in json.dumps(output):
             output.insert(0, {"message_id": CANCELED_COPY})
     # Up to 0.12.0, an extra copy caused the warning that the email was sent again.

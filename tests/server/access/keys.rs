@@ -139,6 +139,7 @@ async fn each_call_needs_its_scope() {
                 "ResendMessage",
                 "ResendMessages",
                 "CancelMessages",
+                "ConfirmMessages",
                 "EraseMessages",
                 "ListFailedWebhooks",
                 "RetryWebhooks",
@@ -186,7 +187,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     let channel = lazy(&service);
     let changes = "ResendMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
         RemoveSuppressions ImportSuppressions TestProvider GetTestDelivery TestAlerts SetProviderMode SetLaneMode \
-        MarkRefusedEmailsSeen ReleaseRestoredMessages";
+        MarkRefusedEmailsSeen ReleaseRestoredMessages ConfirmMessages";
     let reads = "ListRefusedEmails GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions ExportMessages";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [

@@ -86,6 +86,7 @@ async fn a_retry_is_recorded_with_its_client_messages_and_result() {
 async fn a_filter_is_described_without_its_addresses_and_tags() {
     let service = service().await;
     let filter = MessageFilter {
+        held: false,
         results: vec![pb::EmailResult::Pending.into()],
         statuses: vec![pb::Status::NotYetSent.into(), pb::Status::RequiredResend.into()],
         client: "shop".into(),

@@ -35,7 +35,7 @@ pub fn matching(filter: MessageFilter) -> Option<MessageSelection> {
 async fn retry(service: &Service, selection: Option<MessageSelection>, include_outcome_unknown: bool) -> u64 {
     let mut operator = operator(service).await;
     let before = service.database.count("event").await;
-    let request = RetryMessagesRequest { selection, dry_run: true, include_outcome_unknown, explain: false };
+    let request = RetryMessagesRequest { selection, dry_run: true, include_outcome_unknown, ..Default::default() };
     let would = operator.retry_messages(request.clone()).await.expect("counted").into_inner().count;
     assert_eq!(service.database.count("event").await, before, "the dry run changed something");
     let request = RetryMessagesRequest { dry_run: false, ..request };
@@ -202,7 +202,7 @@ async fn messages_that_must_not_be_sent_are_not_retried() {
     }
     service.database.execute(&format!("update pending set expire_at = now() where id = '{late}'")).await;
     assert_eq!(cancel(&service, ids(&[&off])).await, (1, 1));
-    assert_eq!(status_of(&service, &off).await, Status::FailedOutcomeUnknown);
+    assert_eq!(status_of(&service, &off).await, Status::Canceled);
     assert_eq!(retry(&service, ids(&[&late, &off]), true).await, 0);
 }
 
@@ -242,7 +242,7 @@ async fn unfinished_messages_are_canceled() {
     let one = one_of_each(&service).await;
     for (id, status) in one.all() {
         let expected = match status {
-            Status::InProcess => (1, 1),
+            Status::InProcess | Status::FailedOutcomeUnknown => (1, 1),
             Status::NotYetSent
             | Status::RequiredResend
             | Status::FailedNotRetryable
@@ -327,10 +327,10 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
         assert_eq!(dry_runs(&service, matching(filter.clone())).await, [1, 1, 1, 0], "{filter:?}");
     }
     for (id, change, expected) in [
-        (&one.again, "accepted_before = true", [2, 3, 5, 2]),
-        (&one.exhausted, "unknown_since = now()", [2, 3, 5, 3]),
-        (&one.refused, "expire_at = now()", [1, 2, 5, 3]),
-        (&one.unknown, "cancel_requested = true", [1, 1, 5, 3]),
+        (&one.again, "accepted_before = true", [2, 3, 6, 3]),
+        (&one.exhausted, "unknown_since = now()", [2, 3, 6, 4]),
+        (&one.refused, "expire_at = now()", [1, 2, 6, 4]),
+        (&one.unknown, "cancel_requested = true", [1, 1, 6, 4]),
     ] {
         service.database.execute(&format!("update pending set {change} where id = '{id}'")).await;
         assert_eq!(dry_runs(&service, matching(any())).await, expected, "{change}");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use postrider_email::filter::{CONDITIONS, Condition};
+use postrider_email::filter::{CONDITIONS, Condition, ValueKind};
 use postrider_proto::v1::{
     self as pb, ListMessagesRequest, MessageFilter, SendEmailRequest, Status,
     operator_service_client::OperatorServiceClient,
@@ -52,6 +52,7 @@ fn cases(middle: OffsetDateTime) -> Vec<Case> {
         }),
         case("cause", "ip", |filter| filter.set_cause(pb::EventCause::Ip)),
         case("scheduled", "only", |filter| filter.set_scheduled(pb::ScheduledFilter::Only)),
+        case("held", "only", |filter| filter.held = true),
         case("accepted_after", &in_berlin, move |filter| filter.accepted_after = at(middle)),
         case("accepted_after", "1h", move |filter| filter.accepted_after = at(hour_ago)),
         case("accepted_before", &in_berlin, move |filter| filter.accepted_before = at(middle)),
@@ -114,6 +115,8 @@ async fn a_filter_selects_the_same_emails_in_a_command_the_console_and_the_api()
         ids[2]
     );
     system.app.database.execute(&bounce).await;
+    let hold = "update pending set obstacle = 'RESTORED', due_before_restore = due_at";
+    system.app.database.execute(&format!("{hold} where id = '{}'", ids[5])).await;
 
     let (cases, visitor) = (cases(middle), Visitor::signed_in(&system.app, KEY).await);
     let mut selections = Vec::from_iter(cases.iter().map(|case| vec![case]));
@@ -129,7 +132,9 @@ async fn a_filter_selects_the_same_emails_in_a_command_the_console_and_the_api()
         let mut query = url::form_urlencoded::Serializer::new(String::new());
         for case in &selection {
             (case.set)(&mut filter);
-            options.extend([Condition::named(case.name).unwrap().option.unwrap(), &case.text]);
+            let condition = Condition::named(case.name).unwrap();
+            options.push(condition.option.unwrap());
+            options.extend((!matches!(condition.kind, ValueKind::Flag)).then_some(case.text.as_str()));
             query.append_pair(case.name, &case.text);
         }
         let request = ListMessagesRequest { filter: Some(filter), ..Default::default() };

@@ -12,12 +12,13 @@ use reqwest::Method;
 use super::{KEY, System, hashes};
 
 /// Each action, with fields that make it change something.
-const ACTIONS: [(&str, &str); 11] = [
+const ACTIONS: [(&str, &str); 12] = [
     ("lane-mode", "client=shop&chain=default&priority=NORMAL&mode=pause"),
     ("provider-mode", "provider=primary&mode=off"),
     ("test-provider", "provider=backup"),
     ("mark-seen", "client=shop"),
-    ("release", ""),
+    ("release", "all=1&count=0"),
+    ("confirm", "all=1&count=0"),
     ("retry-webhooks", "client=shop"),
     ("retry", "all=1&count=1"),
     ("resend-all", "client=other&count=1"),
@@ -56,7 +57,7 @@ async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
         let expected = if ["test-provider", "resend-all"].contains(&page) { 200 } else { 303 };
         assert_eq!(operator.post(page, fields).await.status, expected, "{page}");
     }
-    assert_eq!(system.count(CHANGES).await, 11);
+    assert_eq!(system.count(CHANGES).await, 12);
     system.app.finish().await;
 }
 
@@ -196,7 +197,7 @@ async fn bad_input_is_named_and_changes_nothing() {
     for (page, fields, error) in [
         ("cancel", "count=1", "selection: is empty"),
         ("cancel", "count=1&all=1&clinet=other", "clinet: is not a filter"),
-        ("cancel", "count=1&all=1&search=other", "Search: cannot be used to retry or cancel"),
+        ("cancel", "count=1&all=1&search=other", "Search: cannot be used for an action"),
         ("retry", "count=1&all=1&cause=lost", "Cause: is not one of IP"),
         ("cancel", "count=1&all=0", "all: is not one of"),
         ("cancel", "count=1&id=01a231ab-bfb8-7e39-84bf-7aabb408eade&client=other", "client: is not a field"),

@@ -365,17 +365,15 @@ async fn no_retry_is_offered_for_messages_that_cannot_be_retried() {
 }
 
 #[tokio::test]
-async fn unknown_outcomes_need_attention_for_three_days_if_they_can_be_retried() {
+async fn unknown_outcomes_need_attention_while_they_can_be_retried() {
     let system = System::start().await;
     system.set_fault("drop-after-dot");
     let ids = [system.app.send(held(email_to("unknown@example.net"))).await];
     system.reach(&ids, Status::FailedOutcomeUnknown).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    for (change, is_shown) in [
-        ("failed_at = now() - interval '71 hours'", true),
-        ("failed_at = now() - interval '73 hours'", false),
-        ("failed_at = now(), cancel_requested = true", false),
-    ] {
+    for (change, is_shown) in
+        [("failed_at = now() - interval '30 days'", true), ("failed_at = now(), cancel_requested = true", false)]
+    {
         system.app.database.execute(&format!("update pending set {change}")).await;
         let overview = visitor.get("").await;
         overview.assert(200, "1 Failed: outcome unknown");

@@ -106,7 +106,7 @@ async fn a_search_continues_on_the_next_page_and_offers_no_action_on_all_that_ma
         assert!(!visitor.get(unfiltered).await.body.contains("all that match"), "{unfiltered}");
     }
     visitor.get("messages?client=shop").await.assert(200, "Retry all that match…");
-    visitor.get("retry?all=1&search=ada-").await.assert(400, "Search: cannot be used to retry or cancel");
+    visitor.get("retry?all=1&search=ada-").await.assert(400, "Search: cannot be used for an action");
     system.app.finish().await;
 }
 

@@ -65,15 +65,14 @@ impl Site {
 
     /// Runs the commands of the page that contain `word`, for the outbox on that server.
     async fn follow(&self, word: &str, server: &Postgres, variables: &[(&str, &str)]) {
-        let blocks = blocks_under("docs/operations.md", "Backup and restore", "sh");
-        let commands = blocks.into_iter().find(|block| block.contains(word)).expect(word);
-        self.run(&commands, server, variables).await.expect_success();
+        self.run(&block_with(word), server, variables).await.expect_success();
     }
 
     async fn run(&self, commands: &str, server: &Postgres, variables: &[(&str, &str)]) -> CommandOutput {
         let (folder, url) = (self.folder.path(), server.url("postrider"));
         self.setup().write(&url, &folder.join("postrider.toml"));
-        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), server.program("psql")];
+        let programs =
+            [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), server.program("psql"), "/usr/bin/xargs".into()];
         let path = env::join_paths(programs.map(|program| program.with_file_name(""))).unwrap();
         let mut shell = Command::new("/bin/sh");
         shell.args(["-ec", commands]).current_dir(folder).env_clear().env("PATH", path).env("HOME", folder);
@@ -89,6 +88,11 @@ impl Site {
     fn copies(&self, address: &str) -> usize {
         self.gateway.inbox().by_recipient(address).len()
     }
+}
+
+fn block_with(word: &str) -> String {
+    let blocks = blocks_under("docs/operations.md", "Backup and restore", "sh");
+    blocks.into_iter().find(|block| block.contains(word)).expect(word)
 }
 
 fn scheduled(address: &str) -> SendEmailRequest {
@@ -140,12 +144,13 @@ async fn last_cursor(process: &Process) -> String {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again() {
+async fn after_the_steps_of_a_restore_only_what_was_neither_confirmed_nor_canceled_is_sent_again() {
     let site = Site::new().await;
     let process = site.serve(&site.first).await;
     let sent = process.send(email_to("ada@example.org")).await;
     process.wait_for(&sent, Status::SuccessSent).await;
-    let waiting = process.send_all(["canceled@example.org", "again@example.org"].map(scheduled)).await;
+    let waiting =
+        process.send_all(["canceled@example.org", "again@example.org", "confirmed@example.org"].map(scheduled)).await;
     site.follow(DUMP_BY_URL, &site.first, &[]).await;
 
     make_due(&site.first).await;
@@ -162,7 +167,15 @@ async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again()
     make_due(&site.second).await;
     let process = Process::start_at(&site.second.url("postrider"), &site.setup()).await;
     let variables = [("POSTRIDER_ADDRESS", process.url()), ("MESSAGE_ID", &waiting[0])];
-    site.follow("postrider cancel", &site.second, &variables).await;
+    let log = format!(
+        "postfix/cleanup[7]: 4XkQ1: message-id=<{}@shop.example>\nmessage-id=<{later}@shop.example>\n",
+        waiting[2]
+    );
+    std::fs::write(site.folder.path().join("accepted.log"), log).unwrap();
+    site.follow("postrider confirm", &site.second, &variables).await;
+    assert_eq!(process.status(&waiting[2]).await.status(), Status::SuccessSent);
+    let canceled = site.run(&block_with("postrider cancel"), &site.second, &variables).await;
+    assert_eq!(canceled.code, 11, "the exit code says that it may have been sent: {canceled:?}");
     assert_ne!(process.status(&sent).await.recipients[0].address, "ada@example.org");
     reports(&process, "SLOT_ADVANCED").await;
     site.run("postrider intake resume shop", &site.second, &[]).await.expect_success();
@@ -179,8 +192,8 @@ async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again()
     assert_ne!(retried, later, "its key is not in the backup");
     let suppressed = process.send(email_to("bob@example.org")).await;
     process.wait(&suppressed, |status| status.status() != Status::NotYetSent && !status.events.is_empty()).await;
-    let copies = ["canceled@example.org", "bob@example.org", "ada@example.net"].map(|address| site.copies(address));
-    assert_eq!(copies, [1, 0, 1]);
+    let copies = ["canceled@example.org", "confirmed@example.org", "bob@example.org", "ada@example.net"];
+    assert_eq!(copies.map(|address| site.copies(address)), [1, 1, 0, 1]);
     process.finish().await;
 }
 

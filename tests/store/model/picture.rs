@@ -162,7 +162,13 @@ async fn transitions_by_retry() -> BTreeSet<Transition> {
         db.outbox.settle(&[settlement]).await.expect("the failure is stored");
 
         let longest_wait = Duration::from_secs(3600);
-        let options = RetryOptions { include_outcome_unknown: true, longest_wait, dry_run: false, limit: None };
+        let options = RetryOptions {
+            include_outcome_unknown: true,
+            include_too_old: false,
+            longest_wait,
+            dry_run: false,
+            limit: None,
+        };
         db.outbox.retry(&ids, options).await.expect("the message is retried");
         let query = sqlx::query_scalar("select status::text from outbox where id = $1").bind(lease.id.as_uuid());
         let stored: String = query.fetch_one(&db.sql).await.expect("the message has a status");

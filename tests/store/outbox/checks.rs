@@ -5,7 +5,7 @@ use postrider_test_support::{outbox::Draft, postgres::Database};
 use super::claimed_one;
 
 /// Invalid changes of a waiting row, and the constraint that refuses each.
-const IMPOSSIBLE: [(&str, &str); 16] = [
+const IMPOSSIBLE: [(&str, &str); 15] = [
     ("status = 'SUCCESS_SENT', due_at = null", "pending_is_not_finished"),
     ("status = 'CANCELED'", "pending_is_not_finished"),
     ("due_at = null", "pending_waits_for_a_machine_or_a_person"),
@@ -17,7 +17,6 @@ const IMPOSSIBLE: [(&str, &str); 16] = [
     ("status = 'IN_PROCESS', token = 7", "pending_in_process_names_a_provider"),
     ("begun_at = now()", "pending_begun_in_process"),
     ("rounds = 1", "pending_not_yet_sent_is_untried"),
-    ("unknown_since = now()", "pending_not_yet_sent_is_untried"),
     ("status = 'REQUIRED_RESEND'", "pending_tried_is_not_untried"),
     ("ask_first = true", "pending_asks_somebody_first"),
     ("open_recipients = '{}'", "pending_has_open_recipients"),

@@ -34,13 +34,12 @@ async fn a_long_history_gives_the_same_answers_from_a_bounded_number_of_entries(
     let mut histories = Vec::new();
     for (name, middle) in middles() {
         let id = Draft { recipients: 2, ..Draft::default() }.accept(&db.outbox, 1).await[0];
+        // A bounce resolves one lost reply of its provider, but not two.
+        record(&db, vec![event(id, "backup", DeliveryEventKind::Bounced, "secret-0@example.org")]).await;
         let entries = [outage(120, &[0, 1]), middle, outage(300, &[1])].concat();
         histories.push((name, store(&db, id, entries).await));
         ids.push(id);
     }
-    // A bounce resolves one lost reply of its provider, but not two.
-    let bounces = ids.iter().map(|id| event(*id, "backup", DeliveryEventKind::Bounced, "secret-0@example.org"));
-    record(&db, bounces.collect()).await;
 
     let waiting = "status = 'REQUIRED_RESEND', attempts = 1, last_attempt_at = now(), last_provider = 'primary',
         last_class = 'UNAVAILABLE'";

@@ -279,7 +279,7 @@ async fn a_late_acceptance_finishes_a_waiting_message() {
         (Status::RequiredResend, Status::SuccessSent),
         (Status::FailedOutcomeUnknown, Status::SuccessSent),
         (Status::FailedRetriesExhausted, Status::SuccessSent),
-        (Status::FailedNotRetryable, Status::FailedNotRetryable),
+        (Status::FailedNotRetryable, Status::SuccessSent),
     ];
     for (waits, becomes) in table {
         let (first, second) = taken_over(&db, &Draft::default()).await;

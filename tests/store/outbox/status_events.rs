@@ -72,7 +72,13 @@ async fn send(db: &Database, client: &'static str, classes: &[OutcomeClass]) -> 
 }
 
 async fn retry(db: &Database, id: MessageId) {
-    let options = RetryOptions { include_outcome_unknown: true, longest_wait: DAY, dry_run: false, limit: None };
+    let options = RetryOptions {
+        include_outcome_unknown: true,
+        include_too_old: false,
+        longest_wait: DAY,
+        dry_run: false,
+        limit: None,
+    };
     assert_eq!(db.outbox.retry(&[id], options).await.unwrap().len(), 1);
 }
 

@@ -183,14 +183,14 @@ impl OperatorService for OperatorApi {
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
         let may_operate = may_operate(&request);
-        let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain }) =
+        let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain, from_list }) =
             split_actor(request);
         let selection = messages::read_selection(selection)?;
         // The scope `support` may only retry a single message by its ID. Anything more needs `operate`.
         if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
             return Err(errors::scope_missing(ClientScope::Operate));
         }
-        let request = BulkRequest { selection, dry_run, include_outcome_unknown, limit: None };
+        let request = BulkRequest { selection, dry_run, include_outcome_unknown, is_from_list: from_list, limit: None };
         let skipped = if explain { self.operator().not_retryable(&request).await.or_status()? } else { Vec::new() };
         let result = self.operator().retry(&actor, request).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
@@ -217,12 +217,22 @@ impl OperatorService for OperatorApi {
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
         let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
         let selection = messages::read_selection(selection)?;
-        let request = BulkRequest { selection, dry_run, include_outcome_unknown: false, limit: None };
+        let request = BulkRequest { dry_run, ..BulkRequest::new(selection) };
         let result = self.operator().cancel(&actor, request).await.or_status()?;
         Ok(Response::new(pb::CancelMessagesResponse {
             count: result.messages,
             may_have_been_sent: result.may_have_been_sent,
         }))
+    }
+
+    async fn confirm_messages(
+        &self,
+        request: Request<pb::ConfirmMessagesRequest>,
+    ) -> Reply<pb::ConfirmMessagesResponse> {
+        let (actor, pb::ConfirmMessagesRequest { selection, dry_run, note }) = split_actor(request);
+        let request = BulkRequest { dry_run, ..BulkRequest::new(messages::read_selection(selection)?) };
+        let result = self.operator().confirm(&actor, request, &note).await.or_status()?;
+        Ok(Response::new(pb::ConfirmMessagesResponse { count: result.messages }))
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
@@ -457,12 +467,16 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::ReleaseRestoredMessagesRequest>,
     ) -> Reply<pb::ReleaseRestoredMessagesResponse> {
-        let (actor, request) = split_actor(request);
-        let operator = self.operator();
-        let count =
-            if request.dry_run { operator.count_restored().await } else { operator.release_restored(&actor).await };
+        let (actor, pb::ReleaseRestoredMessagesRequest { selection, dry_run, include_outcome_unknown }) =
+            split_actor(request);
+        let selection =
+            if selection.is_some() { messages::read_selection(selection)? } else { Selection::Filter(Box::default()) };
+        let request = BulkRequest { dry_run, include_outcome_unknown, ..BulkRequest::new(selection) };
+        let result = self.operator().release(&actor, request).await.or_status()?;
         Ok(Response::new(pb::ReleaseRestoredMessagesResponse {
-            count: count.or_status()?.try_into().unwrap_or(i64::MAX),
+            count: result.messages.try_into().unwrap_or(i64::MAX),
+            still_held: result.skipped,
+            too_old: result.too_old,
         }))
     }
 }

@@ -34,6 +34,7 @@ const END_BATCH_SIZE: usize = 1000;
 /// A due message, mostly as in `pending`. If a claim finds no message, it returns one row that contains only `now`.
 struct ClaimRow {
     now: OffsetDateTime,
+    has_own_marker: bool,
     /// The 1-based position of the message's lane in the request.
     lane_ordinal: Option<i64>,
     /// The lease token; `None` if the message was not claimed.
@@ -116,6 +117,8 @@ impl Outbox {
     ///
     /// Runs one SQL statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the
     /// last claimed message were not scanned and are not in the result.
+    ///
+    /// A database without its own marker has no lane scanned. If it is a restored copy, its messages are held.
     #[boxed]
     pub async fn claim(&self, request: &ClaimRequest) -> Result<ClaimResult, StoreError> {
         let started_at = self.database.clock.now();
@@ -126,7 +129,12 @@ impl Outbox {
             self.try_claim(request)
         };
         let mut rows = self.database.hot_path_pool.with_retries("claim", statement).await?;
-        let at = rows.first().map(|row| row.now).ok_or_else(|| unreadable("a claim returned no rows"))?;
+        let first = rows.first().ok_or_else(|| unreadable("a claim returned no rows"))?;
+        let at = first.now;
+        if !first.has_own_marker {
+            self.hold_if_restored().await?;
+            return Ok(ClaimResult { messages: Vec::new(), lanes: Vec::new(), at, was_retried: tries > 1 });
+        }
         rows.retain(|row| row.lane_index() < request.lanes.len());
         let lanes = lane_results(request, &rows);
         let to_reclaim = lanes_to_reclaim(request, &rows);

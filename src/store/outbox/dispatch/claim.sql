@@ -3,6 +3,8 @@
 -- Messages that need a reclaim (expired lease, past their deadline, or canceled) are returned but not claimed;
 -- `reclaim.sql` reads them. If nothing is found, one row contains the database's time.
 --
+-- It finds nothing unless the database has its own marker, since the original of a copy may have sent these messages.
+--
 -- This runs for every batch with a cached plan, so it is written to allow only one plan: rows are found through the
 -- index on `due_at`, and updated by `ctid`. Lanes are scanned in the given order, until the total limit is reached.
 --
@@ -12,7 +14,11 @@
 --  $7       a token for each message
 --  $8       whether to return messages whose lease has expired
 --  $9       the tokens of the caller's own leases, which are left out
-with found as materialized (
+with origin as materialized (
+    select bool_and(is_own) is true as is_own
+    from restore_origin
+),
+found as materialized (
     select
         row_number() over () as ordinal,
         input.ordinal as lane_ordinal,
@@ -53,6 +59,7 @@ with found as materialized (
         limit input.size
         for update of pending skip locked
     ) as due
+    where (select is_own from origin)
     limit $5
 ),
 claimed as (
@@ -84,6 +91,7 @@ tallied as (
 )
 select
     now() as "now!",
+    origin.is_own as "has_own_marker!",
     found.lane_ordinal,
     case when found.ordinal = any (array(select ordinal from claimed)) then ($7::bigint[])[found.ordinal] end as token,
     found.id, found.due_at, found.rounds, found.attempts, found.open_recipients, found.accepted_before,
@@ -96,5 +104,5 @@ select
     coalesce(found.needs_reclaim, false) as "needs_reclaim!",
     false as "waits_again!",
     false as "is_given_up!"
-from (values (true)) as always (is_true)
-left join found on always.is_true
+from origin
+left join found on true

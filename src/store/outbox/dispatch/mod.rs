@@ -2,6 +2,7 @@
 
 pub(super) mod block_reasons;
 mod claim;
+pub(super) mod confirmed;
 pub(super) mod history;
 mod lease;
 pub(super) mod overdue;
@@ -338,13 +339,20 @@ pub struct HistoryEntry {
     pub skipped: Vec<Skip>,
 }
 
+impl HistoryEntry {
+    /// Whether it says that the database was restored, and that its original may have sent the message.
+    pub fn is_restore(&self) -> bool {
+        self.kind == HistoryKind::Reclaim && self.provider.is_none()
+    }
+}
+
 named_enum! {
     /// The kind of an entry in the history.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
     pub enum HistoryKind {
         /// A provider was tried.
         Attempt = "ATTEMPT",
-        /// The message was reclaimed from a dispatcher whose lease had expired.
+        /// The message was reclaimed from a dispatcher whose lease had expired, or the database was restored.
         Reclaim = "TAKEOVER",
         /// The message was canceled.
         Canceled = "CANCELED",
@@ -352,7 +360,7 @@ named_enum! {
         Expired = "EXPIRED",
         /// An operator retried the message, which reset its count of rounds.
         Retried = "RETRIED",
-        /// An outcome arrived after the lease was lost.
+        /// An outcome arrived without the lease: from a dispatcher, by a delivery event, or from an operator.
         LateOutcome = "LATE_OUTCOME",
         /// The message was given up after `retry.longest_wait`.
         GaveUp = "GAVE_UP",

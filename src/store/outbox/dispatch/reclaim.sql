@@ -1,6 +1,8 @@
 -- Reads due messages whose lease has expired, that are past their deadline, or that were canceled. It changes nothing:
 -- `delivery::reclaim` decides what happens to each, and `settle_reclaimed.sql` stores the decisions.
 --
+-- Like `claim.sql`, it finds nothing unless the database has its own marker.
+--
 -- The row locks end with the statement. They only serve to skip rows that other transactions are changing.
 --
 --  $1, $2  lanes, and for each the earliest due time
@@ -31,7 +33,7 @@ cross join lateral (
         select (
             not pending.waits_again
             or (pending.attempts = 0 and coalesce(pending.obstacle, '') not like 'CONTENT%')
-        ) and (select is_marked_itself from sensitive_message where id = pending.id) is not true as may_wait_again
+        ) and not is_marked_sensitive(pending.id) as may_wait_again
     ) as waiting
     where pending.lane = input.lane
         and pending.due_at >= input.since
@@ -52,4 +54,5 @@ cross join lateral (
     limit $3
     for update of pending skip locked
 ) as due
+where (select bool_and(is_own) from restore_origin)
 limit $3

@@ -37,11 +37,12 @@ enum CurrentAttempt {
 /// An open recipient for whom an event shows that the provider has the email.
 struct ReportedRecipient {
     id: Uuid,
-    is_failed: bool,
+    /// Whether no retry depends on having the same recipients, because the message has failed or was never tried.
+    may_narrow: bool,
     /// How many open recipients the message has.
     open_count: i32,
     recipient: i16,
-    /// The provider of the attempt that may have sent the email.
+    /// The provider of the attempt that may have sent the email or, after a restore, the one that has reported it.
     provider: String,
     round: i32,
     received_at: OffsetDateTime,
@@ -55,7 +56,7 @@ impl Outbox {
         let reported = self.reported_recipients(ids, CurrentAttempt::InProgress).await?;
         let settlements: Vec<Settlement> = reported
             .chunk_by(|one, other| one.id == other.id)
-            .filter(|recipients| partial == PartialReports::Settle || is_complete_or_failed(recipients))
+            .filter(|recipients| partial == PartialReports::Settle || is_complete_or_may_narrow(recipients))
             .filter_map(late_settlement)
             .collect();
         if settlements.is_empty() {
@@ -133,9 +134,11 @@ impl ReportedRecipient {
     }
 }
 
-/// Whether these are all open recipients of their message, or that message is not retried by itself.
-fn is_complete_or_failed(recipients: &[ReportedRecipient]) -> bool {
-    recipients.first().is_some_and(|first| first.is_failed || usize::try_from(first.open_count) == Ok(recipients.len()))
+/// Whether these are all open recipients of their message, or that message may go on with fewer.
+fn is_complete_or_may_narrow(recipients: &[ReportedRecipient]) -> bool {
+    recipients
+        .first()
+        .is_some_and(|first| first.may_narrow || usize::try_from(first.open_count) == Ok(recipients.len()))
 }
 
 /// The late outcomes for recipients of one message, one for each provider.

@@ -169,19 +169,14 @@ impl Outbox {
     }
 
     pub(super) async fn add_late(&self, late: &[&Settlement]) -> Result<Vec<(Lease, SettleResult)>, StoreError> {
-        let outcomes = column(late, |settlement| Json(LateRecord::new(settlement)));
         let ids = column(late, |settlement| settlement.lease.id.as_uuid());
-        let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_with_message_locks(&ids).await?;
-            let rows = sqlx::query_file!("outbox/dispatch/settle_late.sql", &outcomes as _, min_id, max_id)
-                .fetch_all(&mut tx)
-                .await?;
+            let added = write_late(&mut tx, late).await?;
             tx.commit().await?;
-            Ok(rows)
+            Ok(added)
         };
-        let rows = self.database.general_pool.with_retries("settle", statement).await?;
-        let added: HashMap<Uuid, bool> = rows.into_iter().map(|row| (row.id, row.is_new)).collect();
+        let added = self.database.general_pool.with_retries("settle", statement).await?;
 
         let mut results = Vec::with_capacity(late.len());
         for settlement in late {
@@ -195,6 +190,16 @@ impl Outbox {
         }
         Ok(results)
     }
+}
+
+/// Stores the late outcomes of distinct messages, whose histories the transaction has locked. Returns for each message
+/// that still exists whether its history lacked one of the attempts.
+pub(super) async fn write_late(tx: &mut Tx, late: &[&Settlement]) -> sqlx::Result<HashMap<Uuid, bool>> {
+    let outcomes = column(late, |settlement| Json(LateRecord::new(settlement)));
+    let (min_id, max_id) = id_range(&column(late, |settlement| settlement.lease.id.as_uuid()));
+    let rows =
+        sqlx::query_file!("outbox/dispatch/settle_late.sql", &outcomes as _, min_id, max_id).fetch_all(tx).await?;
+    Ok(rows.into_iter().map(|row| (row.id, row.is_new)).collect())
 }
 
 /// Locks the history of these messages until the transaction ends.

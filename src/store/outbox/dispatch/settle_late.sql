@@ -1,20 +1,20 @@
 -- Adds late outcomes, which arrived after their lease was lost, to the history. Returns the messages that still exist.
 --
 -- Newer state is never overwritten. But accepted recipients are closed, and a message without open recipients counts as
--- sent.
+-- sent. So does one that was canceled or has expired, as it would have if the acceptance had been known then.
 --
 --  $1      a `LateRecord` for each message, which may occur only once
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read
 with
 -- The late attempts and the recipients that they show as accepted, for each message that still exists.
 outcome as materialized (
-    select outcome.*, message.recipient_count, message.is_erased
+    select outcome.*, message.client, message.recipient_count, message.is_erased
     from unnest($1::jsonb[]) as record
     cross join jsonb_to_record(record) as outcome (
         id uuid, attempts jsonb[], accepted_recipients smallint[]
     )
     cross join lateral (
-        select cardinality(recipients) as recipient_count, octet_length(content) = 0 as is_erased
+        select client, cardinality(recipients) as recipient_count, octet_length(content) = 0 as is_erased
         from message
         where message.id = outcome.id
             and message.id between $2 and $3
@@ -62,8 +62,7 @@ newly_accepted as materialized (
             order by recipient
         ) as still_open
     from unfinished
-    where status in ('IN_PROCESS', 'REQUIRED_RESEND', 'FAILED_RETRIES_EXHAUSTED', 'FAILED_OUTCOME_UNKNOWN')
-        and cardinality(accepted_recipients) > 0
+    where cardinality(accepted_recipients) > 0
         and id in (select id from new_attempts)
 ),
 -- A message without open recipients is sent, and leaves `pending`.
@@ -84,12 +83,48 @@ narrowed as (
     where pending.id = newly_accepted.id
         and cardinality(newly_accepted.still_open) > 0
 ),
+-- A message that has ended as unsent loses that status. Its event stays in the history.
+corrected as (
+    update event
+    set status = null, finished_at = null, rounds = null, attempts = null
+    from outcome
+    cross join lateral (
+        select ordinal, status, rounds, attempts
+        from event
+        where event.message_id = outcome.id
+            and event.message_id between $2 and $3
+            and event.status in ('CANCELED', 'EXPIRED')
+        limit 1
+    ) as final
+    where cardinality(outcome.accepted_recipients) > 0
+        and outcome.id in (select id from new_attempts)
+        and event.message_id = outcome.id
+        and event.message_id between $2 and $3
+        and event.ordinal = final.ordinal
+    returning outcome.id, outcome.client, final.status, final.rounds, final.attempts
+),
+-- Its client hears of it. For the other messages, a trigger of `pending` does this.
+staged as (
+    insert into status_event_staged (message_id, client, status)
+    select corrected.id, corrected.client, 'SUCCESS_SENT'
+    from corrected
+    join status_subscription as subscription using (client)
+    where subscription.kind = 'SENT'
+        and subscription.expires_at > now()
+),
+all_sent as materialized (
+    select id, status, rounds, attempts
+    from sent
+    union all
+    select id, status, rounds, attempts
+    from corrected
+),
 -- The sent ones are counted as such.
 tallied as (
     insert into tally (day, status, n)
     select change.day, change.status, sum(change.n)
-    from sent
-    cross join tally_change(sent.id, sent.status, 'SUCCESS_SENT') as change
+    from all_sent
+    cross join tally_change(all_sent.id, all_sent.status, 'SUCCESS_SENT') as change
     group by change.day, change.status
 ),
 -- An event for the lease of a process that is still sending one of them, since its outcome may never arrive.
@@ -105,7 +140,7 @@ late_event as (
         'LATE_OUTCOME'::event_kind as kind, new_attempts.*, sent.rounds, sent.attempts,
         case when sent.id is not null then 'SUCCESS_SENT'::status end as status
     from new_attempts
-    left join sent
+    left join all_sent as sent
         on sent.id = new_attempts.id
         and new_attempts.is_last
 ),

@@ -136,6 +136,7 @@ history as (
 )
 select
     now() as "now!",
+    true as "has_own_marker!",
     next_state.lane_ordinal, updated.token as "token?", next_state.id, (before).due_at, next_state.rounds,
     next_state.attempts, (before).open_recipients, (before).accepted_before, next_state.unknown_since,
     case when next_state.last_class = 'OUTCOME_UNKNOWN' then next_state.last_provider end as unknown_provider,

@@ -112,7 +112,7 @@ pub struct FailedGroup {
     pub last_provider: Option<ProviderName>,
     pub last_outcome: Option<OutcomeClass>,
     pub count: u64,
-    /// How many of these messages have not expired, and were not canceled or erased.
+    /// How many of these messages a retry of all would send.
     pub retryable: u64,
     /// When the first of them failed.
     pub since: OffsetDateTime,

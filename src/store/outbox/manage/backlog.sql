@@ -25,12 +25,16 @@ with counted as (
         case when failed_at is null
             then nullif(concat(obstacle, last_class, jsonb_path_query_array(skipped, '$[*].reason')), '')
         end as last_round,
-        -- The conditions are those of `restored/release.sql`.
-        (obstacle = 'RESTORED' and failed_at is null and not cancel_requested) is true as is_restored,
+        is_held(pending) as is_restored,
         count(*) as count,
         count(*) filter (where due_at <= now() or last_class is null) as not_in_backoff,
-        -- This count is used only for failed messages. It has the conditions of `retry.sql`.
-        count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
+        -- This count has the conditions of `retry.sql`.
+        count(*) filter (
+            where failed_at is not null
+                and not cancel_requested
+                and (expire_at is null or expire_at > now())
+                and not (give_up_at <= now() and is_marked_sensitive(id))
+        ) as retryable,
         -- These counts are used only for messages that failed because of wrong addresses.
         count(*) filter (where failed_at > now() - interval '1 hour') as last_hour,
         count(*) filter (where id >= $1) as since_yesterday,

@@ -18,9 +18,12 @@ use crate::{LaneId, Outbox, StoreError, Wait, day::id_range, error::unreadable};
 const MAX_TRIES: u32 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum DryRun {
-    Yes,
-    No,
+enum Mode {
+    /// A message that may have been sent fails, and waits for an operator.
+    Application,
+    Operator,
+    /// Like `Operator`, but nothing changes.
+    Preview,
 }
 
 /// A message that was unfinished when the cancellation found it.
@@ -52,7 +55,7 @@ impl Outbox {
                 break;
             }
             let to_cancel: Vec<MessageId> = unresolved.iter().copied().collect();
-            let found = self.cancel_unfinished(&to_cancel, client, DryRun::No).await?;
+            let found = self.cancel_unfinished(&to_cancel, client, Mode::Application).await?;
             statuses.extend(found.into_iter().map(|found| (found.id, found.status)));
             unresolved.retain(|id| !statuses.contains_key(id));
             if unresolved.is_empty() {
@@ -77,11 +80,12 @@ impl Outbox {
         Ok(ids.iter().map(|id| statuses.get(id).copied()).collect())
     }
 
-    /// Cancels messages of any client, and returns for each one that it changed whether it may have been sent. Runs
-    /// one SQL statement. A retry after a lost reply returns only the messages that the first try did not cancel.
+    /// Cancels messages of any client, even those with an unknown outcome, and returns for each one that it changed
+    /// whether it may have been sent. Runs one SQL statement. A retry after a lost reply returns only the messages that
+    /// the first try did not cancel.
     #[boxed]
     pub async fn cancel_many(&self, ids: &[MessageId]) -> Result<Vec<bool>, StoreError> {
-        let found = self.cancel_unfinished(ids, None, DryRun::No).await?;
+        let found = self.cancel_unfinished(ids, None, Mode::Operator).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.may_have_been_sent).collect())
     }
 
@@ -89,7 +93,7 @@ impl Outbox {
     /// statement.
     #[boxed]
     pub async fn preview_cancel(&self, ids: &[MessageId]) -> Result<Vec<bool>, StoreError> {
-        let found = self.cancel_unfinished(ids, None, DryRun::Yes).await?;
+        let found = self.cancel_unfinished(ids, None, Mode::Preview).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.may_have_been_sent).collect())
     }
 
@@ -98,14 +102,15 @@ impl Outbox {
         &self,
         ids: &[MessageId],
         client: Option<&ClientId>,
-        dry_run: DryRun,
+        mode: Mode,
     ) -> Result<Vec<CanceledMessage>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);
-        let is_dry_run = dry_run == DryRun::Yes;
+        let is_dry_run = mode == Mode::Preview;
+        let is_by_operator = mode != Mode::Application;
         let statement = || {
-            sqlx::query_file!("outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
+            sqlx::query_file!("outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run, is_by_operator)
                 .fetch_all(&self.database.general_pool)
         };
         let rows = self.database.general_pool.with_retries("cancel", statement).await?;

@@ -2,7 +2,8 @@
 -- message that is being sent, the request is recorded for the process that sends it.
 --
 -- The rules are those of the transition function in `delivery/transition.rs` for a canceled message.
--- `count_matching.sql` depends on them too.
+-- `count_matching.sql` depends on them too. By those rules, a message that may have been sent is left to an operator. So
+-- an operator's cancellation ends it, and its history keeps the unknown outcome.
 --
 -- Rows are locked in the order of their ids, to avoid deadlocks. The statement is idempotent.
 --
@@ -10,6 +11,7 @@
 --  $2      the client that sent them; null: any
 --  $3, $4  the lowest and the highest id, so that only the partitions between them are read
 --  $5      whether to change nothing, and only return the result
+--  $6      whether an operator cancels them
 with input as materialized (
     select wanted.id, message.traceparent, message.tracestate
     from unnest($1::uuid[]) as wanted (id)
@@ -30,7 +32,7 @@ locked as materialized (
         found.id, found.status, found.rounds, found.attempts, found.unknown_since, found.accepted_before,
         found.cancel_requested, found.last_attempt_at, found.last_class, found.last_provider, found.last_code,
         found.provider_message_id, found.lane, found.due_at, found.give_up_at, found.not_before, found.obstacle,
-        found.longest_wait_ms, found.skipped, found.open_recipients,
+        found.longest_wait_ms, found.skipped, found.open_recipients, found.hold,
         input.traceparent, input.tracestate
     from input
     cross join lateral (
@@ -39,6 +41,7 @@ locked as materialized (
             pending.accepted_before, pending.cancel_requested, pending.last_attempt_at, pending.last_class,
             pending.last_provider, pending.last_code, pending.provider_message_id, pending.lane, pending.due_at,
             pending.give_up_at, pending.longest_wait_ms, pending.not_before, pending.skipped, pending.open_recipients,
+            pending.hold,
             coalesce(
                 pending.obstacle,
                 case when pending.postponed_until > pending.due_at then 'CONTENT_STORE_UNAVAILABLE' end
@@ -57,16 +60,17 @@ decided as materialized (
         locked.last_provider, locked.last_code, locked.provider_message_id, locked.lane, locked.due_at,
         locked.give_up_at, locked.not_before, locked.obstacle, locked.skipped, locked.traceparent, locked.tracestate,
         locked.longest_wait_ms,
-        -- Whether a provider has answered an open recipient with a server error.
-        locked.attempts > 0 and (
+        -- Of the messages without an attempt, only a released one with HOLD needs a look at its history.
+        locked.unknown_since is not null or (locked.attempts > 0 or locked.hold) and (
             select true
-            from server_errors(locked.id, $3, $4) as error
-            where coalesce(error.recipients && locked.open_recipients, true)
+            from unconfirmed_attempts(locked.id, $3, $4) as attempt
+            where coalesce(attempt.recipients && locked.open_recipients, true)
             limit 1
-        ) is true as is_in_doubt,
+        ) is true as is_unconfirmed,
         case
-            when locked.status in ('IN_PROCESS', 'FAILED_OUTCOME_UNKNOWN') then null
-            when locked.unknown_since is not null then 'FAILED_OUTCOME_UNKNOWN'
+            when locked.status = 'IN_PROCESS' then null
+            when locked.status = 'FAILED_OUTCOME_UNKNOWN' and not $6 then null
+            when locked.unknown_since is not null and not $6 then 'FAILED_OUTCOME_UNKNOWN'
             when locked.accepted_before then 'SUCCESS_SENT'
             else 'CANCELED'
         end::status as new_status
@@ -136,7 +140,7 @@ select
     decided.id as "id!",
     coalesce(decided.new_status, decided.status_before)::text as "status!",
     (decided.new_status is not null or decided.status_before = 'IN_PROCESS') as "is_canceled!",
-    (decided.new_status is distinct from 'CANCELED' or decided.is_in_doubt) as "may_have_been_sent!",
+    (decided.new_status is distinct from 'CANCELED' or decided.is_unconfirmed) as "may_have_been_sent!",
     -- The other columns are for the message's trace.
     decided.new_status is not null and not $5 as "has_ended!",
     now() as "now!",

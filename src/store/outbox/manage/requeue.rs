@@ -149,6 +149,8 @@ pub struct EndedBackoffs {
 pub struct RetryOptions {
     /// Whether to include messages of unknown outcome, which may then arrive twice.
     pub include_outcome_unknown: bool,
+    /// Whether to include a sensitive email whose longest wait is over. Only a retry by its ID does.
+    pub include_too_old: bool,
     /// The maximum total wait of the messages, counted from this retry.
     pub longest_wait: Duration,
     /// Whether to only count them.
@@ -164,13 +166,21 @@ impl Outbox {
     #[boxed]
     pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let RetryOptions { include_outcome_unknown, longest_wait, dry_run, limit } = retry;
+        let RetryOptions { include_outcome_unknown, include_too_old, longest_wait, dry_run, limit } = retry;
         let limit = limit.and_then(|limit| i64::try_from(limit).ok());
         let statement = || async {
             let longest_wait = interval(longest_wait);
-            sqlx::query_file!("outbox/manage/retry.sql", &uuids, include_outcome_unknown, longest_wait, dry_run, limit)
-                .fetch_all(&self.database.general_pool)
-                .await
+            sqlx::query_file!(
+                "outbox/manage/retry.sql",
+                &uuids,
+                include_outcome_unknown,
+                longest_wait,
+                dry_run,
+                limit,
+                include_too_old
+            )
+            .fetch_all(&self.database.general_pool)
+            .await
         };
         let rows = self.database.general_pool.with_retries("retry", statement).await?;
         self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });

@@ -4,6 +4,7 @@
 --
 -- It skips canceled messages and those past their `expire_at`, which must not be sent. It skips messages with an
 -- unknown outcome unless $2 is true; the caller leaves out the others that may have arrived.
+-- It skips a sign-in code or a reset whose longest wait is over, unless $6 is true.
 -- `count_matching.sql` and `backlog.sql` have these conditions; the latter ignores copies.
 --
 -- A message with an unknown outcome goes first to the provider that may have it, which may deduplicate it by its key.
@@ -16,6 +17,7 @@
 --  $3  how long they may wait from now on
 --  $4  whether to only count them
 --  $5  how many to retry at most, lowest ids first; null: all
+--  $6  whether the operator has named this one message
 with input as materialized (
     select distinct id
     from unnest($1::uuid[]) as wanted (id)
@@ -36,6 +38,7 @@ locked as materialized (
             and (pending.status <> 'FAILED_OUTCOME_UNKNOWN' or $2)
             and not pending.cancel_requested
             and (pending.expire_at is null or pending.expire_at > now())
+            and ($6 or pending.give_up_at > now() or not is_marked_sensitive(pending.id))
         limit 1
         for update
     ) as found

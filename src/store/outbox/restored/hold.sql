@@ -1,31 +1,22 @@
 -- Holds the messages that are still to be sent, and drops the automatic copies that are still to be made. The original
 -- database may have sent both since the backup. Returns how many messages it has added to the held ones.
 --
--- A held message is due only when it expires. One that is IN_PROCESS keeps its lease until then, so that the reclaim
--- after its release treats the attempt like any that a crash has interrupted.
+-- A held message is due only when it expires.
 --
--- Rows are locked in the order of their ids, to avoid deadlocks.
+-- The caller has locked the table.
 --
 --  $1  the due time of a message that never expires
-with locked as materialized (
-    select id
-    from pending
-    where failed_at is null
-        and not cancel_requested
-        and obstacle is distinct from 'RESTORED'
-    order by id
-    for update
-),
-held as (
+with held as (
     update pending
     set
         -- A schedule and a backoff still apply after the release. The next round finds a block reason again.
         due_before_restore = case when obstacle is null and status <> 'IN_PROCESS' then due_at else now() end,
         due_at = least(expire_at, $1),
         obstacle = 'RESTORED'
-    from locked
-    where pending.id = locked.id
-    returning pending.id
+    where failed_at is null
+        and not cancel_requested
+        and obstacle is distinct from 'RESTORED'
+    returning id
 ),
 dropped_copies as (
     delete from blocked_recipient

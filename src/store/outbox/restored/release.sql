@@ -1,24 +1,59 @@
--- Releases the held messages. Their longest wait begins again, since it may have ended while the backup was stored.
+-- Releases the held messages among these. Their longest wait begins again, since it may have ended while the backup was
+-- stored. That of a sign-in code or a reset does not: if it is over, the next claim fails the message.
+--
+-- Under HOLD, an unknown outcome forbids every further attempt. The operator who releases such a message accepts that
+-- it may arrive twice, so `unknown_since` is cleared. HOLD still applies to its next lost reply.
 --
 -- Rows are locked in the order of their ids, to avoid deadlocks.
 --
---  $1  `retry.longest_wait`, for rows that do not store it
-with locked as materialized (
-    select id
-    from pending
-    where obstacle = 'RESTORED'
-        and failed_at is null
-        and not cancel_requested
+--  $1  the messages
+--  $2  `retry.longest_wait`, for rows that do not store it
+--  $3  whether to include those with HOLD that may have been sent
+--  $4  whether to only count them
+with input as materialized (
+    select distinct id
+    from unnest($1::uuid[]) as wanted (id)
     order by id
-    for update
+),
+-- Forces an index lookup per ID, even if the planner estimates that the table is small.
+decided as materialized (
+    select
+        found.id, found.is_sensitive,
+        case
+            when found.is_sensitive and found.give_up_at <= now() then 'FAIL'
+            when found.hold and found.unknown_since is not null and not $3 then 'KEEP'
+            else 'SEND'
+        end as decision
+    from input
+    cross join lateral (
+        select id, give_up_at, hold, unknown_since, is_marked_sensitive(id) as is_sensitive
+        from pending
+        where pending.id = input.id
+            and is_held(pending)
+        limit 1
+        for update
+    ) as found
+),
+released as (
+    update pending
+    set
+        due_at = least(greatest(due_before_restore, now()), expire_at),
+        give_up_at = case
+            when decided.is_sensitive then give_up_at
+            else greatest(give_up_at, now() + coalesce(longest_wait_ms * interval '1 millisecond', $2::interval))
+        end,
+        unknown_since = case when hold and decided.decision = 'SEND' then null else unknown_since end,
+        -- In a trace, the next wait begins here, unless the message goes on waiting for its time.
+        not_before = case when due_before_restore > now() then not_before else now() end,
+        due_before_restore = null,
+        obstacle = null
+    from decided
+    where pending.id = decided.id
+        and decided.decision <> 'KEEP'
+        and not $4::boolean
 )
-update pending
-set
-    due_at = least(greatest(due_before_restore, now()), expire_at),
-    give_up_at = greatest(give_up_at, now() + coalesce(longest_wait_ms * interval '1 millisecond', $1::interval)),
-    -- In a trace, the next wait begins here, unless the message goes on waiting for its time.
-    not_before = case when due_before_restore > now() then not_before else now() end,
-    due_before_restore = null,
-    obstacle = null
-from locked
-where pending.id = locked.id
+select
+    count(*) filter (where decision = 'SEND') as "released!",
+    count(*) filter (where decision = 'KEEP') as "still_held!",
+    count(*) filter (where decision = 'FAIL') as "too_old!"
+from decided

@@ -6,7 +6,8 @@ use postrider_proto::v1::{ProblemSeverity, Status};
 use postrider_store::ResendingClients;
 use postrider_test_support::{
     caller::{email_to, emails, until},
-    problems::{commands, not_listed},
+    outbox::claim,
+    problems::{commands, listed, not_listed},
     process::Process,
 };
 use sqlx::Connection as _;
@@ -31,10 +32,11 @@ async fn a_restored_database_holds_the_emails_that_waited_until_they_are_release
     assert!(shown.starts_with("Some email is not going out, and the rest goes through gateway."), "{shown}");
 
     let [list, release] = commands(&problem);
-    let listed = command(&process, &list).await;
-    assert_eq!(listed.expect_success().lines().count(), 3, "{listed:?}");
-    assert!(ids.iter().all(|id| listed.out.contains(id)), "{listed:?}");
-    command(&process, &format!("postrider cancel {}", ids[1])).await.expect_success();
+    let rows = command(&process, &list).await;
+    assert_eq!(rows.expect_success().lines().count(), 3, "{rows:?}");
+    assert!(ids.iter().all(|id| rows.out.contains(id)), "{rows:?}");
+    let canceled = command(&process, &format!("postrider cancel {}", ids[1])).await;
+    assert!(canceled.out.contains("CANCELED  it may still arrive or have arrived"), "{canceled:?}");
     assert_eq!(command(&process, "postrider release --dry-run").await.expect_success(), "1 would be released\n");
     assert_ne!(command(&process, &format!("postrider retry {}", ids[0])).await.code, 0);
     assert_holds(&process, &ids[..1], "even-later@example.org").await;
@@ -114,7 +116,8 @@ async fn of_processes_that_start_together_one_holds_the_emails_and_the_others_wa
     let mut connection = site.connect("restored").await;
     let lock = connection.begin_with("begin; select from restore_marker for update").await.unwrap();
     let starting = [(); 3].map(|()| Process::spawn(&site.server.url("restored"), &site.setup(), &["serve"]));
-    let waiting = "pg_stat_activity where wait_event_type = 'Lock' and query like 'delete from restore_marker%'";
+    let waiting =
+        "pg_stat_activity where wait_event_type = 'Lock' and query ~ '^(delete from restore_marker|lock table)'";
     until("all have noticed the restore", || async { site.count("restored", waiting).await == 3 }).await;
     lock.rollback().await.unwrap();
 
@@ -142,6 +145,74 @@ async fn a_running_process_holds_the_emails_if_its_database_comes_back_from_a_du
     until("it has lost its database", || async { !process.is_ready().await }).await;
     site.execute("postgres", "alter database restored rename to postrider").await;
     process.wrote(WARNING).await;
+    assert_holds(&process, &ids, "later@example.org").await;
+    process.finish().await;
+}
+
+/// Dumps the rows of the queue, and returns the file.
+async fn dump_rows(site: &Site) -> tempfile::NamedTempFile {
+    let dump = tempfile::NamedTempFile::new().unwrap();
+    let (file, url) = (dump.path().to_str().unwrap(), site.server.url(ORIGINAL));
+    let tables = ["--table=postrider.pending", "--table=postrider.restore_marker"];
+    site.run("pg_dump", &["--format=custom", "--data-only", tables[0], tables[1], "--file", file, &url]).await;
+    dump
+}
+
+async fn load_rows(site: &Site, dump: &tempfile::NamedTempFile, table: &str) {
+    let (file, url) = (dump.path().to_str().unwrap(), site.server.url(ORIGINAL));
+    site.run("pg_restore", &["--data-only", "--exit-on-error", "--table", table, "--dbname", &url, file]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn tables_that_are_refilled_under_a_running_process_send_nothing_before_or_after_the_marker_is_loaded() {
+    let site = Site::new().await;
+    let ids = site.queue(ORIGINAL, ["sent@example.org", "interrupted@example.org"].map(email_to)).await;
+    let lost_lease = "update pending set status = 'IN_PROCESS', token = 1, provider = 'gateway', begun_at = now()";
+    site.execute(ORIGINAL, &format!("{lost_lease} where id = '{}'", ids[1])).await;
+    let dump = dump_rows(&site).await;
+    let process = site.serve(ORIGINAL).await;
+    process.wait_for_all(&ids, Status::SuccessSent).await;
+
+    site.execute(ORIGINAL, "delete from restore_marker; delete from event").await;
+    load_rows(&site, &dump, "pending").await;
+    listed(&process, "RESTORE_MARKER_MISSING", |problem| problem.severity() == ProblemSeverity::Critical).await;
+    let outbox = site.database(ORIGINAL).await.outbox;
+    assert!(claim(&outbox, 10).await.is_empty());
+    // A process that starts meanwhile does not take the database for an original.
+    site.serve(ORIGINAL).await.finish().await;
+    assert_eq!(site.count(ORIGINAL, "restore_marker").await, 0);
+
+    load_rows(&site, &dump, "restore_marker").await;
+    process.wrote(WARNING).await;
+    assert_holds(&process, &ids, "later@example.org").await;
+    not_listed(&process, "RESTORE_MARKER_MISSING").await;
+    assert_eq!(["sent@example.org", "interrupted@example.org"].map(|address| site.copies(address)), [1, 1]);
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_remedy_for_a_marker_that_stays_missing_holds_the_emails() {
+    let site = Site::new().await;
+    let ids = site.queue(ORIGINAL, [email_to("ada@example.org")]).await;
+    site.execute(ORIGINAL, "delete from restore_marker").await;
+    let process = site.serve(ORIGINAL).await;
+    let problem = listed(&process, "RESTORE_MARKER_MISSING", |_| true).await;
+    site.execute(ORIGINAL, problem.next_step.split('`').nth(1).unwrap()).await;
+    process.wrote(WARNING).await;
+    assert_holds(&process, &ids, "later@example.org").await;
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_database_that_publishes_all_its_tables_can_replace_its_marker() {
+    let site = Site::new().await;
+    let ids = site.queue(ORIGINAL, [email_to("ada@example.org")]).await;
+    site.restore(ORIGINAL, "restored").await;
+    site.execute("restored", "create publication everything for all tables").await;
+    let process = site.serve("restored").await;
     assert_holds(&process, &ids, "later@example.org").await;
     process.finish().await;
 }
@@ -190,7 +261,7 @@ async fn only_a_bounce_after_the_restore_gets_an_automatic_copy() {
     assert_eq!(site.count("restored", "blocked_recipient").await, 1);
 
     let restored = connect(&site.server.url("restored")).await.unwrap();
-    restored.outbox.mark_or_hold_restored().await.unwrap();
+    restored.outbox.hold_if_restored().await.unwrap();
     site.execute("restored", &bounce(&ids[2])).await;
     restored.events.queue_blocked(&clients).await.unwrap();
     let queued = restored.events.blocked_recipients().await.unwrap().messages;

@@ -3,6 +3,7 @@
 mod held;
 mod originals;
 mod releases;
+mod unknown_outcomes;
 
 use std::process::Stdio;
 
@@ -14,6 +15,7 @@ use postrider_proto::v1::{Problem, SendEmailRequest, Status};
 use postrider_test_support::{
     caller::email_to,
     own_server::own_server,
+    postgres::Database,
     problems::listed,
     process::Process,
     program::{CommandOutput, postrider, run},
@@ -93,6 +95,10 @@ impl Site {
         let mut connection = self.connect(database).await;
         sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut connection).await.unwrap();
         connection.close().await.unwrap();
+    }
+
+    async fn database(&self, name: &str) -> Database {
+        Database::migrated(&self.server.url(name)).await
     }
 
     async fn count(&self, database: &str, from: &str) -> i64 {

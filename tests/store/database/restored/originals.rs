@@ -107,13 +107,28 @@ async fn the_upgrade_from_0_15_holds_nothing_and_a_later_restore_is_noticed() {
     let waiting = site.count(ORIGINAL, "pending where failed_at is null").await;
     assert!(waiting > 0);
 
-    // The first start writes the marker, and the second reads it.
-    for _ in 0..2 {
-        site.serve_api(ORIGINAL).await.finish().await;
-    }
+    site.serve_api(ORIGINAL).await.finish().await;
     assert_eq!(site.count(ORIGINAL, "pending where obstacle = 'RESTORED'").await, 0);
 
     site.restore(ORIGINAL, "restored").await;
     site.serve_api("restored").await.finish().await;
     assert_eq!(site.count("restored", "pending where obstacle = 'RESTORED'").await, waiting);
+}
+
+/// `pg_repack` copies the rows of a table, and skips one that has no unique key.
+#[tokio::test]
+#[ignore = "needs pg_repack"]
+async fn pg_repack_holds_nothing() {
+    let site = Site::new().await;
+    let ids = site.queue(ORIGINAL, [email_to("ada@example.org")]).await;
+    site.execute(ORIGINAL, "create extension pg_repack schema public").await;
+    // It takes no URL, and would fall back to the default socket.
+    let url = url::Url::parse(&site.server.url(ORIGINAL)).unwrap();
+    let mut repack = Command::new(site.server.program("pg_repack"));
+    repack.args(["--host=127.0.0.1", "--username", url.username(), "--dbname", ORIGINAL]);
+    repack.arg(format!("--port={}", site.server.port())).env("PGPASSWORD", url.password().unwrap_or_default());
+    repack.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let repacked = run(repack).await;
+    assert!(repacked.code == 0 && repacked.err.contains("postrider.pending"), "{repacked:?}");
+    assert_sends(&site, &ids).await;
 }

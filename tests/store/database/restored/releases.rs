@@ -4,9 +4,9 @@ use std::time::{Duration, SystemTime};
 
 use postrider_config::KeyHash;
 use postrider_devtools::sandbox::http::Fault;
-use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_proto::v1::{EmailResult, SendEmailRequest, Status};
 use postrider_test_support::{
-    caller::{email_to, emails, has_unknown, held, until},
+    caller::{email_to, has_unknown, held, until},
     problems::{not_listed, problems},
     process::Process,
     visitor::Visitor,
@@ -36,7 +36,7 @@ async fn an_email_of_an_old_backup_expires_but_does_not_fail_by_waiting() {
     site.replace_gateway().await;
 
     let process = site.serve("restored").await;
-    process.wait_for(&untried[1], Status::Expired).await;
+    assert_eq!(process.wait_for(&untried[1], Status::FailedOutcomeUnknown).await.result(), EmailResult::Unknown);
     let ids = [deferred, untried[0].clone()];
     assert_holds(&process, &ids, "later@example.org").await;
     let codes = Vec::from_iter(problems(&process).await.into_iter().map(|problem| problem.code));
@@ -50,7 +50,7 @@ async fn an_email_of_an_old_backup_expires_but_does_not_fail_by_waiting() {
     let deferred_again = "pending where status = 'REQUIRED_RESEND' and due_at > now() and obstacle is null";
     until("both are deferred", || async { site.count("restored", deferred_again).await == 2 }).await;
     site.gateway.set_fault(Fault::None).unwrap();
-    site.execute("restored", "update pending set due_at = now()").await;
+    site.execute("restored", "update pending set due_at = now() where failed_at is null").await;
     process.wait_for_all(&ids, Status::SuccessSent).await;
     assert_eq!(site.copies("expired@example.org"), 0);
     process.finish().await;
@@ -83,7 +83,7 @@ async fn a_scheduled_email_is_held_until_its_deadline_and_keeps_its_time_after_t
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn an_email_that_was_being_sent_is_held_and_then_has_an_unknown_outcome() {
+async fn an_email_that_was_being_sent_is_held_like_any_other() {
     let mut site = Site::new().await;
     site.gateway.set_fault(Fault::Hold).unwrap();
     let process = site.serve(ORIGINAL).await;
@@ -105,12 +105,15 @@ async fn an_email_that_was_being_sent_is_held_and_then_has_an_unknown_outcome() 
     }
     process.cancel(&ids[2]).await;
     process.wait_for(&ids[2], Status::FailedOutcomeUnknown).await;
-    release(&process, 2).await;
+    release(&process, 1).await;
     assert!(has_unknown(&process.wait_for(&ids[0], Status::SuccessSent).await));
-    let once = process.wait_for(&ids[1], Status::FailedOutcomeUnknown).await;
-    assert!(once.waiting_for.starts_with("manual action"), "{once:#?}");
-    let copies = ["resent@example.org", "once@example.org", "canceled@example.org"].map(|address| site.copies(address));
-    assert_eq!(copies, [1, 0, 0]);
+    let copies =
+        || ["resent@example.org", "once@example.org", "canceled@example.org"].map(|address| site.copies(address));
+    assert_eq!(copies(), [1, 0, 0]);
+    command(&process, "postrider release --include-outcome-unknown").await.expect_success();
+    process.wait_for(&ids[1], Status::SuccessSent).await;
+    assert_eq!(copies(), [1, 1, 0]);
+    site.database("restored").await.tally_is_exact().await;
     process.finish().await;
 }
 
@@ -118,7 +121,8 @@ async fn an_email_that_was_being_sent_is_held_and_then_has_an_unknown_outcome() 
 #[ignore = "slow"]
 async fn the_console_shows_the_held_emails_and_releases_them() {
     let site = Site::new().await;
-    let ids = site.queue(ORIGINAL, emails("customer", 2)).await;
+    let requests = [email_to("ada@example.org"), held(email_to("bob@example.org")), email_to("sent@example.org")];
+    let ids = site.queue(ORIGINAL, requests).await;
     site.restore(ORIGINAL, "restored").await;
     let setup = site.setup().set("web.listen", "127.0.0.1:0");
     let setup = setup.set("console.keys", vec![KeyHash::from_key(b"k3y").to_string()]);
@@ -127,20 +131,32 @@ async fn the_console_shows_the_held_emails_and_releases_them() {
     let console = console.sign_in("k3y").await;
 
     let overview = console.get("").await;
-    overview.assert(200, "The database was restored, and 2 emails are held");
-    assert!(overview.body.contains(r#"href="release">Release…"#), "{}", overview.body);
+    overview.assert(200, "The database was restored, and 3 emails are held");
+    assert!(overview.body.contains(r#"href="release?held=ONLY&amp;all=1">Release…"#), "{}", overview.body);
     let (before_button, _) = overview.body.split_once(r#"">Show messages"#).unwrap();
     let list = console.get(&before_button.rsplit('"').next().unwrap().replace("&amp;", "&")).await;
     assert!(list.status == 200 && ids.iter().all(|id| list.body.contains(id)), "{}", list.text());
     console.get(&format!("message?id={}", ids[0])).await.assert(200, "because the database was restored");
 
-    let question = console.get("release").await;
-    question.assert(200, "Release 2 emails?");
+    let question = console.get(&format!("confirm?id={}", ids[2])).await;
+    question.assert(200, "Confirm 1 message?");
+    assert_eq!(console.post("confirm", &format!("{}&note=%3Cb%3E4711", question.hidden_fields())).await.status, 303);
+    let confirmed = console.get(&format!("message?id={}", ids[2])).await;
+    confirmed.assert(200, "Confirmed as sent");
+    assert!(confirmed.body.contains("says that it was sent: &lt;b&gt;4711"), "{}", confirmed.body);
+
+    let question = console.get("release?held=ONLY&all=1").await;
+    question.assert(200, "Release 1 message?");
+    question.assert(200, "The count leaves out 1 message with HOLD");
+    let question = console.get("release?held=ONLY&all=1&include_unknown=1").await;
+    question.assert(200, "Release 2 messages?");
     assert_eq!(site.gateway.inbox().count(), 0);
     assert_eq!(console.post("release", &question.hidden_fields()).await.status, 303);
     process.wait_for_all(&ids, Status::SuccessSent).await;
     not_listed(&process, CODE).await;
-    console.get("audit").await.assert(200, "2 released");
-    assert_eq!(console.get("release").await.status, 303);
+    let audit = console.get("audit").await;
+    ["2 released", "1 confirmed", "note &lt;b&gt;4711"].into_iter().for_each(|text| audit.assert(200, text));
+    console.get("release?held=ONLY&all=1").await.assert(200, "Nothing to release");
+    assert_eq!(site.gateway.inbox().count(), 2);
     process.finish().await;
 }

@@ -8,6 +8,7 @@
 --  $3      the statuses, all of which the action takes
 --  $4 …    the other conditions of the filter; null matches anything
 --  $17     whether the action is a retry
+--  $18     whether only held messages match
 with matched as (
     select
         pending.id,
@@ -15,13 +16,13 @@ with matched as (
             pending.status = 'FAILED_OUTCOME_UNKNOWN'
             or (select true from delivery_event where message_id = pending.id limit 1) is true
             or exists (select from copy_link) and exists (select from copy_family(pending.id))
-            or (select true from server_errors(pending.id, $1, $2) limit 1) is true
+            or (select true from unconfirmed_attempts(pending.id, $1, $2) limit 1) is true
             or (
                 select true
                 from event
                 where message_id = pending.id
                     and message_id between $1 and $2
-                    and (class = 'OUTCOME_UNKNOWN' or verdicts is not null or provider = '')
+                    and (verdicts is not null or provider = '')
                 limit 1
             ) is true
         ) as needs_history,
@@ -29,10 +30,10 @@ with matched as (
             pending.status = 'IN_PROCESS'
             or pending.unknown_since is not null
             or pending.accepted_before
-            or pending.attempts > 0 and (
+            or (pending.attempts > 0 or pending.hold) and (
                 select true
-                from server_errors(pending.id, $1, $2) as error
-                where coalesce(error.recipients && pending.open_recipients, true)
+                from unconfirmed_attempts(pending.id, $1, $2) as attempt
+                where coalesce(attempt.recipients && pending.open_recipients, true)
                 limit 1
             ) is true
         ) as may_be_sent
@@ -68,6 +69,8 @@ with matched as (
         and ($13::integer is null or pending.lane = $13)
         and ($16::boolean is null or is_scheduled(pending) = $16)
         and not ($17 and (pending.cancel_requested or (pending.expire_at <= now()) is true))
+        and not ($17 and pending.give_up_at <= now() and is_marked_sensitive(pending.id))
+        and (not $18::boolean or is_held(pending))
     offset 0
 )
 select

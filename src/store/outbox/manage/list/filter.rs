@@ -81,8 +81,8 @@ pub(super) fn required_event(filter: &Filter) -> Option<DeliveryEventKind> {
 
 /// Whether only unfinished messages can match.
 pub(super) fn is_for_unfinished(filter: &Filter) -> bool {
-    let Filter { statuses, lane, .. } = filter;
-    lane.is_some() || (!statuses.is_empty() && statuses.iter().all(|status| !status.is_finished()))
+    let Filter { statuses, lane, is_held, .. } = filter;
+    lane.is_some() || *is_held || (!statuses.is_empty() && statuses.iter().all(|status| !status.is_finished()))
 }
 
 /// Whether only messages that are queued, or that wait for a copy, can match.
@@ -125,7 +125,8 @@ impl Outbox {
                 filter.recipient_domain.as_deref(),
                 sender_pattern(filter),
                 is_scheduled(filter),
-                action == CountFor::Retry
+                action == CountFor::Retry,
+                filter.is_held
             )
             .fetch_one(&self.database.slow_query_pool)
         };

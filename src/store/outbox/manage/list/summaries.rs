@@ -237,7 +237,8 @@ async fn read_matching(
         filter.is_canceled,
         is_scheduled(filter),
         (!results.is_empty()).then_some(results.as_slice()) as _,
-        required_event(filter).map(DeliveryEventKind::as_str)
+        required_event(filter).map(DeliveryEventKind::as_str),
+        filter.is_held
     )
     .fetch_all(tx)
     .await

@@ -37,7 +37,8 @@ with wanted as not materialized (
         $28::boolean as is_canceled,
         $29::boolean as is_scheduled,
         $30::text[] as results,
-        $31::text as event_kind
+        $31::text as event_kind,
+        $32::boolean as only_held
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -121,14 +122,14 @@ state as not materialized (
         end as due_at,
         null::timestamptz as finished_at, attempts, rounds, last_provider, last_class, last_code,
         false as is_accepted, null::smallint[] as offered,
-        is_scheduled(pending) as is_scheduled
+        is_scheduled(pending) as is_scheduled, is_held(pending) as is_held
     from pending
     union all
     select
         message_id, status, null, null, finished_at, attempts, rounds,
         coalesce(last_provider, provider), coalesce(last_class, class), coalesce(last_code, code),
         class = 'ACCEPTED' and verdicts is null, offered,
-        false
+        false, false
     from event
     where message_id between $2 and $3
         and status is not null
@@ -215,6 +216,7 @@ where (statuses is null or state.status = any (statuses::status[]))
     and (wanted.last_provider is null or coalesce(state.last_provider, '') = wanted.last_provider)
     and (outcome is null or state.last_class = outcome::class)
     and (wanted.is_scheduled is null or state.is_scheduled = wanted.is_scheduled)
+    and (not only_held or state.is_held)
     and (wanted.lane is null or state.lane = wanted.lane)
 
     -- The other conditions only narrow.

@@ -1,0 +1,95 @@
+//! The messages that an action applies to, read a batch at a time.
+
+use std::collections::BTreeSet;
+
+use postrider_email::{delivery, message::MessageId};
+use postrider_store::{AuditTarget, Filter, ListQuery, PageCursor};
+
+use super::{Error, Operator, audit::target};
+use crate::list::{self, Detail};
+
+/// How many of the messages that match a filter are handled in one batch.
+pub(super) const BATCH_SIZE: usize = 1_000;
+
+/// The messages that a request applies to.
+#[derive(Clone)]
+pub enum Selection {
+    Ids(Vec<MessageId>),
+    Filter(Box<Filter>),
+}
+
+/// The messages that are still to be handled.
+pub(super) enum SelectedMessages {
+    Ids(Vec<MessageId>),
+    Matching { filter: Box<Filter>, from: Option<PageCursor> },
+    Nothing,
+}
+
+impl Operator {
+    /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
+    /// audit log. A filter is narrowed to the statuses for which `is_eligible` holds.
+    pub(super) async fn select(
+        &self,
+        selection: Selection,
+        is_eligible: fn(delivery::Status) -> bool,
+    ) -> Result<(SelectedMessages, AuditTarget), Error> {
+        match selection {
+            Selection::Ids(ids) => {
+                let originals = self.store.outbox.originals_of(&ids).await?;
+                let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
+                let ids = Vec::from_iter(ids);
+                let target = target::ids(&ids);
+                Ok((SelectedMessages::Ids(ids), target))
+            }
+            Selection::Filter(filter) => {
+                let target = target::messages(&filter);
+                Ok((SelectedMessages::matching(filter, is_eligible), target))
+            }
+        }
+    }
+
+    /// Returns the next batch: all IDs of a selection by ID, or the next `size` messages that match the filter. Returns
+    /// `None` when no messages are left.
+    pub(super) async fn next_batch(
+        &self,
+        selected: &mut SelectedMessages,
+        size: usize,
+    ) -> Result<Option<Vec<MessageId>>, Error> {
+        match std::mem::replace(selected, SelectedMessages::Nothing) {
+            SelectedMessages::Nothing => Ok(None),
+            SelectedMessages::Ids(ids) => Ok(Some(ids)),
+            SelectedMessages::Matching { filter, from } => {
+                let query = ListQuery { filter: *filter, search: None };
+                let page = list::page(&self.store.outbox, &query, Detail::Ids, from, size).await?;
+                if page.next.is_some() {
+                    *selected = SelectedMessages::Matching { filter: query.filter.into(), from: page.next };
+                }
+                Ok(Some(page.messages.iter().map(|row| row.summary.id).collect()))
+            }
+        }
+    }
+}
+
+impl SelectedMessages {
+    /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
+    pub(super) fn countable_filter(&self) -> Option<&Filter> {
+        match self {
+            Self::Matching { filter, .. } if filter.is_countable() => Some(filter),
+            _ => None,
+        }
+    }
+
+    /// The messages that match a filter and have a status for which `is_eligible` holds.
+    pub(super) fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
+        filter.statuses = filter.statuses_among(is_eligible);
+        if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
+    }
+}
+
+/// The size of the next batch; 0 once `changed` messages have reached the limit.
+pub(super) fn batch_size(limit: Option<u64>, changed: u64) -> usize {
+    match limit {
+        Some(limit) => limit.saturating_sub(changed).min(BATCH_SIZE as u64) as usize,
+        None => BATCH_SIZE,
+    }
+}
