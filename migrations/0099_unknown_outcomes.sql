@@ -3,8 +3,8 @@
 -- Why: a held email that had arrived was reported as canceled before it was sent, and a release sent emails with HOLD
 -- and delivered emails a second time.
 --
--- Safe while an older version runs: the entry in the history has a kind that it knows. Its `release` fails a held
--- message with HOLD instead of sending it. The messages that it holds already get their entry here.
+-- Safe while an older version runs: it knows the entry's kind, and the empty name of an entry without a provider. Its
+-- `release` fails a held message with HOLD instead of sending it. The messages that it holds get their entry here.
 
 alter table pending
     drop constraint pending_not_yet_sent_is_untried,
@@ -27,7 +27,7 @@ returns table (provider text, round integer, at timestamptz, recipients smallint
 language sql stable parallel safe
 as $$
     select
-        event.provider, event.round, event.at,
+        nullif(event.provider, ''), event.round, event.at,
         case
             when event.verdicts is null then event.offered
             else array(
@@ -108,7 +108,7 @@ begin
             id, first_id, is_exclusive, source, persons,
             case
                 when id in (select first_id from family) then true
-                -- This only saves the look-up: a provider reports on no canceled email.
+                -- This only saves the look-up: a message that a provider reports on may have been sent.
                 when (select true from delivery_event where message_id = family.id limit 1) then true
                 else not is_canceled_unsent(id)
             end as counts
@@ -133,6 +133,39 @@ end
 $$;
 
 drop function is_canceled;
+
+create or replace function unsent_recipients(id uuid, recipient_count integer, min_id uuid, max_id uuid)
+returns table (recipient integer, class text, provider text)
+language sql stable parallel safe
+as $$
+    select listed.recipient, latest.class, coalesce(latest.provider, '')
+    from generate_series(0, recipient_count - 1) as listed (recipient)
+    left join (
+        -- The order is that of `delivery::latest_verdicts`.
+        select distinct on (verdict.recipient) verdict.recipient, verdict.class, event.provider
+        from event
+        cross join lateral (
+            select own.recipient, own.class
+            from jsonb_to_recordset(event.verdicts) as own (recipient integer, class text)
+            union all
+            select shared.recipient, event.class::text
+            from unnest(coalesce(event.offered, array(select generate_series(0, recipient_count - 1)))) as shared (recipient)
+            where event.verdicts is null
+        ) as verdict
+        where event.message_id = id
+            and event.message_id >= min_id
+            and event.message_id <= max_id
+            and event.class is not null
+        order by
+            verdict.recipient,
+            verdict.class = 'ACCEPTED' desc,
+            case
+                when event.kind = 'LATE_OUTCOME' or (event.kind = 'TAKEOVER' and event.provider = '') then -event.ordinal
+                else event.ordinal
+            end desc
+    ) as latest using (recipient)
+    where latest.class is distinct from 'ACCEPTED'
+$$;
 
 -- No process holds a lease of a copy. The provider that was being asked stays first, since it may know the key.
 create function record_restore() returns void
@@ -160,9 +193,9 @@ as $$
         returning pending.id, held.status as status_before, pending.status, rounds, open_recipients
     ),
     history as (
-        insert into event (message_id, at, kind, round, class, scope, code, detail, offered)
+        insert into event (message_id, at, kind, round, provider, class, scope, code, detail, offered)
         select
-            id, now(), 'TAKEOVER', rounds, 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
+            id, now(), 'TAKEOVER', rounds, '', 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
             'the original database may have sent it since the backup', open_recipients
         from updated
     )
@@ -183,7 +216,9 @@ comment on function unconfirmed_attempts is
 comment on function is_canceled_unsent is 'Whether a message has ended as CANCELED, and cannot have been sent.';
 comment on function record_restore is 'Gives each held message an unknown outcome, unless its send_at is still ahead.';
 comment on column pending.unknown_since is
-    'When the first attempt with an unknown outcome began, or a restore was noticed. The release of a message with HOLD clears it.';
+    'When the first attempt with an unknown outcome began, or a restore was noticed. A release clears the time of the restore.';
+comment on column pending.due_before_restore is
+    'Set for a message that was held after a restore: the earliest due time after its release.';
 comment on column pending.obstacle is
     'Why it waits while its lane goes on: a block reason as JSON, a ContentFault if its content was not read, or RESTORED. A blocked message becomes due when the reason is gone. Only valid while the message waits.';
 comment on column event.kind is

@@ -87,7 +87,7 @@ impl MessageList {
     }
 
     pub(crate) fn has_confirmable(&self) -> bool {
-        self.messages.iter().filter_map(|row| row.status.as_ref()).any(|one| !confirmable_recipients(one).is_empty())
+        self.messages.iter().any(is_confirmable)
     }
 
     /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
@@ -182,7 +182,7 @@ impl MessageList {
     }
 }
 
-/// Whether the rows of unfinished (queued or failed) messages have a checkbox.
+/// Whether the rows of messages that an operator can act on have a checkbox.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rows {
     Plain,
@@ -205,6 +205,10 @@ fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
+fn is_confirmable(row: &ListRow) -> bool {
+    row.status.as_ref().is_some_and(|message| !confirmable_recipients(message).is_empty())
+}
+
 fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Html {
     let message = &row.summary;
     let way = row.status.as_ref().map(|status| way(status, None));
@@ -214,7 +218,7 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Html {
         tr {
             @if rows == Rows::Selectable {
                 td.select {
-                    @if is_unfinished(message) {
+                    @if is_unfinished(message) || is_confirmable(row) {
                         input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) };
                     }
                 }

@@ -126,7 +126,8 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
         None => Html::default(),
     };
     let left_out = left_out::section(context, &query, parameters).await?;
-    let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
+    let has_choice = list.has_unfinished() || list.has_confirmable();
+    let rows = if context.may(Access::Operate) && has_choice { Rows::Selectable } else { Rows::Plain };
     let hint = if list.is_empty() { context.operator().filter_hint(&query.filter).await? } else { None };
     let has_period = query.filter.accepted_after.is_some() || query.filter.accepted_before.is_some();
     let buttons =
@@ -244,7 +245,9 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html
     let may_match_failed = !query.filter.is_held && !query.filter.statuses_among(Status::is_failed).is_empty();
     let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
     let filter = context.parameters().without(&["page"]);
-    let offers_all = may_have_unfinished && query.search.is_none() && filter.pairs().next().is_some();
+    let has_filter = query.search.is_none() && filter.pairs().next().is_some();
+    let offers_all = may_have_unfinished && has_filter;
+    let has_choice = list.has_unfinished() || list.has_confirmable();
     // An action takes no search, so a search leads on to the filter that is most like it.
     let text = query.search.as_ref().filter(|search| list.has_subject_with(search.as_str()) && !filter.has("subject"));
     let by_subject = text
@@ -252,19 +255,19 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html
         .map(|text| filter.without(&["search"]).with("subject", text.as_str()).link("messages"));
     let all = filter.with("all", "1");
     html! {
-        @if list.has_unfinished() || offers_all {
+        @if has_choice || offers_all {
             input type="hidden" name="back" value=(context.parameters().link("messages"));
             div.heading.bulk {
-                @if list.has_unfinished() {
+                @if has_choice {
                     label data-needs-script hidden { input #select-all type="checkbox"; " Select this page" }
                 }
                 div.buttons {
                     @if list.has_unfinished() {
                         @if may_match_failed { button { "Retry selected…" } }
                         @if query.filter.is_held { button formaction="release" { "Release selected…" } }
-                        @if list.has_confirmable() { button formaction="confirm" { "Confirm selected as sent…" } }
                         button formaction="cancel" { "Cancel selected…" }
                     }
+                    @if list.has_confirmable() { button formaction="confirm" { "Confirm selected as sent…" } }
                     @if let Some(link) = by_subject {
                         a.button href=(link) { "Filter by this subject, to act on all" }
                     }
@@ -275,10 +278,10 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html
                         @if query.filter.is_held {
                             a.button href=(all.link("release")) { "Release all that match…" }
                         }
-                        @if list.has_confirmable() {
-                            a.button href=(all.link("confirm")) { "Confirm all that match as sent…" }
-                        }
                         a.button href=(all.link("cancel")) { "Cancel all that match…" }
+                    }
+                    @if has_filter && list.has_confirmable() {
+                        a.button href=(all.link("confirm")) { "Confirm all that match as sent…" }
                     }
                 }
             }

@@ -3,7 +3,7 @@
 
 use http::StatusCode;
 use maud::{Html, html};
-use postrider_email::message::MessageId;
+use postrider_email::{delivery::Status, message::MessageId};
 use postrider_operations::{
     operator::{self, BulkRequest, Selection, SuppressedOnRetry},
     status::{self, Recipient},
@@ -61,7 +61,7 @@ fn warning(context: &PageContext, message: &MessageStatus, suppressed: &Suppress
                 }
                 // Omit the button if the outcome is unknown. A retry may then send a duplicate, so it needs its own
                 // confirmation.
-                @if context.may(Access::Operate) {
+                @if context.may(Access::Operate) && message.status != Status::FailedOutcomeUnknown {
                     a.button href=(link(PAGE, &[("id", &message.id.to_string())])) { "Remove from the list and retry…" }
                 }
             }

@@ -87,7 +87,7 @@ locked as materialized (
         select
             pending.id, pending.open_recipients,
             -- A provider deduplicates a retry only if it has the same recipients.
-            pending.status <> 'IN_PROCESS' and pending.unknown_since is null as may_change
+            pending.status <> 'IN_PROCESS' and (pending.unknown_since is null or pending.attempts = 0) as may_change
         from pending
         where pending.id = reached.copy_id
         limit 1

@@ -147,7 +147,8 @@ impl Stored {
         }
         let due_at = self.due_before_restore.take().unwrap().max(now);
         self.row.due_at = Some(due_at.min(self.row.state.expire_at.unwrap_or(due_at)));
-        self.row.state.unknown_since.take_if(|_| has_hold);
+        let restored_at = self.events.iter().rfind(|entry| entry.is_restore()).map(|entry| entry.at);
+        self.row.state.unknown_since.take_if(|since| Some(*since) == restored_at);
         true
     }
 

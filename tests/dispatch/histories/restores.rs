@@ -86,7 +86,8 @@ impl Case<'_> {
         let (status, at) = self.fate.end?;
         let has_expired = self.email.valid_for.is_some_and(|time| self.email.at + time <= at);
         let is_interrupted = self.fate.interruptions.iter().any(|one| released_at < one.lease_end);
-        if has_expired || is_interrupted || self.fate.acted_at.is_some() {
+        // HOLD still applies to a reply that was lost before the backup.
+        if has_expired || is_interrupted || held.has_lost_reply || self.fate.acted_at.is_some() {
             return None;
         }
         let has_call = self.calls.iter().any(|call| released_at <= call.start);

@@ -90,6 +90,8 @@ pub struct Held {
     pub released_at: Option<Duration>,
     /// The recipients whose delivery was reported while it was held.
     pub reported: Recipients,
+    /// Whether it had an unknown outcome in the backup.
+    pub has_lost_reply: bool,
 }
 
 /// The beginning of a round.
@@ -460,14 +462,18 @@ impl<'a> World<'a> {
             let is_remembered = earlier.row.state.cancel_requested || !earlier.suppressed.0.is_empty();
             let is_retry = self.history.emails[index].action.is_some_and(|(action, _)| action == Action::Retry);
             self.run.fates[index].acted_at.take_if(|_| !is_remembered && !is_retry);
-            let is_held = self.update(index, |stored| {
+            let held = self.update(index, |stored| {
                 *stored = earlier;
+                let has_lost_reply = stored.row.state.unknown_since.is_some();
                 stored.hold(now);
-                stored.is_held()
+                stored.is_held().then_some(Held {
+                    since: elapsed,
+                    released_at: None,
+                    reported: [false; 3],
+                    has_lost_reply,
+                })
             });
-            self.run
-                .held
-                .extend(is_held.then_some((index, Held { since: elapsed, released_at: None, reported: [false; 3] })));
+            self.run.held.extend(held.map(|held| (index, held)));
         }
         self.crash();
     }

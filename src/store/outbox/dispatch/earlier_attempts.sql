@@ -8,7 +8,7 @@ select
         select provider
         from event
         where message_id = $1
-            and provider is not null
+            and provider <> ''
         group by provider
         having bool_or(class = 'OUTCOME_UNKNOWN')
             -- A 429 refuses a request before it is processed. A 2xx without an error code is a reply that was cut off.

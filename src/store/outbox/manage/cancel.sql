@@ -32,7 +32,7 @@ locked as materialized (
         found.id, found.status, found.rounds, found.attempts, found.unknown_since, found.accepted_before,
         found.cancel_requested, found.last_attempt_at, found.last_class, found.last_provider, found.last_code,
         found.provider_message_id, found.lane, found.due_at, found.give_up_at, found.not_before, found.obstacle,
-        found.longest_wait_ms, found.skipped, found.open_recipients, found.hold,
+        found.longest_wait_ms, found.skipped, found.open_recipients, found.was_held,
         input.traceparent, input.tracestate
     from input
     cross join lateral (
@@ -41,7 +41,7 @@ locked as materialized (
             pending.accepted_before, pending.cancel_requested, pending.last_attempt_at, pending.last_class,
             pending.last_provider, pending.last_code, pending.provider_message_id, pending.lane, pending.due_at,
             pending.give_up_at, pending.longest_wait_ms, pending.not_before, pending.skipped, pending.open_recipients,
-            pending.hold,
+            pending.due_before_restore is not null as was_held,
             coalesce(
                 pending.obstacle,
                 case when pending.postponed_until > pending.due_at then 'CONTENT_STORE_UNAVAILABLE' end
@@ -60,8 +60,8 @@ decided as materialized (
         locked.last_provider, locked.last_code, locked.provider_message_id, locked.lane, locked.due_at,
         locked.give_up_at, locked.not_before, locked.obstacle, locked.skipped, locked.traceparent, locked.tracestate,
         locked.longest_wait_ms,
-        -- Of the messages without an attempt, only a released one with HOLD needs a look at its history.
-        locked.unknown_since is not null or (locked.attempts > 0 or locked.hold) and (
+        -- Of the messages without an attempt, only one that was held needs a look at its history.
+        locked.unknown_since is not null or (locked.attempts > 0 or locked.was_held) and (
             select true
             from unconfirmed_attempts(locked.id, $3, $4) as attempt
             where coalesce(attempt.recipients && locked.open_recipients, true)

@@ -1,8 +1,8 @@
 -- Releases the held messages among these. Their longest wait begins again, since it may have ended while the backup was
 -- stored. That of a sign-in code or a reset does not: if it is over, the next claim fails the message.
 --
--- Under HOLD, an unknown outcome forbids every further attempt. The operator who releases such a message accepts that
--- it may arrive twice, so `unknown_since` is cleared. HOLD still applies to its next lost reply.
+-- The operator accepts that the original database may have sent a message, so it goes on as it would have without the
+-- restore: an `unknown_since` that the restore has set is cleared. That of a lost reply stays, and so does the history.
 --
 -- Rows are locked in the order of their ids, to avoid deadlocks.
 --
@@ -19,6 +19,15 @@ with input as materialized (
 decided as materialized (
     select
         found.id, found.is_sensitive,
+        (
+            select true
+            from event
+            where message_id = found.id
+                and kind = 'TAKEOVER'
+                and provider = ''
+                and at = found.unknown_since
+            limit 1
+        ) is true as is_since_restore,
         case
             when found.is_sensitive and found.give_up_at <= now() then 'FAIL'
             when found.hold and found.unknown_since is not null and not $3 then 'KEEP'
@@ -42,10 +51,9 @@ released as (
             when decided.is_sensitive then give_up_at
             else greatest(give_up_at, now() + coalesce(longest_wait_ms * interval '1 millisecond', $2::interval))
         end,
-        unknown_since = case when hold and decided.decision = 'SEND' then null else unknown_since end,
+        unknown_since = case when decided.decision <> 'SEND' or not decided.is_since_restore then unknown_since end,
         -- In a trace, the next wait begins here, unless the message goes on waiting for its time.
         not_before = case when due_before_restore > now() then not_before else now() end,
-        due_before_restore = null,
         obstacle = null
     from decided
     where pending.id = decided.id

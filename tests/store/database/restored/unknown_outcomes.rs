@@ -77,6 +77,25 @@ async fn a_release_takes_a_selection_and_sends_an_email_with_hold_only_on_reques
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn a_release_ends_only_the_unknown_outcome_of_the_restore_and_keeps_it_in_the_history() {
+    let site = Site::new().await;
+    let lost = site.queue(ORIGINAL, [held(email_to("lost@example.org"))]).await;
+    site.execute(ORIGINAL, "update pending set unknown_since = now()").await;
+    let (process, ids) = restored(&site, [email_to("ada@example.org")]).await;
+
+    site.execute("restored", "update lane set paused = true").await;
+    assert_eq!(command(&process, "postrider release --include-outcome-unknown").await.out, "2 released\n");
+    assert_eq!(site.count("restored", "pending where unknown_since is null").await, 1);
+    let canceled = process.cancel(&ids[0]).await;
+    assert_eq!((canceled.status(), canceled.may_have_been_sent), (Status::Canceled, true));
+    site.execute("restored", "update lane set paused = false").await;
+    process.wait_for(&lost[0], Status::FailedOutcomeUnknown).await;
+    assert_eq!(site.gateway.inbox().count(), 0);
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn a_report_from_any_provider_ends_the_hold_for_its_recipient_and_names_the_provider() {
     let site = Site::new().await;
     let mut two = held(email_to("first@example.org"));

@@ -30,7 +30,7 @@ with matched as (
             pending.status = 'IN_PROCESS'
             or pending.unknown_since is not null
             or pending.accepted_before
-            or (pending.attempts > 0 or pending.hold) and (
+            or (pending.attempts > 0 or pending.due_before_restore is not null) and (
                 select true
                 from unconfirmed_attempts(pending.id, $1, $2) as attempt
                 where coalesce(attempt.recipients && pending.open_recipients, true)
