@@ -243,7 +243,7 @@ impl Cancel {
             v1::Status::SuccessSent if unsent.is_none() => "  it was sent to at least one recipient",
             v1::Status::SuccessSent => "  it was sent",
             v1::Status::Canceled | v1::Status::Expired if may_have_been_sent => {
-                "  it may still arrive or have arrived, by an earlier attempt or by a copy; see `postrider status`"
+                "  it may still arrive or have arrived, as `postrider show` explains"
             }
             _ if may_have_been_sent => "  it may have been sent; no further attempt starts",
             _ => "",
@@ -266,7 +266,7 @@ impl Cancel {
     ) -> Result<(), CommandError> {
         let SelectedMessages::Matching { filter, .. } = selected else { return Ok(()) };
         let untried = v1::Status::NotYetSent.into();
-        if filter.accepted_before.is_some() && filter.statuses.contains(&untried) {
+        if filter.accepted_before.is_some() && (filter.statuses.is_empty() || filter.statuses.contains(&untried)) {
             let filter = v1::MessageFilter { statuses: vec![untried], ..v1::MessageFilter::clone(filter) };
             let selection = v1::MessageSelection { selection: Some(v1::message_selection::Selection::Filter(filter)) };
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
@@ -308,7 +308,7 @@ impl Cancel {
         let json = json!({ "count": count, "may_have_been_sent": may_have_been_sent, "dry_run": self.options.dry_run });
         self.options.format.print_line(&json, &format!("{summary}{remark}\n"))?;
         if may_have_been_sent > 0 && !self.options.dry_run {
-            output::print_note("`postrider list --delivery unsent` shows who gets nothing")?;
+            output::print_note("`postrider list --result unknown` shows those")?;
         }
         Ok(ExitStatus::Done)
     }

@@ -14,10 +14,14 @@ use postrider_monitoring::{telemetry::version, wording::SubjectCounts};
 use postrider_operations::status::{EmailResult, Fate};
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
-    self, DeliveryFilter, EventCause, GetOverviewRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
-    MessageIds, MessageSelection, MessageSummary, OutcomeClass, ScheduledFilter, message_selection::Selection,
+    self, DecidingMessage, DeliveryFilter, EventCause, GetOverviewRequest, ListMessagesRequest, ListMessagesResponse,
+    MessageFilter, MessageIds, MessageSelection, MessageSummary, OutcomeClass, ScheduledFilter,
+    message_selection::Selection,
 };
-use postrider_server::contract::{from_proto::has_condition, to_proto};
+use postrider_server::contract::{
+    from_proto::{has_condition, is_by_result},
+    to_proto,
+};
 use prost_types::Timestamp;
 use time::OffsetDateTime;
 use tonic::Code;
@@ -222,16 +226,7 @@ pub(super) async fn subjects_table(
     service: &ConnectionOptions,
     client: &mut OperatorClient,
 ) -> Result<String, CommandError> {
-    let mut matching = SelectedMessages::Matching { filter: filter.clone().into(), page_token: String::new() };
-    let mut counts = SubjectCounts::default();
-    while let Some(page) = matching.next_page(service, client).await? {
-        counts.add(page.into_iter().map(|message| message.subject));
-        if matches!(matching, SelectedMessages::Matching { .. }) && counts.stop_at_limit() {
-            break;
-        }
-    }
-    output::clear_progress();
-    Ok(subject_counts_table("MATCHING", &counts))
+    SelectedMessages::matching(filter.clone(), Vec::new()).subjects_table(service, client).await
 }
 
 /// `counted` is the heading of the counts.
@@ -293,9 +288,30 @@ pub(super) enum SelectedMessages {
     /// All messages that match `filter`, starting at the page `page_token`.
     Matching {
         filter: Box<MessageFilter>,
+        /// The statuses that the action takes; empty for all.
+        eligible: Vec<i32>,
         page_token: String,
+        /// The messages of the last page that did not fit into its batch.
+        rest: Vec<String>,
     },
     Nothing,
+}
+
+/// A row of a list, and the messages that the action takes for it.
+struct SelectedRow {
+    client: String,
+    subject: String,
+    ids: Vec<String>,
+}
+
+impl SelectedRow {
+    fn new(row: MessageSummary, eligible: &[i32]) -> Option<Self> {
+        let own = DecidingMessage { message_id: row.message_id, status: row.status };
+        let mut messages = if row.deciding_messages.is_empty() { vec![own] } else { row.deciding_messages };
+        messages.retain(|message| eligible.is_empty() || eligible.contains(&message.status));
+        let ids = Vec::from_iter(messages.into_iter().map(|message| message.message_id));
+        (!ids.is_empty()).then_some(Self { client: row.client, subject: row.subject, ids })
+    }
 }
 
 impl SelectedMessages {
@@ -323,15 +339,36 @@ impl SelectedMessages {
         }
 
         let eligible = Status::ALL.into_iter().filter(|status| is_eligible(*status));
-        let mut statuses: Vec<i32> = eligible.map(|status| to_proto::status(status).into()).collect();
-        if !filter.statuses.is_empty() {
-            statuses.retain(|status| filter.statuses.contains(status));
+        let eligible: Vec<i32> = eligible.map(|status| to_proto::status(status).into()).collect();
+        if !is_by_result(&filter) {
+            let is_wanted = |status: &&i32| filter.statuses.is_empty() || filter.statuses.contains(status);
+            filter.statuses = eligible.iter().filter(is_wanted).copied().collect();
+            if filter.statuses.is_empty() {
+                return Ok(Self::Nothing);
+            }
         }
-        if statuses.is_empty() {
-            return Ok(Self::Nothing);
+        Ok(Self::matching(filter, eligible))
+    }
+
+    fn matching(filter: MessageFilter, eligible: Vec<i32>) -> Self {
+        Self::Matching { filter: filter.into(), eligible, page_token: String::new(), rest: Vec::new() }
+    }
+
+    /// A table of the most frequent subjects. It is empty if nothing matches.
+    async fn subjects_table(
+        mut self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+    ) -> Result<String, CommandError> {
+        let mut counts = SubjectCounts::default();
+        while let Some(page) = self.next_page(service, client).await? {
+            counts.add(page.into_iter().map(|row| row.subject));
+            if matches!(self, Self::Matching { .. }) && counts.stop_at_limit() {
+                break;
+            }
         }
-        filter.statuses = statuses;
-        Ok(Self::Matching { filter: filter.into(), page_token: String::new() })
+        output::clear_progress();
+        Ok(subject_counts_table("MATCHING", &counts))
     }
 
     /// Shows the subjects, and how many messages of each client would change, and asks for confirmation. `verb` starts
@@ -344,20 +381,24 @@ impl SelectedMessages {
         client: &mut OperatorClient,
         count: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<u64, CommandError>,
     ) -> Result<Self, CommandError> {
-        let Self::Matching { filter, .. } = &self else { return Ok(self) };
-        let subjects = subjects_table(filter, service, client).await?;
+        if !matches!(self, Self::Matching { .. }) {
+            return Ok(self);
+        }
+        let subjects = self.clone().subjects_table(service, client).await?;
         let mut counts = BTreeMap::<String, u64>::new();
         let mut confirmed = Vec::new();
         while let Some(page) = self.next_page(service, client).await? {
             let mut by_client = BTreeMap::<String, Vec<String>>::new();
-            for message in page {
-                by_client.entry(message.client).or_default().push(message.message_id);
+            for row in page {
+                by_client.entry(row.client).or_default().extend(row.ids);
             }
-            for (name, ids) in by_client {
-                let found = count(client, id_selection(ids.clone())).await?;
-                if found > 0 {
-                    *counts.entry(name).or_default() += found;
-                    confirmed.extend(ids);
+            for (name, ids) in &by_client {
+                for ids in ids.chunks(BATCH_SIZE) {
+                    let found = count(client, id_selection(ids.to_vec())).await?;
+                    if found > 0 {
+                        *counts.entry(name.clone()).or_default() += found;
+                        confirmed.extend_from_slice(ids);
+                    }
                 }
             }
             output::show_progress(&format!("{} counted …", counts.values().sum::<u64>()));
@@ -379,21 +420,26 @@ impl SelectedMessages {
         client: &mut OperatorClient,
         subjects: &mut SubjectCounts,
     ) -> Result<Option<MessageSelection>, CommandError> {
-        if let Self::Ids(ids) = self {
-            if ids.is_empty() {
-                return Ok(None);
-            }
+        if let Self::Ids(ids) | Self::Matching { rest: ids, .. } = self
+            && !ids.is_empty()
+        {
             let batch = ids.drain(..ids.len().min(BATCH_SIZE)).collect();
             return Ok(Some(id_selection(batch)));
         }
         let Some(page) = self.next_page(service, client).await? else { return Ok(None) };
         if !subjects.is_partial() {
-            subjects.add(page.iter().map(|message| message.subject.clone()));
+            subjects.add(page.iter().map(|row| row.subject.clone()));
             if matches!(self, Self::Matching { .. }) {
                 subjects.stop_at_limit();
             }
         }
-        Ok(Some(id_selection(page.into_iter().map(|message| message.message_id).collect())))
+        let mut batch = Vec::from_iter(page.into_iter().flat_map(|row| row.ids));
+        let further = batch.split_off(batch.len().min(BATCH_SIZE));
+        match self {
+            Self::Matching { rest, .. } => *rest = further,
+            _ => *self = Self::Ids(further),
+        }
+        Ok(Some(id_selection(batch)))
     }
 
     /// The next messages that match the filter; `None` at the end.
@@ -401,8 +447,8 @@ impl SelectedMessages {
         &mut self,
         service: &ConnectionOptions,
         client: &mut OperatorClient,
-    ) -> Result<Option<Vec<MessageSummary>>, CommandError> {
-        while let Self::Matching { filter, page_token } = self {
+    ) -> Result<Option<Vec<SelectedRow>>, CommandError> {
+        while let Self::Matching { filter, eligible, page_token, .. } = self {
             let page_size = i32::try_from(BATCH_SIZE).unwrap_or(i32::MAX);
             let filter = Some(MessageFilter::clone(filter));
             let request =
@@ -410,12 +456,13 @@ impl SelectedMessages {
             let page = client.list_messages(service.request(request)).await?.into_inner();
             print_hint(&page)?;
             *page_token = page.next_page_token;
+            let rows = Vec::from_iter(page.messages.into_iter().filter_map(|row| SelectedRow::new(row, eligible)));
             if page_token.is_empty() {
                 *self = Self::Nothing;
             }
             // A page may be empty although more pages follow, so go on to the next one.
-            if !page.messages.is_empty() {
-                return Ok(Some(page.messages));
+            if !rows.is_empty() {
+                return Ok(Some(rows));
             }
             if page.searched_back_to.is_some() {
                 output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));

@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
-use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon};
+use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_digits, list_horizon, sent_again};
 use postrider_proto::v1::{ExportMessagesRequest, ListMessagesRequest, MessageFilter, MessageSummary, RecipientFate};
 use serde_json::{Value, json};
 
@@ -272,6 +272,9 @@ fn summary_json(message: &MessageSummary) -> Value {
         "delivery": Some(delivery_name(message)).filter(|kind| *kind != "-"),
         "delivery_event": message.delivery_event.as_ref().map(delivery_json),
         "has_copy": message.has_copy,
+        "copy_count": message.copy_count,
+        "last_copy_id": or_null(message.last_copy_id.clone()),
+        "last_copy_fate": or_null(message.last_copy_fate.clone()),
         "unsent_recipients": message.unsent_recipients,
         "partly_reported": message.partly_reported,
         "partial_match": message.partial_match,
@@ -335,9 +338,11 @@ fn detail_cell(message: &MessageSummary) -> String {
         parts.push(format!("{} <{}>", one_line(&recipient.name, SUBJECT_WIDTH), recipient.address));
     }
     parts.push(one_line(&message.matched_value, REPLY_WIDTH));
-    let deciding = message.recipient_fates.get(message.deciding_recipient as usize);
-    if deciding.is_some_and(|recipient| recipient.sent_again) {
-        parts.push("sent again".to_owned());
+    if message.copy_count > 0 {
+        parts.push(sent_again(message.copy_count.into()));
+        if !message.last_copy_fate.is_empty() {
+            parts.push(format!("last copy: {}", message.last_copy_fate));
+        }
     } else if message.shown_recipient == message.deciding_recipient && !message.reason.is_empty() {
         parts.push(one_line(&message.shown_reply, REPLY_WIDTH));
     }

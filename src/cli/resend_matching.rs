@@ -181,12 +181,9 @@ fn skipped_lines(totals: &ResendMessagesResponse) -> String {
 }
 
 fn skipped_entry(recipient: &SkippedRecipient) -> String {
-    let SkippedRecipient { message_id: id, address, reason, not_through, later_message_id, .. } = recipient;
+    let SkippedRecipient { message_id: id, address, reason, later_message_id, .. } = recipient;
     let to = shell_word(address);
     let step = match recipient.step() {
-        ResendStep::Resend if !not_through.is_empty() => {
-            format!("to try another provider: postrider resend {id} --to {to} --not-through {not_through}")
-        }
         ResendStep::Resend => format!("to send it anyway: postrider resend {id} --to {to}"),
         ResendStep::UnsuppressAndResend => {
             format!("check the address, then: postrider resend {id} --to {to} --remove-suppression")

@@ -88,7 +88,7 @@ impl Parameters {
     }
 
     pub(crate) fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
-        self.all(name).map(|text| parse_message_id(name, text)).collect()
+        self.all(name).flat_map(|ids| ids.split(',')).map(|text| parse_message_id(name, text)).collect()
     }
 
     /// Refuses any parameter that is not in `names`. Otherwise a user could add what looks like a filter, and it would

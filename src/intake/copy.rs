@@ -37,6 +37,8 @@ pub enum CopyRecipients {
     All,
     /// Only this address gets the copy, and the headers name nobody else.
     Only(EmailAddress),
+    /// All recipients, at these addresses. The headers of a MIME email stay as they are.
+    Corrected(Vec<EmailAddress>),
     /// These recipients of the first message. Those in Bcc stay hidden from each other.
     Among(Vec<RecipientIndex>),
 }
@@ -202,6 +204,11 @@ fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailb
             email.cc = Vec::new();
             email.bcc = Vec::new();
             Some(to)
+        }
+        CopyRecipients::Corrected(addresses) => {
+            let mailboxes = email.to.iter_mut().chain(&mut email.cc).chain(&mut email.bcc);
+            mailboxes.zip(addresses).for_each(|(mailbox, address)| mailbox.address = address);
+            None
         }
         CopyRecipients::Among(selected) => {
             let mut indexes = (0..).map(RecipientIndex);

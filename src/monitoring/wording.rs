@@ -101,6 +101,11 @@ pub fn retention(kept: Duration) -> String {
     }
 }
 
+/// Says how many copies an email has, in lowercase.
+pub fn sent_again(copies: u64) -> String {
+    if copies == 1 { "sent again".to_owned() } else { format!("sent again {copies} times") }
+}
+
 /// Says how far back a list of messages goes, in lowercase and without a full stop.
 pub fn list_horizon(kept: Duration) -> String {
     format!(

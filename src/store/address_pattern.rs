@@ -56,6 +56,15 @@ impl AddressPattern {
         format!("^{}@{}$", build_pattern(&self.local, literal), literal(&self.domain))
     }
 
+    /// The end of the address that has only one spelling once ASCII letters are in lower case, and that no text form
+    /// of an array or of bytes escapes. It has at least the domain.
+    pub(super) fn plain_end(&self) -> String {
+        let is_plain = |letter: &&Spellings| letter.iter().all(|form| form.is_ascii() && !form.contains(['"', '\\']));
+        let plain = self.local.iter().rev().take_while(is_plain).count();
+        let local = self.local[self.local.len() - plain..].iter().map(|letter| letter[0].to_ascii_lowercase());
+        format!("{}@{}", String::from_iter(local), self.domain)
+    }
+
     /// Matches a text that contains the address anywhere, with its domain in Punycode or Unicode, and in composed (NFC)
     /// or decomposed (NFD) form.
     pub(super) fn anywhere(&self) -> String {

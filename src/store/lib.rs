@@ -57,7 +57,7 @@ pub use events::{
 pub use intake_position::{IntakePosition, IntakePositions};
 pub use outbox::{
     AcceptResult, Acceptance, AttemptStart, Backlog, BacklogCache, BackoffPosition, ClaimRequest, ClaimResult,
-    ClaimedMessage, CommitError, Confirmation, ContentFault, ContentPurge, CopyKind, CopyLinks, CopyResult, CountFor,
+    ClaimedMessage, CommitError, Confirmation, ContentFault, ContentPurge, CopyLinks, CopyResult, CountFor,
     DeliveryFilter, ERASED_ADDRESS, EarlierAttempts, EndedBackoffs, ErasureMode, FailedGroup, Filter, HISTORY_ENDS,
     HistoryEntry, HistoryKind, IdempotencyKey, LANE_WAIT_INTERVAL, LONG_HISTORIES_PER_READ, Lane, LaneBacklog,
     LaneClaim, LaneDue, LaneId, LaneMode, LaneResult, LastProvider, Lease, LeaseStatus, ListQuery, Listed, Marker,

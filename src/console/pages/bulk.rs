@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Html, html};
-use postrider_email::{delivery::Status, filter::Scheduled};
+use postrider_email::{delivery::Status, filter::Scheduled, message::MessageId};
 use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_confirmed_by_filter};
 use postrider_primitives::named_enum;
 use postrider_store::Filter;
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use super::{filter, suppressed};
+use super::{filter, message_list, suppressed};
 use crate::{
     error::PageError,
     format::{self, Severity},
@@ -24,11 +24,15 @@ use crate::{
     layout::{Page, PageReply},
     parameters::{Parameters, link, safe_return_url},
     request::PageContext,
+    session::Access,
 };
 
 /// The timeout for counting the selected messages. It is shorter than the timeout of the whole request. After a slow
 /// count, the operator is therefore told that nothing was changed, and not that the action is still running.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// How many of the selected messages the confirmation page shows.
+const MAX_SHOWN_MESSAGES: usize = 10;
 
 named_enum! {
     /// The name of an action is its verb, and also the name of its page.
@@ -264,16 +268,21 @@ impl Plan {
         Ok(Page::dialog(&title, body))
     }
 
+    /// The subjects that a filter selects, or the first of the selected messages.
     async fn subjects(&self, context: &PageContext) -> Result<Html, PageError> {
-        let Selection::Filter(filter) = &self.selection else { return Ok(Html::default()) };
-        let includes_unknown = self.parameters.has("include_unknown");
-        let statuses = filter.statuses_among(|status| match self.action {
-            BulkAction::Cancel => !status.is_finished(),
-            BulkAction::Confirm => is_confirmed_by_filter(status),
-            BulkAction::Release => status.is_queued(),
-            BulkAction::Retry => status.is_failed() && (includes_unknown || status != Status::FailedOutcomeUnknown),
-        });
-        filter::subjects(context, Filter { statuses, ..Filter::clone(filter) }).await
+        let filter = match &self.selection {
+            Selection::Filter(filter) => Filter::clone(filter),
+            Selection::Ids(ids) if context.may(Access::Inspect) => return first_messages(context, ids).await,
+            Selection::Ids(_) => return Ok(Html::default()),
+        };
+        let is_eligible: fn(Status) -> bool = match self.action {
+            BulkAction::Cancel => |status| !status.is_finished(),
+            BulkAction::Confirm => is_confirmed_by_filter,
+            BulkAction::Release => Status::is_queued,
+            BulkAction::Retry if self.parameters.has("include_unknown") => Status::is_failed,
+            BulkAction::Retry => |status| status.is_failed() && status != Status::FailedOutcomeUnknown,
+        };
+        filter::subjects(context, filter, is_eligible).await
     }
 
     /// Says how many scheduled messages a cancellation includes or leaves out, with a link that changes that.
@@ -379,4 +388,29 @@ impl Plan {
             }
         }
     }
+}
+
+async fn first_messages(context: &PageContext, ids: &[MessageId]) -> Result<Html, PageError> {
+    let shown = &ids[..ids.len().min(MAX_SHOWN_MESSAGES)];
+    let summaries = context.outbox().summaries(shown).await?;
+    Ok(html! {
+        table #selected .rows {
+            thead { tr { th { "Subject" } th { "To" } th { "Accepted" } } }
+            tbody {
+                @for message in shown.iter().filter_map(|id| summaries.get(id)) {
+                    tr {
+                        td data-label="Subject" {
+                            (message_list::subject(&message.id.to_string(), message.subject.as_deref()))
+                        }
+                        td data-label="To" {
+                            (message.recipients.first().map_or("", String::as_str))
+                            @if message.recipients.len() > 1 { " " small { "and " (message.recipients.len() - 1) " more" } }
+                        }
+                        td data-label="Accepted" { (format::time(message.accepted_at)) }
+                    }
+                }
+            }
+        }
+        @if ids.len() > shown.len() { p.muted { "And " (ids.len() - shown.len()) " more." } }
+    })
 }

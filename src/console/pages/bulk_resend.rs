@@ -110,7 +110,7 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     let mut emails = resend_report::tables(context, &plan).await?;
     let names_all = (1..MAX_LISTED_RECIPIENTS).contains(&plan.resent.len());
     if plan.next.is_some() {
-        let subjects = filter::subjects(context, selection.filter.clone()).await?;
+        let subjects = filter::subjects(context, selection.filter.clone(), |_| true).await?;
         emails = html! { (subjects) (emails) };
     } else if !names_all {
         let mut counts = SubjectCounts::default();

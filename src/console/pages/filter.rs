@@ -3,6 +3,7 @@
 use maud::{Html, html};
 pub(crate) use postrider_email::filter::{FAILED, ONLY, QUEUED};
 use postrider_email::{
+    delivery::Status,
     filter::{CONDITIONS, Condition, EXCLUDED, Privacy, ValueKind, parse_time},
     message::may_hold_address,
 };
@@ -232,11 +233,15 @@ pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>, now: Offset
 }
 
 /// A table of the most frequent subjects of the messages that match; empty for a user who may not see them.
-pub(crate) async fn subjects(context: &PageContext, filter: Filter) -> Result<Html, PageError> {
+pub(crate) async fn subjects(
+    context: &PageContext,
+    filter: Filter,
+    is_eligible: fn(Status) -> bool,
+) -> Result<Html, PageError> {
     if !context.may(Access::Inspect) {
         return Ok(Html::default());
     }
-    Ok(subjects_table("Matching", &context.operator().count_subjects(filter).await?))
+    Ok(subjects_table("Matching", &context.operator().count_subjects(filter, is_eligible).await?))
 }
 
 /// `counted` is the heading of the counts.

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use maud::{Html, html};
-use postrider_email::delivery::Status;
+use postrider_email::{
+    delivery::{EmailResult, Status},
+    message::MessageId,
+};
 use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
     list::{Detail, ListCount, ListRow, ListedRecipient},
@@ -83,7 +86,7 @@ impl MessageList {
     }
 
     pub(crate) fn has_unfinished(&self) -> bool {
-        self.messages.iter().any(|row| is_unfinished(&row.summary))
+        self.messages.iter().any(|row| !row.targets_among(|status| !status.is_finished()).is_empty())
     }
 
     pub(crate) fn has_confirmable(&self) -> bool {
@@ -201,12 +204,16 @@ fn listed_recipients(row: &ListRow) -> &[ListedRecipient] {
     row.named.map_or(&row.recipients, |index| &row.recipients[index..=index])
 }
 
-fn is_unfinished(message: &Summary) -> bool {
-    message.status.is_some_and(|status| !status.is_finished())
+fn is_confirmable(row: &ListRow) -> bool {
+    let is_by_copy = |one: &ListedRecipient| one.deciding_copy.is_some() && one.result == EmailResult::Unknown;
+    row.status.as_ref().is_some_and(|message| !confirmable_recipients(message).is_empty())
+        || (row.is_by_result && row.recipients.iter().any(is_by_copy))
 }
 
-fn is_confirmable(row: &ListRow) -> bool {
-    row.status.as_ref().is_some_and(|message| !confirmable_recipients(message).is_empty())
+/// The value of a row's checkbox: the IDs that an action applies to, separated by commas. Empty if there is none.
+fn selectable_ids(row: &ListRow) -> String {
+    let ids = row.targets_among(|status| !status.is_finished() || is_confirmable(row));
+    Vec::from_iter(ids.iter().map(MessageId::to_string)).join(",")
 }
 
 fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Html {
@@ -218,8 +225,9 @@ fn row(context: &PageContext, row: &ListRow, rows: Rows) -> Html {
         tr {
             @if rows == Rows::Selectable {
                 td.select {
-                    @if is_unfinished(message) || is_confirmable(row) {
-                        input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) };
+                    @let ids = selectable_ids(row);
+                    @if !ids.is_empty() {
+                        input type="checkbox" name="id" value=(ids) aria-label={ "Select " (id) };
                     }
                 }
             }
@@ -263,10 +271,10 @@ pub(super) fn subject(id: &str, subject: Option<&str>) -> Html {
     }
 }
 
-/// The result, what Postrider is doing if the message is not finished, and whether it is a copy or has one.
+/// The result, what Postrider is doing if the message is not finished, whether it is a copy, and what
+/// has become of its own.
 fn result(row: &ListRow) -> Html {
     let status = row.summary.status.filter(|status| row.headline().is_none() || !status.is_finished());
-    let is_sent_again = row.recipients.get(row.deciding).is_some_and(|recipient| recipient.is_sent_again);
     html! {
         @match row.headline() {
             Some(headline) => (format::result_badge(headline.result, headline.reason)),
@@ -274,7 +282,16 @@ fn result(row: &ListRow) -> Html {
         }
         @if let Some(status) = status { " " small.activity { (format::label(status.as_str())) } }
         @if row.copy_of().is_some() { " " small { "Copy" } }
-        @if is_sent_again { " " small { "Sent again" } }
+        @if let Some(tries) = row.tries() {
+            " " small.copies {
+                (format::capitalized(&wording::sent_again(tries.count as u64)))
+                @if let Some(last) = &tries.last {
+                    "; " a href=(link("message", &[("id", &last.id.to_string())])) {
+                        "last copy: " (format::label(last.fate.as_str()).to_lowercase())
+                    }
+                }
+            }
+        }
     }
 }
 

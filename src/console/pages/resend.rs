@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{
-    delivery::{ProviderName, Status, SuppressionEntry, text_after_code},
+    delivery::{ProviderName, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_operations::{
@@ -65,7 +65,7 @@ enum FormError {
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
-    context.parameters().allow_only(&["id", "recipient", "not_through"])?;
+    context.parameters().allow_only(&["id", "recipient"])?;
     Ok(page(context, None).await?.into())
 }
 
@@ -377,13 +377,13 @@ impl ResendForm<'_> {
     /// Renders a recipient's address, with a badge that says whether the email has reached it. After a correction, the
     /// badge is about the other address.
     fn recipient(&self, recipient: &Recipient<'_>) -> Html {
-        let mut persons = self.first.recipients.iter().zip(self.copies.result(&self.first).recipients);
-        let person = persons.find(|(address, _)| *address == recipient.address).map(|(_, one)| one);
-        let copy = person.as_ref().and_then(|one| one.copy.as_ref()).filter(|copy| copy.address != *recipient.address);
+        let mut persons = self.first.recipients.iter().zip(self.copies.result(&self.first).recipients).zip(0..);
+        let person = persons.find(|((address, _), _)| *address == recipient.address);
+        let address = person.as_ref().map(|(_, index)| self.copies.tries(&self.first, RecipientIndex(*index)).address);
         html! {
             (recipient.address.as_str())
-            @if let Some(copy) = copy { ", sent again to " (copy.address.as_str()) }
-            @if let Some(one) = &person { " " (format::result_badge(one.result, one.reason)) }
+            @if let Some(to) = address.filter(|to| to != recipient.address) { ", corrected to " (to.as_str()) }
+            @if let Some(((_, one), _)) = &person { " " (format::result_badge(one.result, one.reason)) }
         }
     }
 
@@ -445,7 +445,6 @@ impl ResendForm<'_> {
             p.muted {
                 "The copy is a separate message, with the same content and today's date. "
                 @match self.first.status {
-                    Status::FailedOutcomeUnknown => "The first message may have been sent, and stays as it is.",
                     _ if status::was_canceled(&self.first) => "The first message was canceled.",
                     _ if status::has_expired(&self.first) => {
                         "The first message has expired, so its content may be out of date."

@@ -83,12 +83,9 @@ fn later_email(id: Option<MessageId>) -> Html {
 
 fn step(recipient: &SkippedRecipient) -> Html {
     let id = recipient.id.to_string();
-    let not_through = recipient.not_through.as_deref().unwrap_or_default();
-    let resend =
-        link("resend", &[("id", &id), ("recipient", recipient.address.as_str()), ("not_through", not_through)]);
+    let resend = link("resend", &[("id", &id), ("recipient", recipient.address.as_str())]);
 
     let (url, text) = match recipient.step {
-        ResendStep::Resend if !not_through.is_empty() => (resend, "Send it through another provider…"),
         ResendStep::Resend => (resend, "Send it anyway, or to another address…"),
         ResendStep::UnsuppressAndResend => (resend, "Correct the address, or remove its suppression…"),
         ResendStep::Retry => (link("retry", &[("id", &id)]), "Retry it…"),

@@ -70,7 +70,7 @@ pub struct Filter {
     pub delivery: Option<DeliveryFilter>,
     /// The cause of a recipient's latest event: the fault at the provider that made the email bounce or be delayed.
     pub cause: Option<EventCause>,
-    /// Whether it was canceled for the recipient who decides its result.
+    /// Whether it was canceled on purpose for the recipient who decides its result, and not for a copy.
     pub is_canceled: Option<bool>,
     pub scheduled: Option<Scheduled>,
     /// Whether it must be held because the database was restored.
@@ -394,6 +394,12 @@ impl Filter {
         !self.results.is_empty() || self.delivery.is_some() || self.cause.is_some() || self.is_canceled.is_some()
     }
 
+    /// Whether it asks what has become of the emails that applications have sent. Their copies are then further tries of
+    /// them, and not listed. A lane or a hold is about the waiting message itself.
+    pub fn is_by_result(&self) -> bool {
+        (!self.results.is_empty() || self.is_not_arrived()) && self.lane.is_none() && !self.is_held
+    }
+
     /// Whether the store can count its messages without reading their events and subjects.
     pub fn is_countable(&self) -> bool {
         let has_sent_later = self.includes_sent_later() && self.accepted_after.is_some();
@@ -409,16 +415,26 @@ impl Filter {
             || matches!(self.delivery, Some(Unreported | Delayed | Bounced | Blocked))
     }
 
-    /// Whether it asks for all old messages, and does not say whether that means scheduled ones too. A reminder for next
+    /// Whether it asks for old messages, and does not say whether that means scheduled ones too. A reminder for next
     /// week may have been accepted long ago.
     pub fn is_unclear_about_scheduled(&self) -> bool {
-        self.accepted_before.is_some() && self.accepted_after.is_none() && self.scheduled.is_none()
+        self.accepted_before.is_some() && self.scheduled.is_none()
     }
 
     /// The statuses that it matches, and for which `is_eligible` holds.
     pub fn statuses_among(&self, is_eligible: impl Fn(Status) -> bool) -> Vec<Status> {
         let matches = |status: &Status| self.statuses.is_empty() || self.statuses.contains(status);
         Status::ALL.into_iter().filter(|status| matches(status) && is_eligible(*status)).collect()
+    }
+
+    /// Narrows it to the statuses that an action takes; `None` if none is left. A filter by result stays as it is, since
+    /// the action may apply to a copy of the email that it finds.
+    pub fn for_action(self, is_eligible: impl Fn(Status) -> bool) -> Option<Self> {
+        if self.is_by_result() {
+            return Some(self);
+        }
+        let statuses = self.statuses_among(is_eligible);
+        (!statuses.is_empty()).then_some(Self { statuses, ..self })
     }
 
     /// Whether it has only conditions that a refused email can meet. Such an email did not arrive, and was not canceled.

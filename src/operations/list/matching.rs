@@ -2,11 +2,11 @@
 
 use postrider_email::{
     delivery::{DeliveryEvent, DeliveryEventKind, EmailResult, RecipientState, Status},
-    message::RecipientIndex,
+    message::{EmailAddress, RecipientIndex},
 };
 use postrider_store::{CopyLinks, DeliveryFilter, Filter, LastProvider, MessageStatus};
 
-use crate::status::{MessageResult, Recipient, is_unsent, recipients, was_canceled};
+use crate::status::{MessageResult, Recipient, is_unsent, recipients, was_canceled, was_replaced};
 
 /// The kinds of events, worst first.
 const WORST_FIRST: [DeliveryEventKind; 5] = [
@@ -50,8 +50,7 @@ impl<'a> Comparison<'a> {
 
     /// Whether the recipient meets the conditions on addresses.
     pub(super) fn is_addressed(&self, index: usize) -> bool {
-        let domain = self.recipients[index].address.domain();
-        self.is_named(index) && self.filter.recipient_domain.as_deref().is_none_or(|wanted| wanted == domain)
+        self.is_wanted(self.recipients[index].address)
     }
 
     /// Whether the message as a whole meets the condition `delivery`. Some recipient must match as well.
@@ -81,10 +80,18 @@ impl<'a> Comparison<'a> {
         (worst.copied(), worst.is_some() && events.iter().any(Option::is_none))
     }
 
-    /// Whether a cancellation has kept the email from this recipient.
+    /// Whether an address meets the conditions on addresses.
+    pub(super) fn is_wanted(&self, address: &EmailAddress) -> bool {
+        self.named.is_none_or(|named| self.recipients[named].address.key() == address.key())
+            && self.filter.recipient_domain.as_deref().is_none_or(|wanted| wanted == address.domain())
+    }
+
+    /// Whether somebody has canceled the email for this recipient on purpose.
     pub(super) fn is_canceled_for(&self, index: usize) -> bool {
         let is_left_out = self.recipients.get(index).is_some_and(|recipient| is_unsent(self.message, recipient));
-        self.message.status == Status::Canceled || (is_left_out && was_canceled(self.message))
+        let is_canceled = self.message.status == Status::Canceled || (is_left_out && was_canceled(self.message));
+        is_canceled
+            && !u16::try_from(index).is_ok_and(|index| was_replaced(self.message, RecipientIndex(index), self.links))
     }
 
     fn indexes(&self) -> impl Iterator<Item = usize> + use<> {

@@ -1,7 +1,9 @@
 //! A message in a list, with its result and what has become of its recipients.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use postrider_email::{
-    delivery::DeliveryEvent,
+    delivery::{DeliveryEvent, Status},
     message::{EmailAddress, MessageId, RecipientIndex, address_key},
 };
 use postrider_primitives::letter_case::fold;
@@ -9,8 +11,8 @@ use postrider_store::{ERASED_ADDRESS, ListQuery, Listed, MessageStatus, SearchTe
 
 use super::matching::Comparison;
 use crate::status::{
-    Copies, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, deciding_recipient, recipient_fates,
-    unsent_recipients,
+    Copies, DecidingCopy, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, Tries,
+    deciding_recipient, recipient_fates, unsent_recipients,
 };
 
 /// A message in a list, as people see it.
@@ -32,6 +34,10 @@ pub struct ListRow {
     pub shown: usize,
     /// If it is a copy, the message that its client has sent.
     pub(crate) original: Option<MessageId>,
+    /// The copies of its original that were known when its result was decided.
+    pub(crate) family: BTreeSet<MessageId>,
+    /// Whether the row stands for its copies too, as in a list by result.
+    pub is_by_result: bool,
     /// The worst among the latest delivery events of the recipients that the list selects.
     pub delivery: Option<DeliveryEvent>,
     /// Whether only some of those recipients have an event.
@@ -50,6 +56,9 @@ pub struct ListedRecipient {
     pub role: &'static str,
     /// Whether a copy takes the place of the message for this recipient.
     pub is_sent_again: bool,
+    pub tries: Tries,
+    /// The copy whose result it has; `None` if that is the message's own.
+    pub deciding_copy: Option<DecidingCopy>,
 }
 
 impl ListRow {
@@ -86,6 +95,13 @@ impl ListRow {
         if filter.needs_history() && !is_match {
             return None;
         }
+        if filter.is_by_result() && !query.search.as_ref().is_some_and(|search| search.is_id_of(status.id)) {
+            // An earlier try has the row, unless the list is for an address that only later ones went to.
+            let earlier = copies.earlier_addresses(status.id, RecipientIndex(u16::try_from(deciding).ok()?));
+            if earlier.into_iter().any(|address| comparison.is_wanted(address)) {
+                return None;
+            }
+        }
 
         let results = recipient_fates(&status).into_iter().zip(&result.recipients).zip(0..);
         let recipients = Vec::from_iter(results.map(|((own, overall), index)| ListedRecipient {
@@ -95,6 +111,8 @@ impl ListRow {
             own,
             role: summary.request.roles.get(usize::from(index)).copied().unwrap_or_default(),
             is_sent_again: copies.links().is_sent_again(status.id, RecipientIndex(index)),
+            tries: copies.tries(&status, RecipientIndex(index)),
+            deciding_copy: overall.copy.clone(),
         }));
         let (delivery, is_partly_reported) = comparison.worst_event();
         Some(Self {
@@ -106,6 +124,8 @@ impl ListRow {
             named,
             shown: named.or_else(|| worst_fate(&recipients)).unwrap_or(0),
             original: copies.links().original_of(status.id),
+            family: copies.links().family(status.id),
+            is_by_result: filter.is_by_result(),
             summary,
             status: Some(status),
             recipients,
@@ -123,6 +143,8 @@ impl ListRow {
             named: None,
             shown: 0,
             original: None,
+            family: BTreeSet::new(),
+            is_by_result: false,
             delivery: None,
             is_partly_reported: false,
         }
@@ -146,6 +168,35 @@ impl ListRow {
             }
             headline => headline.map(|headline| headline.why()).unwrap_or_default(),
         }
+    }
+
+    /// The messages that an action on this row applies to, each with its status. In a list by result, those are the
+    /// tries that decide for the matching recipients; for a pending one, all that wait.
+    pub fn targets(&self) -> BTreeMap<MessageId, Status> {
+        let own = self.summary.status.map(|status| (self.summary.id, status));
+        if !self.is_by_result || self.recipients.is_empty() {
+            return own.into_iter().collect();
+        }
+        let of_copy = |copy: &DecidingCopy| (copy.id, copy.status);
+        let mut targets = BTreeMap::new();
+        for recipient in self.recipients.iter().filter(|recipient| recipient.is_matching) {
+            targets.extend(recipient.deciding_copy.as_ref().map(of_copy).or(own));
+            if recipient.result == EmailResult::Pending {
+                let copies = recipient.tries.counting.iter().filter_map(|one| one.copy.as_ref()).map(of_copy);
+                targets.extend(copies.chain(own).filter(|(_, status)| status.is_queued()));
+            }
+        }
+        targets
+    }
+
+    /// The targets whose status an action takes.
+    pub fn targets_among(&self, is_eligible: impl Fn(Status) -> bool) -> Vec<MessageId> {
+        self.targets().into_iter().filter(|(_, status)| is_eligible(*status)).map(|(id, _)| id).collect()
+    }
+
+    /// The copies for the recipient who decides.
+    pub fn tries(&self) -> Option<&Tries> {
+        self.recipients.get(self.deciding).map(|recipient| &recipient.tries).filter(|tries| tries.count > 0)
     }
 
     /// If it is a copy, the message that it is a copy of.

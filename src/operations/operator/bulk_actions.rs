@@ -207,8 +207,13 @@ impl Operator {
     /// How many messages wait for their `send_at`, and meet the other conditions of a filter.
     #[boxed]
     pub async fn count_scheduled(&self, filter: &Filter) -> Result<u64, Error> {
-        let scheduled = Box::new(Filter { scheduled: Some(Scheduled::Only), ..filter.clone() });
-        let selected = SelectedMessages::matching(scheduled, |status| status == delivery::Status::NotYetSent);
+        let scheduled = Filter { scheduled: Some(Scheduled::Only), ..filter.clone() };
+        // Such a message has no copy, so even a filter by result can name its status.
+        let statuses = scheduled.statuses_among(|status| status == delivery::Status::NotYetSent);
+        if statuses.is_empty() {
+            return Ok(0);
+        }
+        let selected = SelectedMessages::matching(Filter { statuses, ..scheduled }, delivery::Status::is_queued);
         Ok(self.count_cancelable(selected).await?.messages)
     }
 

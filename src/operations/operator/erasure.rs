@@ -1,16 +1,16 @@
 //! Erases the messages of a person, or a selection of messages, a page at a time.
 //!
 //! An application's own address is in the emails of all its customers, as their sender, Reply-To or archive. So the
-//! erasure of a person first goes through the whole outbox, and counts the other people whose emails it would reach. A
-//! selection, such as all emails with a customer's tag, is meant to reach many people.
+//! erasure of a person first goes through the whole outbox, and counts the other people whose emails it would reach. So does a
+//! filter that names no tag, correlation ID or recipient: a job with a missing value sends just that.
 //!
 //! A call that ends early has erased some of the messages, and can be retried. No address is logged.
 
 use std::collections::BTreeSet;
 
-use postrider_email::message::{EmailAddress, MessageId};
+use postrider_email::message::{EmailAddress, MessageId, address_key};
 use postrider_primitives::{boxed, sha256};
-use postrider_store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, ListQuery, PageCursor};
+use postrider_store::{Actor, AuditAction, AuditTarget, ERASED_ADDRESS, ErasureMode, Filter, ListQuery, PageCursor};
 
 use super::{
     Error, MAX_PAGE_SIZE, Operator, Selection,
@@ -23,25 +23,23 @@ const MAX_OTHER_PEOPLE: usize = 10;
 /// Stands for a person in a page token, which must hold no address.
 pub type PersonHash = [u8; 8];
 
-/// A request for one page of the erasure of a person.
+/// What to erase.
+pub enum Erased {
+    /// The messages that name this address.
+    Person(EmailAddress),
+    /// These messages and their copies, with every address in them.
+    Selection(Selection),
+}
+
+/// A request for one page of an erasure.
 pub struct EraseRequest {
-    pub address: EmailAddress,
+    pub erased: Erased,
     pub mode: ErasureMode,
     /// Whether it may reach the emails of more than ten other people.
     pub allow_other_people: bool,
     /// The `next` of the previous page.
     pub from: Option<ErasePosition>,
     /// About how many messages to examine; `None` for all.
-    pub page_size: Option<usize>,
-}
-
-/// A request for one page of the erasure of a selection.
-pub struct EraseSelectionRequest {
-    pub selection: Selection,
-    pub mode: ErasureMode,
-    /// Where the previous page has ended.
-    pub from: Option<PageCursor>,
-    /// About how many messages to erase at most; `None` for all.
     pub page_size: Option<usize>,
 }
 
@@ -67,10 +65,13 @@ pub struct ErasedPage {
 }
 
 impl Operator {
-    /// Erases the content of messages that name an address. While it counts the other people, a page erases nothing.
+    /// Erases the content of messages. While it counts the other people, a page erases nothing.
     #[boxed]
     pub async fn erase(&self, actor: &Actor, mut request: EraseRequest) -> Result<ErasedPage, Error> {
-        refuse_wildcard(&request.address)?;
+        match &request.erased {
+            Erased::Person(address) => refuse_wildcard(address)?,
+            Erased::Selection(selection) => request.allow_other_people |= names_its_messages(selection),
+        }
         let is_dry_run = request.mode == ErasureMode::DryRun;
         let (from, others) = match request.from.take() {
             None if request.allow_other_people && !is_dry_run => return self.erase_page(actor, &request, None).await,
@@ -99,12 +100,23 @@ impl Operator {
         let (page, next) = self.run_page(request, from, ErasureMode::DryRun, &mut others).await?;
         if others.len() > MAX_OTHER_PEOPLE {
             let at_least = if next.is_some() { "at least " } else { "" };
-            let cause = format!(
-                "is in emails to {at_least}{} other people, and may be your own sender, Reply-To or archive; \
-                 nothing was erased; to erase all these emails, set allow_other_people (--allow-other-people)",
-                others.len()
-            );
-            return Err(Error::invalid("address", cause));
+            let people = others.len();
+            let (field, finding) = match request.erased {
+                Erased::Person(_) => (
+                    "address",
+                    format!(
+                        "is in emails to {at_least}{people} other people, and may be your own sender, Reply-To or archive"
+                    ),
+                ),
+                Erased::Selection(_) => (
+                    "selection.filter",
+                    format!(
+                        "names no tag, correlation ID or recipient, and selects emails to {at_least}{people} people"
+                    ),
+                ),
+            };
+            let advice = "to erase all these emails, set allow_other_people (--allow-other-people)";
+            return Err(Error::invalid(field, format!("{finding}; nothing was erased; {advice}")));
         }
         Ok(ErasedPage { next: next.map(|next| ErasePosition::Counting(next, others)), ..page })
     }
@@ -115,56 +127,43 @@ impl Operator {
         request: &EraseRequest,
         from: Option<PageCursor>,
     ) -> Result<ErasedPage, Error> {
-        let target = target::described("messages of one address");
+        let target = match &request.erased {
+            Erased::Person(_) => target::described("messages of one address"),
+            Erased::Selection(Selection::Ids(ids)) => target::ids(&self.without_aliases(ids).await?),
+            // The audit log must not keep the recipient whose emails are erased.
+            Erased::Selection(Selection::Filter(filter)) => AuditTarget { address: None, ..target::messages(filter) },
+        };
         self.audit_erasure(actor, target, from, Box::pin(self.erase_unaudited(request, from))).await
     }
 
-    /// Erases the selected messages and their copies, with every address in them.
-    #[boxed]
-    pub async fn erase_selection(&self, actor: &Actor, request: EraseSelectionRequest) -> Result<ErasedPage, Error> {
-        let EraseSelectionRequest { selection, mode, from, page_size } = request;
-        let (ids, next, target) = match selection {
-            Selection::Ids(ids) => {
-                let originals = self.store.outbox.originals_of(&ids).await?;
-                let ids = Vec::from_iter(ids.iter().map(|id| *originals.get(id).unwrap_or(id)));
-                let target = target::ids(&ids);
-                (ids, None, target)
-            }
-            Selection::Filter(filter) => {
-                let (ids, next) = self.ids_to_erase(&filter, from, page_size).await?;
-                // The audit log must not keep the recipient whose emails are erased.
-                (ids, next, AuditTarget { address: None, ..target::messages(&filter) })
-            }
-        };
-        let erasure = async {
-            let erased = self.store.outbox.erase_by_ids(&ids, mode).await?;
-            let next = next.map(ErasePosition::Erasing);
-            Ok(ErasedPage { count: erased.count, still_on_their_way: erased.to_be_sent, next, ..ErasedPage::default() })
-        };
-        match mode {
-            ErasureMode::DryRun => erasure.await,
-            ErasureMode::Erase => self.audit_erasure(actor, target, from, erasure).await,
-        }
+    async fn without_aliases(&self, ids: &[MessageId]) -> Result<Vec<MessageId>, Error> {
+        let originals = self.store.outbox.originals_of(ids).await?;
+        Ok(ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect())
     }
 
     /// Returns the messages of one page that match a filter, and where the next page begins.
-    async fn ids_to_erase(
+    async fn list_to_erase(
         &self,
         filter: &Filter,
         mut from: Option<PageCursor>,
-        page_size: Option<usize>,
+        request: &EraseRequest,
+        others: &mut BTreeSet<PersonHash>,
     ) -> Result<(Vec<MessageId>, Option<PageCursor>), Error> {
         let query = ListQuery { filter: filter.clone(), search: None };
         let mut ids = Vec::new();
         // A part of the list counts in full even if it finds nothing, so that a page ends soon in a large outbox.
-        let mut remaining = page_size.unwrap_or(usize::MAX);
+        let mut remaining = request.page_size.unwrap_or(usize::MAX);
         loop {
             let size = remaining.min(MAX_PAGE_SIZE);
             let page = self.list_messages(&query, Detail::Ids, from, Some(size)).await?;
             ids.extend(page.messages.iter().map(|row| row.summary.id));
+            if !request.allow_other_people {
+                let people = page.messages.iter().flat_map(|row| &row.summary.recipients);
+                others.extend(people.filter(|to| *to != ERASED_ADDRESS).map(|to| person_hash(&address_key(to))));
+            }
             from = page.next;
             remaining -= size;
-            if from.is_none() || remaining == 0 {
+            if from.is_none() || remaining == 0 || others.len() > MAX_OTHER_PEOPLE {
                 return Ok((ids, from));
             }
         }
@@ -196,10 +195,10 @@ impl Operator {
     }
 
     async fn erase_unaudited(&self, request: &EraseRequest, from: Option<PageCursor>) -> Result<ErasedPage, Error> {
-        if from.is_none() {
-            self.store.suppressions.erase_suppression_details(&request.address).await?;
-            self.store.checks.erase_test_emails(&request.address).await?;
-            self.store.audit.erase_from_audit_log(&request.address).await?;
+        if let (Erased::Person(address), None) = (&request.erased, from) {
+            self.store.suppressions.erase_suppression_details(address).await?;
+            self.store.checks.erase_test_emails(address).await?;
+            self.store.audit.erase_from_audit_log(address).await?;
         }
         let (page, next) = self.run_page(request, from, ErasureMode::Erase, &mut BTreeSet::new()).await?;
         Ok(ErasedPage { next: next.map(ErasePosition::Erasing), ..page })
@@ -210,6 +209,23 @@ impl Operator {
     async fn run_page(
         &self,
         request: &EraseRequest,
+        from: Option<PageCursor>,
+        mode: ErasureMode,
+        others: &mut BTreeSet<PersonHash>,
+    ) -> Result<(ErasedPage, Option<PageCursor>), Error> {
+        let (ids, next) = match &request.erased {
+            Erased::Person(address) => return self.run_page_of_person(address, request, from, mode, others).await,
+            Erased::Selection(Selection::Ids(ids)) => (self.without_aliases(ids).await?, None),
+            Erased::Selection(Selection::Filter(filter)) => self.list_to_erase(filter, from, request, others).await?,
+        };
+        let erased = self.store.outbox.erase_by_ids(&ids, mode).await?;
+        Ok((ErasedPage { count: erased.count, still_on_their_way: erased.to_be_sent, ..ErasedPage::default() }, next))
+    }
+
+    async fn run_page_of_person(
+        &self,
+        address: &EmailAddress,
+        request: &EraseRequest,
         mut from: Option<PageCursor>,
         mode: ErasureMode,
         others: &mut BTreeSet<PersonHash>,
@@ -217,11 +233,11 @@ impl Operator {
         let outbox = &self.store.outbox;
         let mut page = ErasedPage::default();
         if from.is_none() {
-            page.refused_emails = outbox.refused_emails().erase(&request.address, mode).await?;
+            page.refused_emails = outbox.refused_emails().erase(address, mode).await?;
         }
         let mut examined = 0;
         loop {
-            let part = outbox.erase(&request.address, from, mode).await?;
+            let part = outbox.erase(address, from, mode).await?;
             page.count += part.count;
             page.as_sender += part.as_sender;
             page.still_on_their_way += part.to_be_sent;
@@ -240,6 +256,16 @@ impl Operator {
 impl ErasedPage {
     fn describe(&self) -> String {
         counts(&[(self.count, "erased"), (self.still_on_their_way, "still to be sent")])
+    }
+}
+
+/// Whether the selection is meant to reach all people in its messages, as that of a customer's tag is.
+fn names_its_messages(selection: &Selection) -> bool {
+    match selection {
+        Selection::Ids(_) => true,
+        Selection::Filter(filter) => {
+            filter.tag.is_some() || filter.correlation_id.is_some() || filter.recipient.is_some()
+        }
     }
 }
 

@@ -1,21 +1,34 @@
 //! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
 
+use std::{
+    array,
+    collections::{BTreeSet, HashMap},
+};
+
+use postrider_email::{
+    delivery::{DeliveryEventKind, OutcomeClass, Verdict},
+    message::{MessageId, RecipientIndex},
+};
 use postrider_monitoring::wording::list_horizon;
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction, Filter, ListQuery, PageCursor, RefusedEmail, Summary};
+use postrider_store::{
+    Actor, AuditAction, Filter, HistoryEntry, ListQuery, MessageStatus, PageCursor, RefusedEmail, Summary,
+};
 use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{Error, Operator, audit::target};
 use crate::{
     formulas::escape_formulas,
-    list::{Detail, ListRow, MAX_ROWS},
-    status::{EmailResult, Fate},
+    list::{Detail, ListRow, MAX_ROWS, read_histories},
+    status::{EmailResult, Fate, is_delivered},
 };
 
 /// Without the byte order mark, Excel reads the file in a legacy encoding.
 const HEADER: &str = "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id,\
-     original_idempotency_key,result,tags\r\n";
+     original_idempotency_key,result,tags,copies,last_copy_fate,accepted_by,sent_utc,delivered_utc,provider_message_id\r\n";
+
+const COLUMNS: usize = 20;
 
 /// Whoever writes the file adds this line if it cannot get the rest.
 pub const INCOMPLETE_EXPORT: &str = "INCOMPLETE: the export was cut short here. Export the list again.\r\n";
@@ -78,8 +91,9 @@ impl Operator {
                 let rows = page.messages;
                 let original_ids = Vec::from_iter(rows.iter().filter_map(|row| row.original));
                 let originals = self.store.outbox.summaries(&original_ids).await?;
+                let copies = self.deciding_copies(&rows).await?;
                 for row in &rows {
-                    write_message(&mut writer, row, row.original.and_then(|id| originals.get(&id)));
+                    write_message(&mut writer, row, row.original.and_then(|id| originals.get(&id)), &copies);
                 }
                 page.next.map(|next| ExportPosition::Messages(Some(next)))
             }
@@ -91,17 +105,34 @@ impl Operator {
         };
         Ok(ExportPage { csv: writer.into_inner().expect("a vector grows as needed"), next })
     }
+
+    /// The copies whose results the rows of a list by result have.
+    async fn deciding_copies(&self, rows: &[ListRow]) -> Result<HashMap<MessageId, MessageStatus>, Error> {
+        let recipients = rows.iter().filter(|row| row.is_by_result).flat_map(|row| &row.recipients);
+        let ids = BTreeSet::from_iter(recipients.filter_map(|one| Some(one.deciding_copy.as_ref()?.id)));
+        Ok(read_histories(&self.store.outbox, &Vec::from_iter(ids)).await?.0)
+    }
 }
 
-fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Option<&Summary>) {
+fn write_message(
+    writer: &mut csv::Writer<Vec<u8>>,
+    row: &ListRow,
+    original: Option<&Summary>,
+    copies: &HashMap<MessageId, MessageStatus>,
+) {
     let summary = &row.summary;
     let origin = row.copy_of().map(|first| format!("a copy of {first}"));
-    for (index, address) in addresses(&summary.recipients).enumerate() {
-        let recipient = row.recipients.get(index);
+    for (index, address) in (0..).zip(addresses(&summary.recipients)) {
+        let recipient = row.recipients.get(usize::from(index));
         let own = recipient.map(|recipient| &recipient.own);
         let reason = own.map(|own| own.reason).filter(|reason| !reason.is_empty());
         let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
-        let cells: [&str; 14] = [
+        let tries = recipient.map(|recipient| &recipient.tries);
+        let deciding = recipient.and_then(|recipient| recipient.deciding_copy.as_ref());
+        let by_copy = deciding.and_then(|copy| Some((copies.get(&copy.id)?, copy.recipient)));
+        let sent = by_copy.or(row.status.as_ref().map(|message| (message, RecipientIndex(index))));
+        let accepted = sent.and_then(|(message, index)| acceptance(message, index));
+        let cells: [&str; COLUMNS] = [
             &time_cell(summary.accepted_at),
             &summary.request.sender,
             address,
@@ -119,9 +150,28 @@ fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Opt
                 .or(row.headline().map(|headline| headline.result))
                 .map_or("", EmailResult::as_str),
             &summary.request.tags.join(", "),
+            &tries.map(|tries| tries.count.to_string()).unwrap_or_default(),
+            tries.and_then(|tries| tries.last.as_ref()).map_or("", |copy| copy.fate.as_str()),
+            accepted.and_then(|entry| entry.provider.as_ref()).map_or("", |provider| provider.as_str()),
+            &accepted.map(|entry| time_cell(entry.at)).unwrap_or_default(),
+            &sent.and_then(|(message, index)| delivered_at(message, index)).map(time_cell).unwrap_or_default(),
+            accepted.and_then(|entry| entry.provider_message_id.as_deref()).unwrap_or_default(),
         ];
         write_row(writer, cells);
     }
+}
+
+/// The entry of the history in which the recipient was accepted.
+fn acceptance(message: &MessageStatus, recipient: RecipientIndex) -> Option<&HistoryEntry> {
+    let is_accepted = |(index, verdict): &(_, Verdict)| *index == recipient && verdict.class == OutcomeClass::Accepted;
+    message.events.iter().find(|entry| entry.verdicts.iter().any(is_accepted))
+}
+
+/// The time of the first delivery, unless a bounce overrules it.
+fn delivered_at(message: &MessageStatus, recipient: RecipientIndex) -> Option<OffsetDateTime> {
+    let own = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+    let deliveries = own.map(|recorded| &recorded.event).filter(|event| event.kind == DeliveryEventKind::Delivered);
+    deliveries.map(|event| event.at).min().filter(|_| is_delivered(message, recipient))
 }
 
 /// The message ID is that under which the email was accepted after all, if it was. Only a message has a result.
@@ -130,10 +180,8 @@ fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
     let time = time_cell(email.refused_at);
     let id = email.accepted_as.map(|id| id.to_string()).unwrap_or_default();
     for address in addresses(&email.recipients) {
-        write_row(
-            writer,
-            [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id, "", "", ""],
-        );
+        let cells: [&str; _] = [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id];
+        write_row(writer, array::from_fn(|column| cells.get(column).copied().unwrap_or_default()));
     }
 }
 
@@ -142,14 +190,15 @@ fn addresses(recipients: &[String]) -> impl Iterator<Item = &str> {
     recipients.iter().map(String::as_str).chain(recipients.is_empty().then_some(""))
 }
 
-fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; 14]) {
+fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; COLUMNS]) {
     writer.write_record(cells.map(as_text)).expect("rows of equal length can be written to a vector");
 }
 
 /// Keeps a spreadsheet from running a cell as a formula, and from dropping digits of a key.
 fn as_text(cell: &str) -> String {
     const MAX_EXACT_DIGITS: usize = 15;
-    if cell.bytes().all(|byte| byte.is_ascii_digit()) && (cell.starts_with('0') || cell.len() > MAX_EXACT_DIGITS) {
+    let has_leading_zero = cell.len() > 1 && cell.starts_with('0');
+    if cell.bytes().all(|byte| byte.is_ascii_digit()) && (has_leading_zero || cell.len() > MAX_EXACT_DIGITS) {
         return format!("'{cell}");
     }
     // A space is no separator here, so that "Invoice - March" stays as it is.

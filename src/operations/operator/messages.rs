@@ -44,16 +44,22 @@ pub struct MessageContent {
 }
 
 impl Operator {
-    /// Counts the subjects of the newest messages that match a filter.
+    /// Counts the subjects of the newest messages that a filter selects for an action.
     #[boxed]
-    pub async fn count_subjects(&self, filter: Filter) -> Result<SubjectCounts, Error> {
-        let query = ListQuery { filter, search: None };
+    pub async fn count_subjects(
+        &self,
+        filter: Filter,
+        is_eligible: fn(Status) -> bool,
+    ) -> Result<SubjectCounts, Error> {
         let mut counts = SubjectCounts::default();
+        let Some(filter) = filter.for_action(is_eligible) else { return Ok(counts) };
+        let query = ListQuery { filter, search: None };
         let mut from = None;
         loop {
             let page = self.list_messages(&query, Detail::Summaries, from, Some(MAX_PAGE_SIZE)).await?;
             from = page.next;
-            counts.add(page.messages.into_iter().map(|row| row.summary.subject.unwrap_or_default()));
+            let selected = page.messages.into_iter().filter(|row| !row.targets_among(is_eligible).is_empty());
+            counts.add(selected.map(|row| row.summary.subject.unwrap_or_default()));
             if from.is_none() || counts.stop_at_limit() {
                 return Ok(counts);
             }

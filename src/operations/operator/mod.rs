@@ -52,7 +52,7 @@ use crate::{
 pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable};
 pub use confirmations::is_confirmed_by_filter;
 pub use deliveries::{Deliveries, DeliveryFigure};
-pub use erasure::{ErasePosition, EraseRequest, EraseSelectionRequest, ErasedPage, PersonHash};
+pub use erasure::{ErasePosition, EraseRequest, Erased, ErasedPage, PersonHash};
 pub use error::Error;
 pub use export::{ExportPage, ExportPosition, INCOMPLETE_EXPORT};
 pub use messages::MessageContent;

@@ -21,7 +21,7 @@ pub enum ResendRefusal {
     Sensitive,
     #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
     StillQueued,
-    #[error("a recipient has a copy already, from a bulk resend or an automatic one{}", earlier_copy_hint(*.0))]
+    #[error("a recipient has a copy already, which has arrived, may have, or is on its way{}", earlier_copy_hint(*.0))]
     AlreadySent(Option<MessageId>),
     #[error("another copy was made meanwhile, which is message {0}")]
     CopiedMeanwhile(MessageId),
@@ -43,7 +43,7 @@ pub enum ResendRefusal {
 }
 
 fn earlier_copy_hint(copy: Option<MessageId>) -> String {
-    copy.map(|copy| format!("; if that has not arrived, send message {copy} again")).unwrap_or_default()
+    copy.map(|copy| format!("; for one more all the same, send message {copy} again")).unwrap_or_default()
 }
 
 /// Names only the first violation and counts the rest, because gRPC sends the text in a header.

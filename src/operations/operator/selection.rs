@@ -21,13 +21,13 @@ pub enum Selection {
 /// The messages that are still to be handled.
 pub(super) enum SelectedMessages {
     Ids(Vec<MessageId>),
-    Matching { filter: Box<Filter>, from: Option<PageCursor> },
+    Matching { filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool, from: Option<PageCursor> },
     Nothing,
 }
 
 impl Operator {
     /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
-    /// audit log. A filter is narrowed to the statuses for which `is_eligible` holds.
+    /// audit log. A filter selects only messages with a status for which `is_eligible` holds.
     pub(super) async fn select(
         &self,
         selection: Selection,
@@ -43,12 +43,12 @@ impl Operator {
             }
             Selection::Filter(filter) => {
                 let target = target::messages(&filter);
-                Ok((SelectedMessages::matching(filter, is_eligible), target))
+                Ok((SelectedMessages::matching(*filter, is_eligible), target))
             }
         }
     }
 
-    /// Returns the next batch: all IDs of a selection by ID, or the next `size` messages that match the filter. Returns
+    /// Returns the next batch: all IDs of a selection by ID, or those of the next `size` rows of the list. Returns
     /// `None` when no messages are left.
     pub(super) async fn next_batch(
         &self,
@@ -58,13 +58,14 @@ impl Operator {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
             SelectedMessages::Nothing => Ok(None),
             SelectedMessages::Ids(ids) => Ok(Some(ids)),
-            SelectedMessages::Matching { filter, from } => {
+            SelectedMessages::Matching { filter, is_eligible, from } => {
                 let query = ListQuery { filter: *filter, search: None };
                 let page = list::page(&self.store.outbox, &query, Detail::Ids, from, size).await?;
                 if page.next.is_some() {
-                    *selected = SelectedMessages::Matching { filter: query.filter.into(), from: page.next };
+                    *selected =
+                        SelectedMessages::Matching { filter: query.filter.into(), is_eligible, from: page.next };
                 }
-                Ok(Some(page.messages.iter().map(|row| row.summary.id).collect()))
+                Ok(Some(page.messages.iter().flat_map(|row| row.targets_among(is_eligible)).collect()))
             }
         }
     }
@@ -80,9 +81,9 @@ impl SelectedMessages {
     }
 
     /// The messages that match a filter and have a status for which `is_eligible` holds.
-    pub(super) fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
-        filter.statuses = filter.statuses_among(is_eligible);
-        if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
+    pub(super) fn matching(filter: Filter, is_eligible: fn(delivery::Status) -> bool) -> Self {
+        let filter = filter.for_action(is_eligible);
+        filter.map_or(Self::Nothing, |filter| Self::Matching { filter: filter.into(), is_eligible, from: None })
     }
 }
 

@@ -11,6 +11,9 @@ use time::OffsetDateTime;
 use super::command;
 
 pub(super) async fn find(store: &Store, backlog: &Backlog) -> Result<Option<Problem>, StoreError> {
+    if backlog.restored == 0 && backlog.lanes.values().all(|lane| lane.waiting + lane.scheduled == 0) {
+        return Ok(None);
+    }
     Ok(match store.outbox.marker().await? {
         Marker::Missing => Some(missing_marker()),
         Marker::Own { written_at } if backlog.restored > 0 => Some(held(backlog.restored, written_at)),
@@ -28,7 +31,7 @@ fn held(count: u64, since: OffsetDateTime) -> Problem {
     );
     let next_step = format!(
         "Confirm those that were sent, cancel those that must not be, and release the rest. {} lists them. \
-         `postrider release` sends them.",
+         `postrider release` sends them; for those with HOLD, add --include-outcome-unknown.",
         command("list", &messages)
     );
     Problem {

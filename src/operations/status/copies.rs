@@ -9,7 +9,10 @@ use postrider_email::{
 use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
 
 use super::{
-    result::{DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, decide, own_results},
+    result::{
+        DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, at_right_address, decide, own_results,
+        right_address,
+    },
     retried_recipients,
 };
 
@@ -21,6 +24,31 @@ pub struct Copies {
     results: HashMap<MessageId, Vec<RecipientEmailResult>>,
     /// The recipients to whom `policy.resend_blocked` may still send a copy.
     awaiting: HashSet<(MessageId, RecipientIndex)>,
+}
+
+/// The copies of a message for one of its recipients.
+pub struct Tries {
+    /// How many there are, including canceled ones.
+    pub count: usize,
+    /// The latest of them that is kept.
+    pub last: Option<DecidingCopy>,
+    /// The recipient's address, after the latest correction.
+    pub address: EmailAddress,
+    /// What those that count for the result say, oldest first.
+    pub(crate) counting: Vec<RecipientEmailResult>,
+}
+
+impl Tries {
+    /// The latest copy that has arrived, may have, or is on its way. The recipient then gets no other.
+    pub(crate) fn standing(&self) -> Option<&RecipientEmailResult> {
+        self.counting.iter().rfind(|copy| copy.result != EmailResult::NotArrived)
+    }
+
+    /// The latest copy that counts, among those to the right address.
+    pub(crate) fn latest(&self) -> Option<&DecidingCopy> {
+        let mut copies = self.counting.iter().filter_map(|one| one.copy.as_ref());
+        copies.rfind(|copy| !is_other_address(&copy.address, &self.address))
+    }
 }
 
 impl Copies {
@@ -74,7 +102,46 @@ impl Copies {
         &self.links
     }
 
+    /// What has been tried for a recipient since the message itself.
+    pub fn tries(&self, message: &MessageStatus, recipient: RecipientIndex) -> Tries {
+        let own_address = &message.recipients[usize::from(recipient.0)];
+        let copies = self.stored_copies(message, recipient);
+        let later = self.links.other_tries(message.id, recipient).later;
+        Tries {
+            count: later.len().max(copies.len()),
+            last: later.into_iter().rev().find_map(|copy| self.result_at(Some(copy))?.copy.clone()),
+            address: right_address(own_address, &copies).clone(),
+            counting: at_right_address(own_address, copies),
+        }
+    }
+
+    /// The addresses at which kept messages have tried to reach this recipient before this copy.
+    pub(crate) fn earlier_addresses(&self, copy: MessageId, recipient: RecipientIndex) -> Vec<&EmailAddress> {
+        let earlier = self.links.other_tries(copy, recipient).earlier;
+        earlier.into_iter().filter_map(|earlier| self.result_at(Some(earlier))?.copy_address()).collect()
+    }
+
+    /// The copy for this recipient that has reached an address, or may have, or is on its way there.
+    pub(crate) fn standing_at(
+        &self,
+        message: &MessageStatus,
+        recipient: RecipientIndex,
+        address: &EmailAddress,
+    ) -> Option<MessageId> {
+        let standing = self.stored_copies(message, recipient).into_iter().map(|copy| copy.result);
+        let mut standing = standing.filter(|one| one.result != EmailResult::NotArrived).filter_map(|one| one.copy);
+        standing.rfind(|copy| copy.address.key() == address.key()).map(|copy| copy.id)
+    }
+
     fn later_copies(&self, message: &MessageStatus, recipient: RecipientIndex) -> Vec<LaterCopy> {
+        let mut copies = self.stored_copies(message, recipient);
+        if self.awaiting.contains(&(message.id, recipient)) && blocking_bounce(message, recipient).is_ok() {
+            copies.push(LaterCopy::without_address(EmailResult::Pending, "it was blocked, and may be sent again"));
+        }
+        copies
+    }
+
+    fn stored_copies(&self, message: &MessageStatus, recipient: RecipientIndex) -> Vec<LaterCopy> {
         let mut copies = Vec::new();
         for link in self.links.copies_for(message.id, recipient) {
             let Some(result) = self.result_at(link.copy) else {
@@ -86,9 +153,6 @@ impl Copies {
             let corrects_address =
                 result.copy_address().zip(first_address).is_some_and(|(to, first)| is_other_address(to, first));
             copies.push(LaterCopy { result: result.clone(), corrects_address });
-        }
-        if self.awaiting.contains(&(message.id, recipient)) && blocking_bounce(message, recipient).is_ok() {
-            copies.push(LaterCopy::without_address(EmailResult::Pending, "it was blocked, and may be sent again"));
         }
         copies
     }
@@ -129,8 +193,10 @@ fn is_other_address(address: &EmailAddress, other: &EmailAddress) -> bool {
 }
 
 fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
-    let results = own_results(copy).into_iter().zip(&copy.recipients).map(|((fate, result), address)| {
-        RecipientEmailResult { copy: Some(DecidingCopy { id: copy.id, address: address.clone(), fate }), ..result }
+    let all = own_results(copy).into_iter().zip(&copy.recipients).zip((0..).map(RecipientIndex));
+    let results = all.map(|(((fate, result), address), recipient)| {
+        let copy = DecidingCopy { id: copy.id, status: copy.status, recipient, address: address.clone(), fate };
+        RecipientEmailResult { copy: Some(copy), ..result }
     });
     results.collect()
 }

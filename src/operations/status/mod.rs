@@ -28,8 +28,8 @@ use time::OffsetDateTime;
 
 pub(crate) use arrival::is_delivered;
 pub use banner::Banner;
-pub use copies::Copies;
 pub(crate) use copies::blocking_bounce;
+pub use copies::{Copies, Tries};
 pub use fate::{Fate, RecipientFate, recipient_fates};
 pub use headline::Headline;
 pub(crate) use history::sending_provider;
@@ -44,7 +44,10 @@ pub use unsent::{
     confirmable_recipients, has_expired, is_resolved_failure, is_unsent, possibly_reached, unsent_recipients,
     was_canceled,
 };
-pub(crate) use unsent::{is_open_after_server_error, is_partly_sent, retried_recipients, was_canceled_after_copy};
+pub(crate) use unsent::{
+    is_open_after_server_error, is_partly_sent, retried_recipients, unaccepted_indexes, was_canceled_after_copy,
+    was_replaced,
+};
 
 /// Looks up the status of messages.
 #[derive(Clone)]

@@ -1,7 +1,7 @@
 //! Decides whether an email has arrived, from the fates of the message and of its copies. It reads nothing.
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, OutcomeClass, RecipientState},
+    delivery::{DeliveryEventKind, EmailResult, OutcomeClass, RecipientState, Status},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_intake::RefusalCode;
@@ -40,6 +40,9 @@ pub struct RecipientEmailResult {
 #[derive(Clone)]
 pub struct DecidingCopy {
     pub id: MessageId,
+    pub status: Status,
+    /// The index of that person among its own recipients.
+    pub recipient: RecipientIndex,
     pub address: EmailAddress,
     pub fate: Fate,
 }
@@ -153,15 +156,26 @@ pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailR
     results
 }
 
-/// The best result; of equal ones, the latest. What happened at other addresses before a correction does not count.
+/// The best result; of equal ones, the latest.
 fn best(own: RecipientEmailResult, own_address: &EmailAddress, mut copies: Vec<LaterCopy>) -> RecipientEmailResult {
     copies.insert(0, LaterCopy { result: own.clone(), corrects_address: false });
-    let correction = copies.iter().rposition(|copy| copy.corrects_address).unwrap_or(0);
-    let right_address = copies[correction].result.copy_address().unwrap_or(own_address).key();
-    let counting = copies.into_iter().map(|copy| copy.result).enumerate().filter(|(position, result)| {
+    at_right_address(own_address, copies).into_iter().max_by_key(|recipient| recipient.result).unwrap_or(own)
+}
+
+/// The latest address that a copy has corrected the recipient's to.
+pub(super) fn right_address<'a>(own_address: &'a EmailAddress, tries: &'a [LaterCopy]) -> &'a EmailAddress {
+    let correction = tries.iter().rfind(|copy| copy.corrects_address);
+    correction.and_then(|copy| copy.result.copy_address()).unwrap_or(own_address)
+}
+
+/// Leaves out what happened at other addresses before the latest correction.
+pub(super) fn at_right_address(own_address: &EmailAddress, tries: Vec<LaterCopy>) -> Vec<RecipientEmailResult> {
+    let correction = tries.iter().rposition(|copy| copy.corrects_address).unwrap_or(0);
+    let right_address = right_address(own_address, &tries).key();
+    let counting = tries.into_iter().map(|copy| copy.result).enumerate().filter(|(position, result)| {
         *position >= correction || result.copy_address().unwrap_or(own_address).key() == right_address
     });
-    counting.map(|(_, result)| result).max_by_key(|recipient| recipient.result).unwrap_or(own)
+    counting.map(|(_, result)| result).collect()
 }
 
 /// The result of a request by SQL that could not be read.

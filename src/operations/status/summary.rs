@@ -8,7 +8,7 @@ use postrider_email::{
 };
 use postrider_monitoring::wording;
 use postrider_primitives::{named_enum, rfc3339};
-use postrider_store::{HistoryEntry, MessageStatus};
+use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{
     EmailResult, MessageResult, Recipient, fate::bounce_reason, is_open_after_server_error, is_resolved_failure,
@@ -124,6 +124,8 @@ fn describe_not_sent(
     let waiting = wording::waiting(waiting_for);
     let has_server_error =
         (0..).map(RecipientIndex).take(all.len()).any(|index| is_open_after_server_error(message, index));
+    let mut entries = message.events.iter().filter(|entry| entry.kind != HistoryKind::LateOutcome);
+    let is_since_restore = entries.next_back().is_some_and(HistoryEntry::is_restore);
     let ending = if message.status == Status::Expired { "Expired" } else { "Canceled" };
     match (message.status, reply) {
         (Status::Canceled | Status::Expired, _) if has_server_error => {
@@ -146,7 +148,7 @@ fn describe_not_sent(
         (Status::Expired, _) => "Expired before it could be sent".to_owned(),
         (Status::InProcess, _) => format!("Being sent: {waiting}"),
         (status, reply) if status.is_failed() => format!("Needs {waiting_for}{}", reply.unwrap_or_default()),
-        _ if message.events.last().is_some_and(HistoryEntry::is_restore) => format!("It may have been sent: {waiting}"),
+        _ if is_since_restore => format!("It may have been sent: {waiting}"),
         (_, Some(reply)) => format!("The last attempt failed{reply}; {waiting}"),
         (_, None) => format!("Not sent yet: {waiting}"),
     }

@@ -4,7 +4,7 @@ use postrider_email::{
     delivery::{OutcomeClass, RecipientState, Status},
     message::{EmailAddress, RecipientIndex},
 };
-use postrider_store::{HistoryKind, MessageStatus};
+use postrider_store::{CopyLinks, HistoryKind, MessageStatus};
 
 use super::{
     EmailResult, MessageResult, Recipient, recipients,
@@ -68,7 +68,7 @@ pub fn confirmable_recipients(message: &MessageStatus) -> Vec<RecipientIndex> {
     indexes
 }
 
-fn unaccepted_indexes(message: &MessageStatus) -> Vec<RecipientIndex> {
+pub(crate) fn unaccepted_indexes(message: &MessageStatus) -> Vec<RecipientIndex> {
     let all = (0..).map(RecipientIndex).zip(recipients(message));
     all.filter(|(_, recipient)| recipient.state != RecipientState::Accepted).map(|(index, _)| index).collect()
 }
@@ -99,6 +99,12 @@ pub(crate) fn was_canceled_after_copy(message: &MessageStatus) -> bool {
     let Some(canceled) = entries.next() else { return false };
     let since = entries.next().map_or(message.accepted_at, |entry| entry.at).truncate_to_millisecond();
     message.copies.iter().any(|copy| (since..=canceled.at).contains(&copy.time()))
+}
+
+/// Whether a canceled message has given way to a copy for this recipient, even if that copy was canceled in turn.
+pub(crate) fn was_replaced(message: &MessageStatus, recipient: RecipientIndex, links: &CopyLinks) -> bool {
+    links.is_sent_again(message.id, recipient)
+        || (was_canceled_after_copy(message) && !links.other_tries(message.id, recipient).later.is_empty())
 }
 
 /// Whether its `expire_at` has ended the message, for all recipients or for those that were still open.

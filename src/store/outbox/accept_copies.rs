@@ -16,7 +16,7 @@ use super::{
     Outbox,
     accept::{NewRow, StoredMessages, insert_unclaimed},
     content,
-    copy_links::{self, CopyKind, NewCopy},
+    copy_links::{self, NewCopy},
 };
 use crate::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK};
 
@@ -31,12 +31,12 @@ pub enum CopyResult {
     Duplicate(MessageId),
     /// A different request with the same key has already stored this copy.
     KeyReused(MessageId),
-    /// An earlier copy for one of the same recipients prevents this one. `None` if retention has removed that copy.
-    Conflict(Option<MessageId>),
+    /// Another copy for one of the same recipients prevents this one.
+    Conflict(MessageId),
 }
 
 /// Maps each rejected copy to the earlier copy that it conflicts with.
-type Conflicts = HashMap<MessageId, Option<MessageId>>;
+type Conflicts = HashMap<MessageId, MessageId>;
 
 impl Outbox {
     /// Stores copies of different messages, and returns the result of each, in their order. Runs two statements for
@@ -64,7 +64,7 @@ impl Outbox {
         self.count_accepted(&rows, &stored);
 
         // A delivery may have been reported after the recipients were chosen, and before the copy could be seen.
-        let exclusive = copies.iter().filter(|copy| copy.kind == CopyKind::Exclusive);
+        let exclusive = copies.iter().filter(|copy| copy.is_exclusive);
         let first_ids: Vec<_> = exclusive.map(|copy| copy.first.as_uuid()).collect();
         if let Err(error) = self.cancel_needless_copies(&first_ids).await {
             tracing::warn!(%error, "copies were not compared with the latest delivery events");
@@ -98,10 +98,10 @@ impl Outbox {
         let (mut allowed, mut conflicts) = (Vec::new(), Conflicts::new());
         for (copy, row) in copies.iter().zip(rows) {
             let id = copy.new.message.id;
-            match links.conflict(copy.first, copy.kind, &copy.recipients) {
+            match links.conflict(copy.first, &copy.recipients, &copy.known) {
                 // A link to this same copy is no conflict: an earlier try of this call stored it.
-                Some(link) if link.copy != Some(id) => {
-                    conflicts.insert(id, link.copy);
+                Some(other) if other != id => {
+                    conflicts.insert(id, other);
                 }
                 _ => allowed.push(*row),
             }

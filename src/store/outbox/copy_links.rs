@@ -1,7 +1,10 @@
 //! Reads and writes the links between a message and its copies, and decides which copies conflict.
 //! The SQL function `copy_family` decides for whom a copy replaces a message.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    collections::{BTreeSet, HashMap},
+    iter,
+};
 
 use postrider_email::message::{MessageId, RecipientIndex};
 use postrider_primitives::boxed;
@@ -23,32 +26,18 @@ pub struct NewCopy {
     pub first: MessageId,
     /// The recipients of the first message that this copy goes to.
     pub recipients: Vec<RecipientIndex>,
-    pub kind: CopyKind,
-}
-
-/// The kind of a copy. It determines whether the copy conflicts with another copy for the same recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CopyKind {
-    /// Made by a bulk resend or automatically. Any earlier copy prevents it, and it prevents later `Single` and
-    /// `Exclusive` copies.
-    Exclusive,
-    /// Requested for one message, which an operator may do more than once. Only an earlier `Exclusive` copy prevents
-    /// it.
-    Single,
-    /// Sent to a different address, which has not received the email. It conflicts with no earlier copy.
-    Redirected,
-    /// Confirmed by an operator who saw this message as the [newest of the family](CopyLinks::newest_of_family). Any
-    /// newer copy prevents it, whomever that is for.
-    After(MessageId),
+    /// Whether a bulk or automatic resend has made it. Such a copy is only for an email that has not arrived.
+    pub is_exclusive: bool,
+    /// The copies that the caller has taken into account. Any other copy for one of the recipients prevents this one.
+    pub known: BTreeSet<MessageId>,
 }
 
 /// A copy that replaces a message: one of its own, or a later copy of the same original.
-pub struct CopyLink {
+struct CopyLink {
     /// The id of the copy; `None` if retention has removed it.
-    pub copy: Option<MessageId>,
+    copy: Option<MessageId>,
     /// The recipients of the message for whom it does that; `None` for all.
     recipients: Option<Vec<i16>>,
-    is_exclusive: bool,
     /// The message that it is a copy of.
     first: Uuid,
 }
@@ -61,6 +50,8 @@ pub struct CopyLinks {
     /// For each message of these families, the persons that its recipients stand for. Without an entry, they are the
     /// same indexes.
     persons: HashMap<Uuid, Vec<i16>>,
+    /// For each copy of these families but the extra ones, the message that it is a copy of.
+    firsts: HashMap<Uuid, Uuid>,
 }
 
 /// A copy that was sent for one recipient of a message.
@@ -71,40 +62,62 @@ pub struct RecipientCopy {
     pub first: Option<(MessageId, RecipientIndex)>,
 }
 
+/// The tries before and after a message, oldest first.
+pub struct OtherTries {
+    pub earlier: Vec<(MessageId, RecipientIndex)>,
+    pub later: Vec<(MessageId, RecipientIndex)>,
+}
+
 impl CopyLinks {
-    /// Finds a copy that prevents another copy of `first` of this kind for these recipients.
-    pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
-        self.copies.get(&first.as_uuid())?.iter().find(|link| link.conflicts_with(kind, recipients))
+    /// Finds a copy of `first` for one of these recipients that is not among the `known` ones.
+    pub fn conflict(
+        &self,
+        first: MessageId,
+        recipients: &[RecipientIndex],
+        known: &BTreeSet<MessageId>,
+    ) -> Option<MessageId> {
+        let mut copies = self.of(first).filter(|link| link.is_for_any(recipients)).filter_map(|link| link.copy);
+        copies.find(|copy| !known.contains(copy))
+    }
+
+    /// All copies of the message's original that are kept.
+    pub fn family(&self, message: MessageId) -> BTreeSet<MessageId> {
+        self.of(message).filter_map(|link| link.copy).collect()
     }
 
     /// Whether a copy takes the place of the message for this recipient.
     pub fn is_sent_again(&self, message: MessageId, recipient: RecipientIndex) -> bool {
-        self.conflict(message, CopyKind::Exclusive, &[recipient]).is_some()
+        self.of(message).any(|link| link.is_for_any(&[recipient]))
     }
 
     /// The copies that take the place of the message for this recipient, oldest first.
     pub fn copies_for(&self, message: MessageId, recipient: RecipientIndex) -> Vec<RecipientCopy> {
-        let own_persons = self.persons.get(&message.as_uuid());
-        let person = own_persons.and_then(|persons| persons.get(usize::from(recipient.0)));
-        let person = person.map_or(recipient, |person| RecipientIndex(person.unsigned_abs()));
-        let links = self.copies.get(&message.as_uuid()).into_iter().flatten();
-        let copies = links.filter(|link| link.is_for_any(&[recipient])).map(|link| RecipientCopy {
+        let person = self.person(message, recipient);
+        let copies = self.of(message).filter(|link| link.is_for_any(&[recipient])).map(|link| RecipientCopy {
             copy: link.copy.and_then(|copy| self.locate(copy.as_uuid(), person)),
             first: self.locate(link.first, person),
         });
         copies.collect()
     }
 
+    /// The other tries to send the email to this recipient, including canceled ones. Each has the index of that person.
+    pub fn other_tries(&self, message: MessageId, recipient: RecipientIndex) -> OtherTries {
+        let source = self.source(message.as_uuid());
+        let copies = self.of(message).filter_map(|link| link.copy).map(MessageId::as_uuid);
+        let tries = iter::once(source).chain(copies.filter(|copy| *copy != source && self.source(*copy) == source));
+        let mut tries = tries.filter_map(|id| self.locate(id, self.person(message, recipient)));
+        let earlier = tries.by_ref().take_while(|(id, _)| *id != message).collect();
+        OtherTries { earlier, later: tries.collect() }
+    }
+
     /// The latest copy that takes the place of the message for one of these recipients.
     pub fn latest_copy(&self, message: MessageId, recipients: &[RecipientIndex]) -> Option<MessageId> {
-        let links = self.copies.get(&message.as_uuid())?.iter();
-        links.filter(|link| link.is_for_any(recipients)).filter_map(|link| link.copy).max()
+        self.of(message).filter(|link| link.is_for_any(recipients)).filter_map(|link| link.copy).max()
     }
 
     /// The newest copy of the same original, or the message itself if there is none.
     pub fn newest_of_family(&self, message: MessageId) -> MessageId {
-        let links = self.copies.get(&message.as_uuid()).into_iter().flatten();
-        links.filter_map(|link| link.copy).max().unwrap_or(message)
+        self.family(message).pop_last().unwrap_or(message)
     }
 
     /// The distinct copies of these families that are kept, and the originals of the messages that are copies.
@@ -113,6 +126,21 @@ impl CopyLinks {
         let originals = self.originals.iter().filter(|(member, original)| **member != original.as_uuid());
         ids.extend(originals.map(|(_, original)| *original));
         ids.into_iter().collect()
+    }
+
+    fn of(&self, message: MessageId) -> impl Iterator<Item = &CopyLink> {
+        self.copies.get(&message.as_uuid()).into_iter().flatten()
+    }
+
+    /// The original, or the extra copy, of which the message is a further try.
+    fn source(&self, message: Uuid) -> Uuid {
+        self.firsts.get(&message).map_or(message, |first| self.source(*first))
+    }
+
+    /// The person whom a recipient stands for, as an index into the recipients of the [source](Self::source).
+    fn person(&self, message: MessageId, recipient: RecipientIndex) -> RecipientIndex {
+        let person = self.persons.get(&message.as_uuid()).and_then(|persons| persons.get(usize::from(recipient.0)));
+        person.map_or(recipient, |person| RecipientIndex(person.unsigned_abs()))
     }
 
     /// Finds the recipient that stands for a person in a message.
@@ -130,15 +158,6 @@ impl CopyLinks {
 }
 
 impl CopyLink {
-    fn conflicts_with(&self, kind: CopyKind, recipients: &[RecipientIndex]) -> bool {
-        match kind {
-            CopyKind::Exclusive => self.is_for_any(recipients),
-            CopyKind::Single => self.is_exclusive && self.is_for_any(recipients),
-            CopyKind::Redirected => false,
-            CopyKind::After(newest) => self.copy.is_some_and(|copy| copy > newest),
-        }
-    }
-
     fn is_for_any(&self, recipients: &[RecipientIndex]) -> bool {
         let Some(linked) = &self.recipients else { return true };
         linked.iter().any(|index| recipients.contains(&RecipientIndex(index.unsigned_abs())))
@@ -150,9 +169,18 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, messages: &[MessageI
     let ids: Vec<Uuid> = messages.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
         r#"
-        select member as "member!", id, first_id, is_exclusive as "is_exclusive!", replaces, persons
+        select
+            member as "member!", id, first_id, replaces, persons,
+            -- A link of an early version has no recipients, and then no persons either.
+            first_id is not null and persons is null and (
+                select recipients = '{}'
+                from idempotency
+                join copy_link on (copy_link.client, idempotency_key) = (idempotency.client, key)
+                where message_id = family.id
+                limit 1
+            ) is true as "is_extra!"
         from unnest($1::uuid[]) as member
-        cross join copy_family_with_persons(member)
+        cross join copy_family_with_persons(member) as family
         order by id nulls first
         "#,
         &ids
@@ -164,7 +192,8 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, messages: &[MessageI
         let id = row.id.and_then(|id| MessageId::from_uuid(id).ok());
         links.persons.extend(row.id.zip(row.persons));
         if let Some(first) = row.first_id {
-            let link = CopyLink { copy: id, recipients: row.replaces, is_exclusive: row.is_exclusive, first };
+            links.firsts.extend(row.id.filter(|_| !row.is_extra).map(|copy| (copy, first)));
+            let link = CopyLink { copy: id, recipients: row.replaces, first };
             links.copies.entry(row.member).or_default().push(link);
         } else {
             links.originals.extend(id.map(|original| (row.member, original)));
@@ -180,7 +209,7 @@ pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()>
         copies.iter().map(|copy| copy.new.idempotency.as_ref().map(|key| key.key.as_str())).collect();
     let first_ids: Vec<Uuid> = copies.iter().map(|copy| copy.first.as_uuid()).collect();
     let recipients: Vec<String> = copies.iter().map(|copy| join_indexes(&copy.recipients)).collect();
-    let are_exclusive: Vec<bool> = copies.iter().map(|copy| copy.kind == CopyKind::Exclusive).collect();
+    let are_exclusive: Vec<bool> = copies.iter().map(|copy| copy.is_exclusive).collect();
     sqlx::query!(
         "
         insert into copy_link (client, idempotency_key, first_id, recipients, is_exclusive)
@@ -227,8 +256,8 @@ impl Outbox {
         Ok(awaiting)
     }
 
-    /// The other failed messages of this one's family that copies replace for all their unsent recipients. One that may
-    /// have been sent is left out. Runs one SQL statement.
+    /// The other failed messages of this one's family that copies replace for all their unsent recipients. Runs one SQL
+    /// statement.
     #[boxed]
     pub async fn replaced_relatives(&self, message: MessageId) -> Result<Vec<MessageId>, StoreError> {
         let statement = || {
@@ -237,7 +266,7 @@ impl Outbox {
                 select family.id as "id!"
                 from copy_family($1) as family
                 where family.id <> $1
-                    and (select failed_at is not null and unknown_since is null from pending where id = family.id)
+                    and (select failed_at is not null from pending where id = family.id)
                     and unsent_without_copy(family.id) = '{}'
                 "#,
                 message.as_uuid()

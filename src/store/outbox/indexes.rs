@@ -1,4 +1,4 @@
-//! The indexes that find messages by a recipient, a correlation ID or a provider's ID.
+//! The indexes that find messages by their client, a recipient, a correlation ID or a provider's ID.
 //!
 //! The indexes are defined on each partition and not on the parent table, since a migration that built them would block
 //! a large outbox. A partition gets them when it is created. Maintenance adds them to partitions that an older version
@@ -25,6 +25,9 @@ use crate::{
 /// The timeout for building one index. A build reads the whole partition twice.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
+/// The index for `list/scan.sql`, which also works without it.
+const BY_CLIENT: &str = "client";
+
 /// An index on each partition of a table.
 struct Index {
     parent: &'static str,
@@ -36,7 +39,8 @@ struct Index {
 
 /// `list/find_by_index.sql` must use the same expressions and conditions. Writing an index entry takes about 10 µs of
 /// database CPU, so the conditions leave out entries that are not needed.
-const INDEXES: [Index; 4] = [
+const INDEXES: [Index; 5] = [
+    Index { parent: "message", name: BY_CLIENT, definition: r#"(client collate "C", id)"# },
     Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },
     Index {
         parent: "message",
@@ -96,9 +100,10 @@ impl Outbox {
         }
     }
 
-    /// The days whose partitions lack an index. Runs one SQL statement.
+    /// The days whose partitions lack an index for searches. Runs one SQL statement.
     pub(super) async fn days_without_indexes(&self) -> Result<BTreeSet<Day>, StoreError> {
-        Ok(self.missing_indexes().await?.into_iter().map(|missing| missing.day).collect())
+        let missing = self.missing_indexes().await?.into_iter();
+        Ok(missing.filter(|missing| missing.index.name != BY_CLIENT).map(|missing| missing.day).collect())
     }
 
     /// Lists the missing and invalid indexes, the newest day first.

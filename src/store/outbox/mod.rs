@@ -40,7 +40,7 @@ pub(super) use content::NEWEST_VERSION;
 pub use content::{
     MessageRead, Metadata, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
 };
-pub use copy_links::{CopyKind, CopyLinks, NewCopy, RecipientCopy};
+pub use copy_links::{CopyLinks, NewCopy, RecipientCopy};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::{
     AcceptResult, AttemptStart, ClaimRequest, ClaimResult, ClaimedMessage, EarlierAttempts, HistoryEntry, HistoryKind,

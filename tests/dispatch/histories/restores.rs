@@ -18,12 +18,12 @@ use super::{
 };
 
 const MIN_ASSERTIONS: &[(&str, usize)] = &[
-    ("HOLD causes no duplicate", 10),
-    ("its results are true", 10),
-    ("it is not sent while it is held", 10),
-    ("a released email is sent", 10),
+    ("HOLD causes no duplicate", 25),
+    ("its results are true", 160),
+    ("it is not sent while it is held", 160),
+    ("a released email is sent", 20),
     ("it is not sent after a report of the original's call", 1),
-    ("an email that was confirmed is sent", 1),
+    ("an email that was confirmed is sent", 25),
 ];
 
 /// A history in production, with `HOLD` and reports more often. The backup is made shortly after an email has arrived.

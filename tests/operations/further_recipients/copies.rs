@@ -247,7 +247,7 @@ async fn an_export_has_the_key_of_the_original_and_warns_if_retention_cuts_its_p
     copy_by(&shop, &format!("resend {copy}"), &copy).await;
     for (since, is_cut) in [("7d", false), ("11d", true)] {
         let export = shop.run(&format!("list --document-type invoice --since {since} --output csv")).await;
-        let keys = Vec::from_iter(export.expect_success().lines().filter_map(|row| row.rsplit(',').nth(2)));
+        let keys = Vec::from_iter(export.expect_success().lines().filter_map(|row| row.rsplit(',').nth(8)));
         assert_eq!(keys, ["original_idempotency_key", "invoice-7", "invoice-7", ""]);
         assert_eq!(export.err.contains("may be missing"), is_cut, "{export:?}");
     }

@@ -9,7 +9,7 @@ use super::{Further, Kind, Shop, UNKNOWN_USER, customer, invoice};
 use crate::events::reports::command;
 
 const HEADER: &str = "\u{feff}time_utc,sender,recipient,role,subject,document_type,idempotency_key,fate,reason,provider,message_id,\
-     original_idempotency_key,result,tags\r\n";
+     original_idempotency_key,result,tags,copies,last_copy_fate,accepted_by,sent_utc,delivered_utc,provider_message_id\r\n";
 
 async fn shop() -> Shop {
     Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await
@@ -61,7 +61,7 @@ async fn subjects_stay_text_and_codes_stay_masked() {
 }
 
 #[tokio::test]
-async fn the_last_column_has_the_tags() {
+async fn the_last_columns_have_the_tags_and_the_acceptance() {
     let shop = shop().await;
     for (number, tags) in [&["customer-42", "invoice"][..], &["=1+1"], &[]].into_iter().enumerate() {
         let mut request = invoice(number, Further::Nobody);
@@ -70,8 +70,11 @@ async fn the_last_column_has_the_tags() {
     }
     shop.wait_until_idle().await;
     let csv = shop.run("list --output csv").await.out;
-    let cells = Vec::from_iter(csv.lines().filter_map(|row| row.rsplit_once(",SENT,")).map(|(_, tags)| tags));
-    assert_eq!(cells, ["", "'=1+1", "\"customer-42, invoice\""], "{csv}");
+    let rows = Vec::from_iter(csv::Reader::from_reader(csv.as_bytes()).into_records().map(Result::unwrap));
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| &row[13])), ["", "'=1+1", "customer-42, invoice"], "{csv}");
+    let row = &rows[0];
+    assert_eq!([14, 15, 16, 18, 19].map(|column| &row[column]), ["0", "", "first", "", "PEER1234"]);
+    assert!(row[0] <= row[17], "{row:?}");
     shop.app.finish().await;
 }
 

@@ -149,7 +149,7 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     let row = format!("{} and 1 more Address corrected to {RIGHT}", customer(0));
     shop.console.get("messages").await.assert(200, &row);
     let form = shop.console.get(&format!("resend?id={id}")).await;
-    form.assert(200, &format!("{}, sent again to {RIGHT} Delivered", customer(0)));
+    form.assert(200, &format!("{}, corrected to {RIGHT} Delivered", customer(0)));
     form.assert(200, &format!("The email may arrive twice: {RIGHT}"));
     let table = shop.run("list").await.out;
     assert!(table.contains(&format!("address corrected to {RIGHT}")), "{table}");

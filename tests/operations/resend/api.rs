@@ -90,9 +90,10 @@ async fn copies_are_not_limited_for_one_address() {
     let system = System::start().await;
     let first = system.sent(email_to(ADA)).await;
     let app = system.with_clients(|setup| setup.set("policy.emails_per_recipient_per_hour", 1)).await;
+    let mut latest = first;
     for _ in 0..2 {
-        let copy = resend(&app, "operate", again(&first, "")).await.unwrap().message_id;
-        system.app.wait_for(&copy, Status::SuccessSent).await;
+        latest = resend(&app, "operate", again(&latest, "")).await.unwrap().message_id;
+        system.app.wait_for(&latest, Status::SuccessSent).await;
     }
     tokio::join!(system.app.finish(), app.finish());
 }
@@ -241,9 +242,9 @@ async fn the_present_policy_and_quota_of_the_client_apply() {
     let refusal = "RESEND_REFUSED: the present settings for client default refuse the copy: email.to[0]";
     assert_refused(resend(&app, "operate", again(&first, OTHER)).await, refusal);
     let copy = resend(&app, "operate", again(&first, "")).await.unwrap().message_id;
-    assert_refused(resend(&app, "operate", again(&first, "")).await, "QUOTA_USED_UP: client default has");
-    assert_eq!(system.app.status(&first).await.copies, std::slice::from_ref(&copy));
     system.received(&copy).await;
+    assert_refused(resend(&app, "operate", again(&copy, "")).await, "QUOTA_USED_UP: client default has");
+    assert_eq!(system.app.status(&first).await.copies, std::slice::from_ref(&copy));
     tokio::join!(system.app.finish(), app.finish());
 }
 
@@ -304,8 +305,12 @@ async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
 async fn a_second_copy_gets_a_warning_and_the_first_message_says_that_it_was_sent_again() {
     let system = System::start().await;
     let first = system.failed(email_to(ADA)).await;
+    system.relay.set_fault("reject:*".parse().unwrap()).unwrap();
     let copy = resend(&system.app, "", again(&first, "")).await.unwrap();
     assert!(copy.first_canceled && copy.warnings.is_empty(), "{copy:?}");
+    system.app.wait_for(&copy.message_id, Status::FailedNotRetryable).await;
+    system.relay.set_fault("none".parse().unwrap()).unwrap();
+    system.app.database.execute("delete from suppression").await;
     let second = resend(&system.app, "", again(&first, "")).await.unwrap();
     assert_eq!(second.warnings, [format!("it was sent again before, as message {}", copy.message_id)]);
     let request = GetMessageRequest { message_id: first, ..Default::default() };

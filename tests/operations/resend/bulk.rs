@@ -1,4 +1,4 @@
-//! `ResendMessages`, `postrider resend` with filters, and the rule that a recipient gets one such copy at most.
+//! `ResendMessages`, `postrider resend` with filters, and the rule that a recipient with a copy gets no other.
 
 use futures_util::future::join_all;
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
@@ -41,7 +41,7 @@ fn with_events(setup: Setup) -> Setup {
 
 /// Records an event for each recipient of the messages so far that meets a condition on `id` and `address`. A bounce has
 /// the cause `IP`.
-async fn report(system: &System, kind: &str, condition: &str) {
+pub(super) async fn report(system: &System, kind: &str, condition: &str) {
     let bounce = if kind == "BOUNCED" { "'BLOCKED', true, 'IP'" } else { "null, null, null" };
     let sql = format!(
         "insert into delivery_event (
@@ -85,7 +85,7 @@ async fn resend_all(app: &TestApp, mut request: ResendMessagesRequest) -> [u64; 
 }
 
 /// Waits until nothing is left to send, and returns the recipients of all emails that the server has, sorted.
-async fn arrived(system: &System, server: &SmtpServer) -> Vec<String> {
+pub(super) async fn arrived(system: &System, server: &SmtpServer) -> Vec<String> {
     until("all are sent", || async { system.count("pending where failed_at is null").await == 0 }).await;
     let mut recipients: Vec<String> = server.inbox().all().iter().flat_map(|mail| mail.recipients.clone()).collect();
     recipients.sort();
@@ -126,15 +126,15 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
 
     // An operator can still send it to an address without a copy, or send the copy again.
     let copy = app.status(&first).await.copies.remove(0);
-    for request in [again(&first, ADA), again(&first, "new@example.com")] {
-        system.received(&resend(app, "", request).await.unwrap().message_id).await;
-    }
+    system.received(&resend(app, "", again(&first, ADA)).await.unwrap().message_id).await;
     // A copy of a copy avoids the same provider, unless the request names one.
     let inheriting = resend(app, "", again(&copy, "")).await.unwrap().message_id;
     app.wait_for(&inheriting, Status::SuccessSent).await;
     assert!(backup.inbox().all().iter().any(|mail| mail.id() == inheriting.as_str()));
-    let through_relay = ResendMessageRequest { not_through: "backup".into(), ..again(&copy, "") };
-    system.received(&resend(app, "", through_relay).await.unwrap().message_id).await;
+    let through_relay = ResendMessageRequest { not_through: "backup".into(), ..again(&inheriting, "") };
+    for request in [through_relay, again(&first, "new@example.com")] {
+        system.received(&resend(app, "", request).await.unwrap().message_id).await;
+    }
     system.app.finish().await;
 }
 
@@ -201,7 +201,9 @@ async fn resends_of_every_kind_at_two_processes_send_each_recipient_one_copy() {
     let bulk = join_all(domains.map(|(domain, app)| resend_all(app, matching(DeliveryFilter::Blocked, domain))));
     let single = join_all(ids[2..12].iter().zip(apps()).map(|(id, app)| resend(app, "operate", through_backup(id))));
     let (_, single, ()) = tokio::join!(bulk, single, wait_for_the_job());
-    single.into_iter().filter(Result::is_err).for_each(|answer| assert_refused(answer, HAS_A_COPY));
+    for refusal in single.into_iter().filter_map(Result::err) {
+        assert!(refusal.starts_with(HAS_A_COPY) || refusal.contains("another copy was made meanwhile"), "{refusal}");
+    }
     assert_eq!(arrived(&system, &backup).await, expected);
     assert_eq!(system.relay.inbox().count(), 24);
     tokio::join!(system.app.finish(), other.finish());

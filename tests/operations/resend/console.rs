@@ -56,9 +56,14 @@ async fn the_form_warns_of_a_duplicate_and_asks_again_after_another_copy() {
     question.assert(409, "Nothing was sent: another copy was made meanwhile");
     assert!(question.body.contains(&format!("message?id={}", copy_of(&extra))));
     assert_eq!(system.count("message").await, 2);
-    assert_eq!(system.received(copy_of(&visitor.post("resend", &question.hidden_fields()).await)).await.0, [ADA]);
+    let copy = copy_of(&visitor.post("resend", &question.hidden_fields()).await).to_owned();
+    assert_eq!(system.received(&copy).await.0, [ADA]);
+
+    let refused = visitor.post("resend", &open().await.hidden_fields()).await;
+    refused.assert(409, "A recipient has a copy already");
 
     // Of two forms that two processes get together, one sends a copy.
+    let open = async || visitor.get(&format!("resend?id={copy}")).await;
     let (one, other, elsewhere) = (open().await.hidden_fields(), open().await.hidden_fields(), visitor.at(&beside));
     let (one, other) = tokio::join!(visitor.post("resend", &one), elsewhere.post("resend", &other));
     let (sent, refused) = if one.status == 303 { (one, other) } else { (other, one) };
@@ -97,7 +102,7 @@ async fn a_suppressed_address_is_pointed_out_and_operate_corrects_or_removes_it(
     // The page had not shown the entry of this address.
     submit(&format!("to={BOB}&remove=shown:")).await.assert(409, "bob@example.org is on the suppression list");
     assert_eq!((system.count("message").await, system.count("suppression").await), (1, 2));
-    assert_eq!(system.received(copy_of(&submit(&format!("to={OTHER}")).await)).await.0, [OTHER]);
+    assert_eq!(system.received(copy_of(&submit(&format!("to={OTHER}&counts_for=nobody")).await)).await.0, [OTHER]);
     assert_eq!(system.received(copy_of(&submit("remove=shown:").await)).await.0, [ADA]);
     assert_eq!(system.count("suppression").await, 1);
 

@@ -114,7 +114,7 @@ impl Displays {
                 let address = &recipient.address;
                 let mut rows = csv.lines().filter(|row| row.contains(&format!(",{id},")));
                 let row = rows.find(|row| row.split(',').nth(2) == Some(address));
-                let cell = row.and_then(|row| row.rsplit(',').nth(1));
+                let cell = row.and_then(|row| row.rsplit(',').nth(7));
                 ensure(&format!("the CSV for {address}"), &csv, cell == Some(name(recipient.result())))?;
 
                 let filter = Some(pb::MessageFilter { recipient: address.clone(), ..filter.clone() });

@@ -8,6 +8,7 @@ mod displays;
 mod sequences;
 mod submitted;
 mod timing;
+mod tries;
 
 use postrider_config::KeyHash;
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};

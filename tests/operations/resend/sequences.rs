@@ -425,24 +425,21 @@ impl<'a> Sequence<'a> {
     /// The persons in "Not arrived", if the list, its JSON, its CSV and the preview agree.
     async fn listed_persons(&mut self) -> Result<BTreeSet<String>, String> {
         let request = pb::ListMessagesRequest { filter: self.not_arrived(), with_fates: true, ..Default::default() };
-        let mut listed = BTreeSet::new();
+        let mut listed = Vec::new();
         let messages = self.operator.list_messages(request).await.unwrap().into_inner().messages;
         for message in &messages {
-            // A canceled copy has no step of its own.
-            if !message.copy_of.is_empty() && message.status() == pb::Status::Canceled && !message.has_copy {
-                continue;
-            }
             let recipients = message.recipients.iter().zip(&message.recipient_fates);
-            let missed =
-                recipients.filter(|(_, fate)| fate.result() == pb::EmailResult::NotArrived && !fate.sent_again);
-            listed.extend(missed.map(|(address, _)| (message.message_id.clone(), address.clone())));
+            let missed = recipients.filter(|(_, fate)| fate.result() == pb::EmailResult::NotArrived);
+            listed.extend(missed.map(|(address, _)| person_of(address).to_owned()));
         }
+        listed.sort_unstable();
 
         let preview = self.resend_all(pb::ResendMessagesRequest { dry_run: true, ..Default::default() }).await;
-        let resent = preview.resent_recipients.into_iter().map(|to| (to.message_id, to.address));
-        let skipped = preview.skipped_recipients.into_iter().map(|to| (to.message_id, to.address));
-        let previewed = BTreeSet::from_iter(resent.chain(skipped));
-        if previewed != listed {
+        let resent = preview.resent_recipients.into_iter().map(|to| to.address);
+        let skipped = preview.skipped_recipients.into_iter().map(|to| to.address);
+        let mut previewed = Vec::from_iter(resent.chain(skipped).map(|address| person_of(&address).to_owned()));
+        previewed.sort_unstable();
+        if previewed != listed || messages.len() > 1 {
             return Err(format!("the preview has {previewed:?}, and the list {listed:?}, of {:?}", self.messages));
         }
 
@@ -455,7 +452,7 @@ impl<'a> Sequence<'a> {
         if BTreeSet::from_iter(in_csv) != ids || BTreeSet::from_iter(in_json) != ids {
             return Err("the CSV or the JSON differs from the list".to_owned());
         }
-        Ok(listed.iter().map(|(_, address)| person_of(address).to_owned()).collect())
+        Ok(listed.into_iter().collect())
     }
 
     async fn list_as_json(&self) -> Value {

@@ -21,13 +21,15 @@ async fn a_copy_has_the_same_body_its_own_id_and_date_and_fitting_recipients() {
     drop(client);
     system.received(&first).await;
     let bob = "\"Bob\" <bob@example.org>";
+    let mut latest = first;
     for (to, envelope, in_to, in_cc) in [
         ("", &[ADA, BOB, HIDDEN][..], ADA, &["Bob <bob@example.org>"][..]),
         ("", &[ADA, BOB, HIDDEN], ADA, &["Bob <bob@example.org>"]),
         (BOB, &[BOB], bob, &[]),
         (OTHER, &[OTHER], OTHER, &[]),
     ] {
-        let copy = resend(&system.app, "", again(&first, to)).await.unwrap().message_id;
+        let copy = resend(&system.app, "", again(&latest, to)).await.unwrap().message_id;
+        latest.clone_from(&copy);
         let (recipients, mime) = system.received(&copy).await;
         assert_eq!(recipients, envelope);
         assert_eq!((headers(&mime, "To"), headers(&mime, "Cc")), (vec![in_to], in_cc.to_vec()));

@@ -114,7 +114,12 @@ async fn a_page_that_ends_at_another_clients_message_hides_its_id_and_time() {
     let start_of_id = uuid::Uuid::parse_str(&theirs).unwrap().into_bytes()[..10].to_vec();
     let shows_id = |token: &str| URL_SAFE_NO_PAD.decode(token).unwrap().windows(10).any(|part| part == start_of_id);
 
-    let request = filtered(MessageFilter { client: "shop".into(), ..Default::default() });
+    // Without an address to look up, a page reads only the client's own messages.
+    let whole = list(&service, "shop", ListMessagesRequest::default()).await.unwrap();
+    assert_eq!((ids(&whole), &*whole.next_page_token), (vec![own.as_str()], ""));
+
+    let recipient = "ada@example.com".into();
+    let request = filtered(MessageFilter { client: "shop".into(), recipient, ..Default::default() });
     let plain = list(&service, "inspector", request.clone()).await.unwrap();
     assert!(shows_id(&plain.next_page_token) && plain.searched_back_to.is_some(), "{plain:?}");
     let forged = ListMessagesRequest { page_token: plain.next_page_token, ..request.clone() };

@@ -421,6 +421,13 @@ async fn a_selection_of_many_people_is_erased_page_by_page() {
     let fail = "update pending set status = 'FAILED_NOT_RETRYABLE', due_at = null, failed_at = now()";
     service.database.execute(fail).await;
     let of_shop = matching(MessageFilter { client: "shop".into(), ..Default::default() });
+    for (dry_run, page_size) in [(true, 0), (false, 0), (false, 2)] {
+        let request = EraseMessagesRequest { dry_run, page_size, ..of_shop.clone() };
+        let refused = operator(&service).await.erase_messages(request).await.expect_err("too many people");
+        assert_eq!(wrong_fields(&refused), ["selection.filter"]);
+    }
+    assert_eq!(service.database.count("message where content = ''").await, 0);
+    let of_shop = EraseMessagesRequest { allow_other_people: true, ..of_shop };
 
     let (mut counts, mut page_token) = (Vec::new(), String::new());
     loop {

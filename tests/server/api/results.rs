@@ -1,9 +1,14 @@
 //! Builds emails with random attempts, events, cancellations and copies. Each must be in exactly the list of the result
-//! that `GetStatus` gives, and counts, previews and exports must agree with those lists.
+//! that `GetStatus` gives, in place of its copies. Counts, previews and exports must agree with those lists.
 //!
 //! For more: `POSTRIDER_TEST_OUTBOXES=0..50 cargo test --test server generated_outboxes -- --ignored`.
 
-use std::{collections::BTreeSet, env, time::Duration};
+use std::{
+    collections::BTreeSet,
+    env,
+    ops::Range,
+    time::{Duration, SystemTime},
+};
 
 use postrider_email::{
     delivery::{
@@ -72,17 +77,25 @@ async fn check(seed: u64) {
     }
     let all = outbox.statuses().await;
     assert!(all.iter().filter(|email| !email.copy_of.is_empty()).count() >= 5, "seed {seed} has too few copies");
+    let is_copy = |id: &String| all.iter().any(|email| email.message_id == *id && !email.copy_of.is_empty());
+    assert!(all.iter().filter(|email| is_copy(&email.copy_of)).count() >= 5, "seed {seed} has too few generations");
+    let originals = Vec::from_iter(all.iter().filter(|email| email.copy_of.is_empty()).cloned());
+    for _ in 0..3 {
+        let start = outbox.random.random_range(0..originals.len() - 20);
+        let end = outbox.random.random_range(start + 10..originals.len());
+        Box::pin(outbox.check_period(&originals, start..end, seed)).await;
+    }
     for (result, stored) in RESULTS {
-        Box::pin(outbox.check_result(&all, result, stored, &format!("seed {seed}, {result:?}"))).await;
+        Box::pin(outbox.check_result(&originals, result, stored, &format!("seed {seed}, {result:?}"))).await;
     }
 
-    let missed = ids(&all, |email| email.recipients.iter().any(|to| to.result() == EmailResult::NotArrived));
+    let missed = ids(&originals, |email| email.recipients.iter().any(|to| to.result() == EmailResult::NotArrived));
     let filter = MessageFilter { delivery: pb::DeliveryFilter::NotArrived.into(), ..Default::default() };
     assert_eq!(outbox.listed(&filter, false).await, missed, "seed {seed}");
     let by_result = MessageFilter { results: vec![EmailResult::NotArrived.into()], ..Default::default() };
-    let not_arrived = ids(&all, |email| email.result() == EmailResult::NotArrived);
+    let not_arrived = ids(&originals, |email| email.result() == EmailResult::NotArrived);
     let (filter, listed) = if seed.is_multiple_of(2) { (by_result, not_arrived) } else { (filter, missed) };
-    Box::pin(outbox.check_resend(&all, filter, &listed)).await;
+    Box::pin(outbox.check_resend(&originals, filter, &listed)).await;
     Box::pin(outbox.check_retry(&all)).await;
 }
 
@@ -106,8 +119,20 @@ impl Outbox {
         let person = |name: &str| mailbox(&format!("{name}.{number}@{name}.example"), "");
         email.to = Vec::from_iter(["ada", "bob"].into_iter().take(self.random.random_range(1..=2)).map(person));
         email.bcc.extend(self.random.random_bool(0.4).then(|| person("archive")));
+        request.correlation_id = format!("order-{number}");
         let mut family = vec![send(&self.service, request).await];
 
+        // Every fifth email keeps failing or bouncing, and is sent again each time.
+        for step in 0..if number % 5 == 0 { self.random.random_range(2..=4) } else { 0 } {
+            let latest = self.status(family.last().unwrap()).await;
+            self.miss(&latest).await;
+            if self.random.random_bool(0.4) {
+                let original = self.status(&family[0]).await;
+                family.extend(self.resend(&original, 10 + step).await);
+            } else {
+                self.resend_family(number, &mut family).await;
+            }
+        }
         for step in 0..self.random.random_range(0..=7) {
             let is_latest = self.random.random_bool(0.7);
             let id = if is_latest { family.last() } else { family.choose(&mut self.random) }.unwrap().clone();
@@ -116,7 +141,8 @@ impl Outbox {
             match self.random.random_range(0..10) {
                 0..8 if is_waiting => self.round(&email).await,
                 0..4 => self.report(&email).await,
-                4..8 => family.extend(self.resend(&email, step).await),
+                4 => self.resend_family(number, &mut family).await,
+                5..8 => family.extend(self.resend(&email, step).await),
                 8 => {
                     let request = pb::CancelMessagesRequest { selection: by_id(&id), dry_run: false };
                     operator(&self.service).await.cancel_messages(request).await.unwrap();
@@ -148,6 +174,41 @@ impl Outbox {
         let mut attempts = Vec::from_iter((0..failures).map(|_| self.attempt(&open, &FAILURES)));
         attempts.push(self.attempt(&open, &[&FAILURES[..], &ENDINGS].concat()));
         self.service.database.outbox.settle(&[settlement(&claimed, count, attempts)]).await.unwrap();
+    }
+
+    /// Lets a waiting message fail, or bounce for all its recipients.
+    async fn miss(&mut self, email: &GetStatusResponse) {
+        let (database, id) = (&self.service.database, &email.message_id);
+        let later = "update pending set due_at = now() + interval '1 hour' where due_at is not null";
+        let due = format!("update pending set due_at = now() where id = '{id}' and failed_at is null");
+        database.execute(&format!("{later}; {due}")).await;
+        let Some(claimed) = claim(&database.outbox, 1).await.pop() else { return };
+        let count = u16::try_from(email.recipients.len()).unwrap();
+        let bounces = self.random.random_bool(0.5);
+        let answer = if bounces { (Accepted, "250") } else { (RecipientRejected, "550") };
+        let attempt = self.attempt(&Vec::from_iter((0..count).map(RecipientIndex)), &[answer]);
+        let provider = attempt.provider.clone().unwrap();
+        let database = &self.service.database;
+        database.outbox.settle(&[settlement(&claimed, count, vec![attempt])]).await.unwrap();
+        let bounce = |to: &pb::RecipientStatus| {
+            let mut report = event(id.parse().unwrap(), provider.as_str(), DeliveryEventKind::Bounced, &to.address);
+            report.event.bounce = Some(Bounce { permanent: false, reason: BounceReason::MailboxFull });
+            report
+        };
+        record(database, email.recipients.iter().filter(|_| bounces).map(bounce).collect()).await;
+        database.execute("delete from suppression").await;
+    }
+
+    /// Sends again what has not arrived of one email, and adds the copies to its family.
+    async fn resend_family(&self, number: u32, family: &mut Vec<String>) {
+        let correlation_id = format!("order-{number}");
+        let stored = sqlx::query_scalar("select id::text from message where correlation_id = $1 order by message.id");
+        let stored = stored.bind(correlation_id.clone());
+        let delivery = pb::DeliveryFilter::NotArrived.into();
+        let filter = Some(MessageFilter { correlation_id, delivery, ..Default::default() });
+        let request = pb::ResendMessagesRequest { filter, ..Default::default() };
+        operator(&self.service).await.resend_messages(request).await.unwrap();
+        *family = stored.fetch_all(&self.service.database.sql).await.unwrap();
     }
 
     fn attempt(&mut self, open: &[RecipientIndex], answers: &[(OutcomeClass, &str)]) -> Attempt {
@@ -197,7 +258,7 @@ impl Outbox {
     }
 
     async fn statuses(&self) -> Vec<GetStatusResponse> {
-        let stored = sqlx::query_scalar::<_, String>("select id::text from message");
+        let stored = sqlx::query_scalar::<_, String>("select id::text from message order by message.id");
         let mut all = Vec::new();
         for id in stored.fetch_all(&self.service.database.sql).await.unwrap() {
             all.push(self.status(&id).await);
@@ -244,8 +305,9 @@ impl Outbox {
         assert_eq!(counted(Some(true)).await + counted(Some(false)).await, expected.len(), "{name}");
         let with_status = |status| ids(all, |email| email.result() == result && email.status() == status).len();
         // Of a canceled email that some recipients have got, the status is that it was sent.
-        let canceled = with_status(pb::Status::Canceled);
-        let bounds = canceled..=canceled + with_status(pb::Status::SuccessSent);
+        let is_given_up = |email: &GetStatusResponse| email.status() == pb::Status::Canceled && email.copies.is_empty();
+        let given_up = ids(all, |email| email.result() == result && is_given_up(email)).len();
+        let bounds = given_up..=with_status(pb::Status::Canceled) + with_status(pb::Status::SuccessSent);
         assert!(bounds.contains(&counted(Some(true)).await), "{name}");
 
         let mut operator = operator(&self.service).await;
@@ -253,7 +315,10 @@ impl Outbox {
         let csv = operator.export_messages(request).await.unwrap().into_inner().csv;
         assert_eq!(ids(all, |email| has_row(&csv, &email.message_id)), expected, "{name}");
 
-        let named = pb::MessageIds { message_ids: Vec::from_iter(expected) };
+        let request = pb::ListMessagesRequest { filter: Some(filter.clone()), ..Default::default() };
+        let rows = operator.list_messages(request).await.unwrap().into_inner().messages;
+        let deciding = rows.into_iter().flat_map(|row| row.deciding_messages).map(|message| message.message_id);
+        let named = pb::MessageIds { message_ids: deciding.collect() };
         let mut previews = Vec::new();
         for selected in [Selection::Ids(named), Selection::Filter(filter.clone())] {
             let cancel = pb::CancelMessagesRequest { selection: selection(selected.clone()), dry_run: true };
@@ -270,6 +335,59 @@ impl Outbox {
             ids(all, |email| email.recipients.iter().find(is_archive).is_some_and(|to| to.result() == result));
         let filter = MessageFilter { recipient_domain: "archive.example".into(), ..filter };
         assert_eq!(self.listed(&filter, true).await, expected, "{name}");
+    }
+
+    /// Each person who was missed in a period is in its list, count, export and preview exactly once.
+    async fn check_period(&self, originals: &[GetStatusResponse], period: Range<usize>, seed: u64) {
+        let [after, before] = [period.start, period.end].map(|index| originals[index].accepted_at.unwrap());
+        let emails = &originals[period];
+        let is_missed = |to: &&pb::RecipientStatus| to.result() == EmailResult::NotArrived;
+        let persons = emails.iter().flat_map(|email| email.recipients.iter().filter(is_missed));
+        let mut missed = Vec::from_iter(persons.map(|to| to.address.as_str()));
+        missed.sort_unstable();
+        // A corrected address ends with the first one.
+        let assert_once = |addresses: Vec<String>, place: &str| {
+            let person = |address: &String| missed.iter().find(|first| address.ends_with(*first)).copied();
+            let mut found = Vec::from_iter(addresses.iter().map(|address| person(address).expect(address)));
+            found.sort_unstable();
+            assert_eq!(found, missed, "seed {seed}, {place}");
+        };
+
+        let mut operator = operator(&self.service).await;
+        let period = MessageFilter { accepted_after: Some(after), accepted_before: Some(before), ..Default::default() };
+        let filter = Some(MessageFilter { delivery: pb::DeliveryFilter::NotArrived.into(), ..period });
+        let request = pb::ListMessagesRequest { filter: filter.clone(), with_fates: true, ..Default::default() };
+        let rows = operator.list_messages(request).await.unwrap().into_inner().messages;
+        let listed = rows.into_iter().flat_map(|row| row.recipients.into_iter().zip(row.recipient_fates));
+        assert_once(
+            listed.filter(|(_, to)| to.result() == EmailResult::NotArrived).map(|(to, _)| to).collect(),
+            "list",
+        );
+
+        let request = pb::ExportMessagesRequest { filter: filter.clone(), ..Default::default() };
+        let file = operator.export_messages(request).await.unwrap().into_inner().csv;
+        let records = csv::Reader::from_reader(&file[..]).into_records().map(Result::unwrap);
+        assert_once(records.filter(|row| &row[12] == "NOT_ARRIVED").map(|row| row[2].to_owned()).collect(), "export");
+
+        let request = pb::ResendMessagesRequest { filter, dry_run: true, ..Default::default() };
+        let preview = operator.resend_messages(request).await.unwrap().into_inner();
+        let skipped = preview.skipped_recipients.into_iter().map(|to| to.address);
+        assert_once(preview.resent_recipients.into_iter().map(|to| to.address).chain(skipped).collect(), "preview");
+
+        let [accepted_after, accepted_before] =
+            [after, before].map(|time| Some(SystemTime::try_from(time).unwrap().into()));
+        let (results, is_canceled) = (vec![StoredResult::NotArrived], Some(false));
+        let tab = Filter { results, is_canceled, accepted_after, accepted_before, ..Filter::default() };
+        let query = ListQuery { filter: tab.clone(), search: None };
+        let rows =
+            list::page(&self.service.database.outbox, &query, list::Detail::Ids, None, 100).await.unwrap().messages;
+        assert_eq!(self.count(tab).await, rows.len(), "seed {seed}");
+        for email in emails.iter().filter(|email| email.result() == EmailResult::NotArrived) {
+            let times = rows.iter().filter(|row| row.summary.id.to_string() == email.message_id).count();
+            let is_canceled = email.events.iter().any(|event| event.kind() == pb::EventKind::Canceled);
+            let has_copies = email.recipients.iter().all(|to| to.deciding_copy.is_some());
+            assert!(times == 1 || (times == 0 && is_canceled && !has_copies), "seed {seed}: {email:#?}");
+        }
     }
 
     /// The preview accounts for each listed email, the resend does what it says, and only the missed get a copy.
@@ -295,7 +413,7 @@ impl Outbox {
         assert_eq!(totals[0], totals[1]);
         for (id, address) in &totals[0] {
             let email = all.iter().find(|email| email.message_id == *id).unwrap();
-            let recipient = email.recipients.iter().find(|to| to.address == *address).unwrap();
+            let recipient = email.recipients.iter().find(|to| address.ends_with(&to.address)).unwrap();
             assert_eq!(recipient.result(), EmailResult::NotArrived, "{email:#?}");
         }
     }

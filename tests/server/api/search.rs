@@ -204,11 +204,14 @@ async fn words_match_subjects_addresses_and_names_and_the_last_page_says_how_far
 async fn exact_matches_come_first_and_pages_have_no_gaps_or_duplicates() {
     let service = service().await;
     let mut sent = Vec::new();
-    for recipients in
-        [&["ada@x.example"][..], &["nevada@x.example"], &["bob@x.example", "ADA@x.example"], &["b@x.example"]]
-    {
+    for (recipients, subject) in [
+        (&["ada@x.example"][..], "Hello"),
+        (&["b@x.example"], "About <ada@x.example>."),
+        (&["bob@x.example", "ADA@x.example"], "Hello"),
+        (&["nevada@x.example", "mary-ada@x.example", "ada@x.example.org"], "About nevada@x.example"),
+    ] {
         for _ in 0..2 {
-            sent.push(send(&service, email(recipients, "Hello")).await);
+            sent.push(send(&service, email(recipients, subject)).await);
         }
     }
     let expected = [5, 4, 1, 0, 3, 2].map(|index| sent[index].as_str());
@@ -234,9 +237,9 @@ async fn exact_matches_come_first_and_pages_have_no_gaps_or_duplicates() {
 #[tokio::test]
 async fn pages_continue_across_days_with_and_without_indexes() {
     let service = service().await;
-    let id = send(&service, email(&["bob@x.example"], "Hello")).await;
+    let id = send(&service, email(&["bob@x.example"], "About ada@x.example")).await;
     let today = uuid::Uuid::parse_str(&id).unwrap().as_u128();
-    let (mut exact, mut partial) = (Vec::new(), Vec::new());
+    let (mut exact, mut partial) = (Vec::new(), vec![id.clone()]);
     for days in 1..=3 {
         let time = time::OffsetDateTime::from_unix_timestamp((today >> 80) as i64 / 1_000 - days * 86_400).unwrap();
         service.database.outbox.create_partitions_of(time.date()).await.unwrap();
@@ -361,7 +364,7 @@ async fn a_list_shows_and_filters_by_the_worst_of_the_latest_events() {
     send(&service, request()).await;
     assert_eq!(page(&service, ListMessagesRequest::default()).await.messages[0].delivery(), Unspecified);
     for (id, (_, kind)) in sent.iter().zip(cases) {
-        for text in ["", "ob@x.example", "hello"] {
+        for text in ["", "ob@", "hello"] {
             let found = page(&service, ListMessagesRequest { delivery: kind.into(), ..search(text) }).await.messages;
             assert_eq!((ids(&found), found[0].delivery()), (vec![id.as_str()], kind));
         }

@@ -178,6 +178,9 @@ impl Run<'_> {
         if !self.clients.contains(first.client.as_str()) {
             return Err("policy.resend_blocked was turned off");
         }
+        if first.copy_of.is_some() {
+            return Err("it is a copy itself");
+        }
         // The age counts from the first attempt, since a scheduled email may have been accepted much earlier.
         let first_attempt_at = first.events.first().map_or(first.accepted_at, |entry| entry.at);
         if first_attempt_at + MAX_AGE < self.now {

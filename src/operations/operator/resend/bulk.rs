@@ -1,14 +1,14 @@
 //! Sends the messages that match a filter again, a page at a time.
 //!
 //! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. Retrying a call is safe,
-//! even with another filter: each recipient gets at most one copy (see `exclusive.rs`).
+//! even with another filter: a recipient gets another copy only if none of the earlier ones has arrived (see `tries.rs`).
 
 use std::time::{Duration, Instant};
 
 use postrider_config::Settings;
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, ProviderName, RecipientState, Status},
-    message::{MessageId, Priority, RecipientIndex},
+    delivery::{DeliveryEventKind, EmailResult, ProviderName, Status},
+    message::{MessageId, Priority},
 };
 use postrider_primitives::boxed;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
@@ -20,6 +20,7 @@ use super::{
     not_through_suffix,
     report::{LATER_EMAILS_TIMEOUT, LATER_EMAILS_UNKNOWN, is_about_mailbox},
     skip::{Eligible, ResendSkip},
+    tries,
 };
 use crate::{
     list::{self, Detail, ListRow},
@@ -44,16 +45,16 @@ const MAY_ARRIVE_TWICE: &str =
     "the provider may still deliver emails that are delayed or have no event, and they then arrive twice";
 const BOUNCED_WITHOUT_CAUSE: &str =
     "some emails have bounced for a reason that is not the provider's fault, so their copies may bounce too";
-const SAME_PROVIDER: &str = "some copies may go through the provider that had the email and fail in the same way, and a \
-                             recipient gets only one such copy; to avoid a provider, name it in \
-                             --not-through or under \"Do not send through\"";
+const SAME_PROVIDER: &str = "some copies may go through the provider that had the email and fail in the same way; to \
+                             avoid a provider, name it in --not-through or under \"Do not send through\"";
 const NO_PROVIDER_ON: &str =
     "some copies may have to wait, because every provider that they can use is off or draining";
 const HAS_LATER_EMAIL: &str = "some recipients have since got another email with the same subject";
 const WERE_CANCELED: &str = "some of these emails had been canceled";
 const NOT_YET_CANCELED: &str = "some failed emails already have a copy, so a retry would send them twice; `postrider \
                                 resend` with this filter and --yes cancels them";
-const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such a message again by its ID";
+const COPIES_LEFT_OUT: &str =
+    "messages that are copies are left out; select their originals, as with --result not-arrived";
 
 /// A request to send the messages that match a filter again.
 #[derive(Clone)]
@@ -94,8 +95,7 @@ pub struct BulkResendPage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ResendCounts {
     pub sent: u64,
-    /// Messages that already have a copy. A message that is itself a copy is skipped too, but is counted only for the
-    /// filter NOT_ARRIVED, in `other`.
+    /// Messages with a copy that has arrived, may have, or is on its way.
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
@@ -184,28 +184,20 @@ impl Operator {
         request: &BulkResendRequest,
         page: &mut BulkResendPage,
     ) -> Result<(), Error> {
-        let mut candidates = Vec::new();
-        let mut subjects = Vec::new();
+        let mut listed = Vec::new();
         for row in rows {
-            match &row.status {
-                Some(first) if first.copy_of.is_some() && !request.filter.is_not_arrived() => {
-                    page.warn(COPIES_LEFT_OUT)
-                }
-                Some(first)
-                    if first.copy_of.is_some() && first.status == Status::Canceled && first.copies.is_empty() =>
-                {
-                    page.add_skipped(&ResendSkip::CanceledCopy);
-                }
-                // Its copies have not arrived either, and are listed in its place, even if it was delivered itself.
-                Some(first) if request.filter.is_not_arrived() && !first.status.is_failed() && is_sent_again(row) => {
-                    page.add_skipped(&ResendSkip::AlreadySent);
-                }
-                Some(first) => {
-                    candidates.push(candidate(first, row, &request.filter));
-                    subjects.push(row.summary.subject.clone().unwrap_or_default());
-                }
-                None => page.add_skipped(&ResendSkip::Unreadable),
+            if row.copy_of().is_some() && !request.filter.is_by_result() {
+                page.warn(COPIES_LEFT_OUT);
+            } else {
+                listed.push(row);
             }
+        }
+        let copies = tries::read_latest(&self.store.outbox, &listed).await?;
+        let (mut lengths, mut candidates) = (Vec::new(), Vec::new());
+        for row in &listed {
+            let of_row = tries::candidates(row, &copies, &request.filter);
+            lengths.push(of_row.len());
+            candidates.extend(of_row);
         }
         if request.filter.delivery == Some(DeliveryFilter::None) || request.filter.results.contains(&EmailResult::Sent)
         {
@@ -226,21 +218,32 @@ impl Operator {
         let providers = self.store.cluster.provider_states().await?;
 
         let results = Box::pin(self.send_copies(&candidates, options)).await?;
-        for ((candidate, result), subject) in candidates.iter().zip(results).zip(subjects) {
-            if request.filter.is_not_arrived() {
-                self.list_recipients(candidate, &subject, &result, request, page).await;
-            }
-            match result {
-                Ok(copy) => {
-                    let sent = Candidate::new(candidate.first, copy.recipients.clone());
-                    page.add_sent(&sent);
-                    page.subjects.extend(request.dry_run.then_some(subject));
-                    if let Some(warning) = provider_warning(&sent, &copy, &settings, &providers) {
-                        page.warn(warning);
-                    }
+        let mut handled = candidates.iter().zip(results);
+        for (row, length) in listed.into_iter().zip(lengths) {
+            let mut skips = Vec::new();
+            for (candidate, result) in handled.by_ref().take(length) {
+                if request.filter.is_not_arrived() {
+                    self.list_recipients(row, candidate, &result, request, page).await;
                 }
-                Err(skip) if request.filter.is_not_arrived() => page.counts.add_skipped(&skip),
-                Err(skip) => page.add_skipped(&skip),
+                match result {
+                    Ok(copy) => {
+                        let sent = Candidate::new(candidate.first, copy.recipients.clone());
+                        page.warn_of(&sent, row.summary.id);
+                        if let Some(warning) = provider_warning(&sent, &copy, &settings, &providers) {
+                            page.warn(warning);
+                        }
+                    }
+                    Err(skip) => skips.push(skip),
+                }
+            }
+            // An email counts once, even if its recipients get copies of several tries.
+            if skips.len() < length {
+                page.counts.sent += 1;
+                page.subjects.extend(request.dry_run.then(|| row.summary.subject.clone().unwrap_or_default()));
+            } else if let Some(skip) = skips.first().filter(|_| request.filter.is_not_arrived()) {
+                page.counts.add_skipped(skip);
+            } else {
+                page.add_skipped(skips.first().unwrap_or(&ResendSkip::Unreadable));
             }
         }
         if options.eligible != Eligible::Accepted {
@@ -298,9 +301,9 @@ impl BulkResendPage {
         self.next = later.next;
     }
 
-    fn add_sent(&mut self, sent: &Candidate<'_>) {
-        self.counts.sent += 1;
-        if status::was_canceled(sent.first) {
+    /// Adds the warnings about a copy for the email `listed`.
+    fn warn_of(&mut self, sent: &Candidate<'_>, listed: MessageId) {
+        if sent.first.id == listed && status::was_canceled(sent.first) && sent.first.copies.is_empty() {
             self.warn(WERE_CANCELED);
         }
         for recipient in sent.accepted_recipients() {
@@ -349,8 +352,6 @@ impl ResendCounts {
             | ResendSkip::Suppressed
             | ResendSkip::Complained
             | ResendSkip::Unreadable
-            | ResendSkip::FailedCopy
-            | ResendSkip::CanceledCopy
             | ResendSkip::Refused(_) => self.other += 1,
         }
     }
@@ -367,32 +368,6 @@ fn eligible(filter: &Filter) -> Eligible {
         return Eligible::Accepted;
     }
     if filter.statuses.contains(&Status::Canceled) { Eligible::UnsentOrCanceled } else { Eligible::Unsent }
-}
-
-/// Whether a copy takes the place of the message for each recipient that matches the filter.
-fn is_sent_again(row: &ListRow) -> bool {
-    row.recipients.iter().filter(|listed| listed.is_matching).all(|listed| listed.is_sent_again)
-}
-
-/// Pairs the message with its recipients that match the filter, and notes whose result rules out a copy.
-fn candidate<'a>(first: &'a MessageStatus, row: &ListRow, filter: &Filter) -> Candidate<'a> {
-    let all = (0..).map(RecipientIndex).zip(&row.recipients).zip(status::recipients(first));
-    let mut matching = Vec::from_iter(all.filter(|((_, listed), _)| listed.is_matching));
-    // A recipient with a copy must not hide why the others are skipped.
-    if filter.is_not_arrived() && !is_sent_again(row) {
-        matching.retain(|((_, listed), _)| !listed.is_sent_again);
-    }
-    let mut candidate = Candidate::new(first, matching.iter().map(|((index, _), _)| *index).collect());
-    for ((index, listed), recipient) in matching.into_iter().filter(|((_, listed), _)| !listed.is_sent_again) {
-        let is_accepted = recipient.state == RecipientState::Accepted;
-        let is_unknown = listed.result == EmailResult::Unknown && !filter.results.contains(&EmailResult::Unknown);
-        if is_accepted && is_unknown {
-            candidate.skips.insert(index, ResendSkip::MayHaveArrived(listed.reason));
-        } else if !is_accepted && first.status.is_queued() && filter.selects_unsent() {
-            candidate.skips.insert(index, ResendSkip::Pending);
-        }
-    }
-    candidate
 }
 
 /// Warns if the copy may go through the same provider again, or if all its providers are off or draining. A process

@@ -1,5 +1,5 @@
-//! Sends copies to recipients whose email has not arrived. These copies are "exclusive": each recipient gets at most
-//! one, no matter who requests it or how often.
+//! Sends copies to recipients whose email has not arrived. These copies are "exclusive": none goes to a recipient
+//! who has a copy that the caller has not taken into account.
 //!
 //! The recipients are chosen optimistically, without a lock. If another process has sent one of them a copy in the
 //! meantime, the store refuses this copy and the recipients are chosen again.
@@ -11,7 +11,7 @@ use postrider_email::{
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
 };
 use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
-use postrider_store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError};
+use postrider_store::{CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError};
 
 use super::{
     ResendRefusal,
@@ -33,6 +33,8 @@ pub(super) struct Candidate<'a> {
     pub recipients: Vec<RecipientIndex>,
     /// The recipients whose result rules out a copy.
     pub skips: BTreeMap<RecipientIndex, ResendSkip>,
+    /// The copies that do not rule out another, since the caller has looked at their results.
+    pub known: BTreeSet<MessageId>,
 }
 
 /// The options that apply to all copies of a call.
@@ -130,7 +132,7 @@ impl Operator {
         let mut outcomes = Vec::new();
         for candidate in candidates {
             match candidate.allowed_recipients(resend.eligible, &links, &suppressed) {
-                Ok(recipients) => chosen.push(Candidate::new(candidate.first, recipients)),
+                Ok(recipients) => chosen.push(Candidate { recipients, ..candidate.clone() }),
                 Err(skip) => outcomes.push((candidate.first.id, CopyOutcome::Decided(Err(skip)))),
             }
         }
@@ -173,10 +175,10 @@ impl Operator {
                 Ok(copy) if !resend.dry_run => {
                     unconfirmed.push((candidate.first, candidate.sent_as(&copy)));
                     // The empty string gives the copy a random idempotency key, so the key prevents no duplicate.
-                    // Instead, the store refuses an `Exclusive` copy for a recipient that already has a copy.
+                    // Instead, the store refuses the copy if a recipient has got another one meanwhile.
                     let new = NewMessage { idempotency: Some(copy_idempotency_key(first, "", None)), ..copy };
-                    let recipients = candidate.recipients.clone();
-                    copies.push(NewCopy { new, first, recipients, kind: CopyKind::Exclusive });
+                    let Candidate { recipients, known, .. } = candidate.clone();
+                    copies.push(NewCopy { new, first, recipients, is_exclusive: true, known });
                 }
                 unstored => outcomes.push((first, CopyOutcome::Decided(unstored.map(|copy| candidate.sent_as(&copy))))),
             }
@@ -239,7 +241,7 @@ impl Operator {
 
 impl<'a> Candidate<'a> {
     pub(super) fn new(first: &'a MessageStatus, recipients: Vec<RecipientIndex>) -> Self {
-        Self { first, recipients, skips: BTreeMap::new() }
+        Self { first, recipients, skips: BTreeMap::new(), known: BTreeSet::new() }
     }
 
     /// Skips the recipients whose provider reports no deliveries. There, an email that has arrived has no event either.
@@ -264,20 +266,15 @@ impl<'a> Candidate<'a> {
         links: &CopyLinks,
         suppressed: &Suppressed,
     ) -> Result<Vec<RecipientIndex>, ResendSkip> {
-        if self.first.copy_of.is_some() {
-            let is_open = self.recipients.iter().any(|index| !links.is_sent_again(self.first.id, *index));
-            let has_failed = is_open && eligible != Eligible::Accepted;
-            return Err(if has_failed { ResendSkip::FailedCopy } else { ResendSkip::AlreadySent });
-        }
         let facts = self.requested_recipients().into_iter().map(|(index, recipient)| RecipientFacts {
             index,
             is_delivered: status::is_delivered(self.first, index),
             skip_by_result: self.skips.get(&index).cloned(),
-            has_copy: links.is_sent_again(self.first.id, index),
+            has_copy: links.conflict(self.first.id, &[index], &self.known).is_some(),
             has_complained: recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint),
             is_accepted: recipient.state == RecipientState::Accepted,
             has_expired: status::has_expired(self.first),
-            is_canceled: is_canceled_for(self.first, &recipient),
+            is_canceled: is_canceled_for(self.first, &recipient) && !status::was_replaced(self.first, index, links),
             is_suppressed: suppressed.contains(&(self.first.client.clone(), recipient.address.key())),
         });
         let allowed = skip::choose(&Vec::from_iter(facts), eligible)?;
@@ -331,37 +328,30 @@ fn check_unsent(first: &MessageStatus, recipients: &[RecipientIndex], links: &Co
         return Err(ResendSkip::MaybeSent);
     }
     let is_covered = |index: RecipientIndex| recipients.contains(&index) || links.is_sent_again(first.id, index);
-    if first.status.is_failed() && !unsent_indexes(first).into_iter().all(is_covered) {
+    if first.status.is_failed() && !status::unaccepted_indexes(first).into_iter().all(is_covered) {
         return Err(ResendSkip::NeedsRetry);
     }
     Ok(())
 }
 
-/// Whether one of these recipients is in doubt after a server error, or has an attempt with an unknown outcome. In a
-/// failed message, any unknown outcome counts, because it can prevent the cancellation.
+/// Whether one of these recipients is in doubt after a server error, or has an attempt with an unknown outcome.
 pub(super) fn may_have_been_sent(first: &MessageStatus, recipients: &[RecipientIndex]) -> bool {
     if recipients.iter().any(|index| status::is_open_after_server_error(first, *index)) {
         return true;
     }
     first.events.iter().any(|entry| {
-        let counts_for_all = first.status.is_failed() || entry.verdicts.is_empty();
         let mut verdicts = entry.verdicts.iter().filter(|(index, _)| recipients.contains(index));
-        (counts_for_all && entry.class == Some(OutcomeClass::OutcomeUnknown))
+        (entry.verdicts.is_empty() && entry.class == Some(OutcomeClass::OutcomeUnknown))
             || verdicts.any(|(_, verdict)| verdict.class == OutcomeClass::OutcomeUnknown)
     })
 }
 
-/// Whether the message has failed, and a bulk resend has left none of its unsent recipients without a copy.
+/// Whether the message has failed, and each recipient whom no provider has accepted has a copy.
 pub(super) fn is_replaced(first: &MessageStatus, links: &CopyLinks) -> bool {
-    let unsent = unsent_indexes(first);
-    // Only an exclusive copy conflicts with a single one. A copy to another address may be just an extra one.
-    let has_exclusive_copy = links.conflict(first.id, CopyKind::Single, &unsent).is_some();
-    first.status.is_failed() && has_exclusive_copy && unsent.iter().all(|index| links.is_sent_again(first.id, *index))
-}
-
-pub(super) fn unsent_indexes(first: &MessageStatus) -> Vec<RecipientIndex> {
-    let all = (0..).map(RecipientIndex).zip(status::recipients(first));
-    all.filter(|(_, recipient)| status::is_unsent(first, recipient)).map(|(index, _)| index).collect()
+    let unaccepted = status::unaccepted_indexes(first);
+    first.status.is_failed()
+        && !unaccepted.is_empty()
+        && unaccepted.iter().all(|index| links.is_sent_again(first.id, *index))
 }
 
 /// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.

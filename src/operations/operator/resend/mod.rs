@@ -1,8 +1,9 @@
 //! Sends a message again, as a copy: a separate message of the same client, linked to the first.
 //!
 //! Requests with the same idempotency key send only one copy, because the copy's own key is derived from the request's
-//! key. Bulk resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead, which sends
-//! each recipient at most one copy.
+//! key. Bulk resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead.
+//!
+//! Either way, whoever has copies gets another only if none of them has arrived, at the latest corrected address.
 
 mod automatic;
 mod bulk;
@@ -10,6 +11,7 @@ mod exclusive;
 mod plan;
 mod report;
 mod skip;
+mod tries;
 
 use postrider_config::ClientScope;
 use postrider_email::{
@@ -17,11 +19,11 @@ use postrider_email::{
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
 };
-use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
+use postrider_intake::{CopyOptions, ProviderExclusion, copy_idempotency_key};
 use postrider_primitives::boxed;
 use postrider_store::{
-    AcceptResult, Actor, AuditAction, AuditTarget, CopyKind, CopyResult, IdempotencyKey, MessageStatus, NewCopy,
-    NewMessage, StoreError,
+    AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
+    StoreError,
 };
 
 use super::{Error, Operator, ResendRefusal, audit::target};
@@ -113,9 +115,10 @@ impl Operator {
         newest_seen: Option<MessageId>,
     ) -> Result<ResendResult, Error> {
         let first = self.message(request.id).await?;
-        let links = self.store.outbox.copy_links(&[first.id]).await?;
-        let plan =
-            ResendPlan::replacing(&first, request.to.as_ref(), &request.in_place_of, &links).map_err(Error::Invalid)?;
+        let copies = self.statuses.copies(&[&first]).await?;
+        let links = copies.links();
+        let plan = ResendPlan::replacing(&first, request.to.as_ref(), &request.in_place_of, &copies)
+            .map_err(Error::Invalid)?;
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
             return Err(ResendRefusal::NeedsOperate.into());
         }
@@ -139,7 +142,7 @@ impl Operator {
             });
         }
 
-        // The store checks this again under its lock, but by then suppressions may have been removed.
+        // The store refuses a copy that is made from here on, but by then suppressions may have been removed.
         let newest = links.newest_of_family(first.id);
         if newest_seen.is_some_and(|seen| newest > seen) {
             return Err(ResendRefusal::CopiedMeanwhile(newest).into());
@@ -167,7 +170,8 @@ impl Operator {
             new,
             first: first.id,
             recipients: resent.plan.covered_recipients.clone(),
-            kind: newest_seen.map_or(resent.plan.kind(), CopyKind::After),
+            is_exclusive: false,
+            known: links.family(first.id),
         };
         self.store_copy(actor, target, &first, copy, resent).await
     }
@@ -193,16 +197,14 @@ impl Operator {
         let subject = message.email.subject.clone();
         let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
         let options = CopyOptions {
-            recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
+            recipients: plan.copy_recipients(first, request.to.is_some()),
             exclusion: request.not_through.clone().map(ProviderExclusion::Required).or(inherited),
             priority: message.priority,
             expire_at: None,
         };
         let copy = self.build_copy(message, options).await?;
-        let links = self.store.outbox.copy_links(&[first.id]).await?;
-        // Refuse if a bulk or automatic resend has already sent a copy to one of these recipients.
-        if let Some(link) = links.conflict(first.id, plan.kind(), &plan.covered_recipients) {
-            return Err(ResendRefusal::AlreadySent(link.copy).into());
+        if let Some(standing) = plan.standing_copy {
+            return Err(ResendRefusal::AlreadySent(standing).into());
         }
         let suppressions = self.find_suppressions(client, &plan.recipients).await?;
         Ok(PreparedCopy { copy, subject, suppressions })
@@ -301,19 +303,17 @@ impl Operator {
 
     /// Returns the ID of the copy, and whether an earlier request with the same key has stored it.
     async fn accept_copy(&self, client: &ClientId, copy: NewCopy) -> Result<(MessageId, bool), Error> {
-        let kind = copy.kind;
         let key = copy.new.idempotency.clone().unwrap_or_default();
         let result = self.intake.accept_copies(vec![copy]).await.pop().ok_or_else(Error::panicked)?;
         match result.map_err(|error| Error::from_refused_copy(error, client))? {
             CopyResult::Stored { id, .. } => Ok((id, false)),
             CopyResult::Duplicate(id) => Ok((id, true)),
             CopyResult::KeyReused(id) => Err(ResendRefusal::KeyReused(id).into()),
-            CopyResult::Conflict(Some(newer)) if matches!(kind, CopyKind::After(_)) => {
+            CopyResult::Conflict(newer) => {
                 // After a double click, the newer copy is that of the first click.
                 let own = self.earlier_copy(client, &key).await?;
                 Ok((own.ok_or(ResendRefusal::CopiedMeanwhile(newer))?, true))
             }
-            CopyResult::Conflict(earlier) => Err(ResendRefusal::AlreadySent(earlier).into()),
         }
     }
 
@@ -321,7 +321,7 @@ impl Operator {
     async fn cancel_replaced_relatives(&self, first: MessageId) -> Result<(), StoreError> {
         let replaced = self.store.outbox.replaced_relatives(first).await?;
         if !replaced.is_empty() {
-            self.store.outbox.cancel(&replaced, None).await?;
+            self.store.outbox.cancel_replaced(&replaced).await?;
         }
         Ok(())
     }
@@ -336,7 +336,7 @@ impl Operator {
         if !plan.cancels_first {
             return plan;
         }
-        let status = self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten());
+        let status = self.store.outbox.cancel_replaced(&[first]).await.map(|mut statuses| statuses.pop().flatten());
         let warning = match status {
             Ok(Some(Status::Canceled)) => return plan,
             // Canceling a partly sent message gives it the status `SuccessSent`, so this is a success too.

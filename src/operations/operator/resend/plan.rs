@@ -5,13 +5,11 @@ use postrider_email::{
     message::{EmailAddress, MessageId, RecipientIndex},
     policy::Violations,
 };
-use postrider_store::{CopyKind, CopyLinks, MessageStatus};
+use postrider_intake::CopyRecipients;
+use postrider_store::MessageStatus;
 
-use super::{
-    exclusive::{may_have_been_sent, unsent_indexes},
-    skip::ResendSkip,
-};
-use crate::status::{self, Recipient};
+use super::{exclusive::may_have_been_sent, skip::ResendSkip};
+use crate::status::{self, Copies, Recipient};
 
 /// For whom a copy to another address counts.
 pub enum InPlaceOf {
@@ -24,6 +22,7 @@ pub enum InPlaceOf {
 
 /// The recipients of a copy, and its consequences.
 pub struct ResendPlan {
+    /// Where a copy has corrected an address, this is the corrected one.
     pub recipients: Vec<EmailAddress>,
     /// The recipients of the first message that are recorded as having a copy, so that a bulk or automatic resend skips
     /// them. For a copy to another address, this is the recipient whom that address replaces, if there is one.
@@ -39,6 +38,9 @@ pub struct ResendPlan {
     pub cancels_first: bool,
     /// Whether a provider has accepted the first message for some recipient.
     pub(crate) is_partly_sent: bool,
+    /// An earlier copy that prevents this one, since it has arrived, may have, or is on its way. Its ID is `None` if
+    /// retention has removed it.
+    pub(crate) standing_copy: Option<Option<MessageId>>,
     /// Warnings for the operator. Each warning is a sentence without its full stop.
     pub warnings: Vec<String>,
 }
@@ -46,7 +48,7 @@ pub struct ResendPlan {
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
     pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
-        Self::plan(first, to, &InPlaceOf::Obvious, &CopyLinks::default())
+        Self::plan(first, to, &InPlaceOf::Obvious, &Copies::default())
     }
 
     /// The same, in view of the earlier copies.
@@ -54,14 +56,14 @@ impl ResendPlan {
         first: &MessageStatus,
         to: Option<&EmailAddress>,
         in_place_of: &InPlaceOf,
-        links: &CopyLinks,
+        copies: &Copies,
     ) -> Result<Self, Violations> {
         if let InPlaceOf::Recipient(named) = in_place_of
             && !contains(&first.recipients, named)
         {
             return Err(Violations::one("in_place_of", "is not a recipient of the message"));
         }
-        Ok(Self::plan(first, to, in_place_of, links))
+        Ok(Self::plan(first, to, in_place_of, copies))
     }
 
     /// The recipient whose address a copy corrects unless the operator names one: the only one that was missed, or the
@@ -82,11 +84,12 @@ impl ResendPlan {
             })
     }
 
-    fn plan(first: &MessageStatus, to: Option<&EmailAddress>, in_place_of: &InPlaceOf, links: &CopyLinks) -> Self {
-        let recipients = to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]);
+    fn plan(first: &MessageStatus, to: Option<&EmailAddress>, in_place_of: &InPlaceOf, copies: &Copies) -> Self {
+        let links = copies.links();
+        let asked = to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]);
         let is_to_another_address = to.is_some_and(|to| !contains(&first.recipients, to));
         let persons = match in_place_of {
-            _ if !is_to_another_address => recipients.clone(),
+            _ if !is_to_another_address => asked.clone(),
             InPlaceOf::Obvious => Vec::from_iter(Self::obvious_recipient(first).cloned()),
             InPlaceOf::Recipient(named) => vec![named.clone()],
             InPlaceOf::Nobody => Vec::new(),
@@ -95,23 +98,39 @@ impl ResendPlan {
         let (counts_for, covered_recipients): (Vec<_>, Vec<_>) =
             indexed.filter(|(address, _)| contains(&persons, address)).unzip();
 
-        let replaces_first = unsent_indexes(first)
+        let tries = Vec::from_iter(covered_recipients.iter().map(|index| copies.tries(first, *index)));
+        let (recipients, standing_copy) = match to {
+            Some(to) if is_to_another_address => {
+                let standing = covered_recipients.iter().find_map(|index| copies.standing_at(first, *index, to));
+                (asked, standing.map(Some))
+            }
+            _ => {
+                let standing = tries.iter().find_map(|tries| Some(tries.standing()?.copy.as_ref().map(|copy| copy.id)));
+                (tries.into_iter().map(|tries| tries.address).take(asked.len()).collect(), standing)
+            }
+        };
+
+        let replaces_first = status::unaccepted_indexes(first)
             .iter()
             .all(|index| covered_recipients.contains(index) || links.is_sent_again(first.id, *index));
         let all = status::recipients(first);
         let mut plan = Self {
             recipients,
-            cancels_first: first.status.is_failed()
-                && first.status != Status::FailedOutcomeUnknown
-                && replaces_first
-                && !counts_for.is_empty(),
+            cancels_first: first.status.is_failed() && replaces_first && !counts_for.is_empty(),
             covered_recipients,
             counts_for,
             is_to_another_address,
             not_reached: all.iter().filter(|one| !was_reached(one)).map(|one| one.address.clone()).collect(),
             is_partly_sent: all.iter().any(|recipient| recipient.state == RecipientState::Accepted),
+            standing_copy,
             warnings: Vec::new(),
         };
+        for (address, corrected) in plan.counts_for.iter().zip(&plan.recipients) {
+            if !is_to_another_address && address.key() != corrected.key() {
+                let (address, corrected) = (address.as_str(), corrected.as_str());
+                plan.warnings.push(format!("it goes to {corrected}, to which {address} was corrected"));
+            }
+        }
         plan.warnings.extend(plan.retry_warning(first).map(str::to_owned));
         plan.warnings.extend(plan.recipient_warnings(&all, in_place_of));
         plan.warnings.extend(history_warning(first, links.latest_copy(first.id, &plan.covered_recipients)));
@@ -124,8 +143,7 @@ impl ResendPlan {
             return None;
         }
         Some(if first.status == Status::FailedOutcomeUnknown {
-            "the first message may have been sent. It cannot be canceled, and a retry that includes unknown outcomes \
-             sends it too"
+            "the first message may have been sent and stays failed; a retry that includes unknown outcomes sends it too"
         } else if self.counts_for.is_empty() || may_have_been_sent(first, &self.covered_recipients) {
             "the first message stays failed, and a retry sends it too"
         } else {
@@ -160,10 +178,13 @@ impl ResendPlan {
         warnings
     }
 
-    /// `Single` is a copy that an operator requests for one message. It is refused if a bulk or automatic resend has
-    /// sent a recipient a copy already. A `Redirected` copy goes to another address, and is not refused for that.
-    pub(super) fn kind(&self) -> CopyKind {
-        if self.is_to_another_address { CopyKind::Redirected } else { CopyKind::Single }
+    /// `is_for_one` says whether the request names an address.
+    pub(super) fn copy_recipients(&self, first: &MessageStatus, is_for_one: bool) -> CopyRecipients {
+        match &self.recipients[..] {
+            [only] if is_for_one || first.recipients != self.recipients => CopyRecipients::Only(only.clone()),
+            all if all == first.recipients => CopyRecipients::All,
+            all => CopyRecipients::Corrected(all.to_vec()),
+        }
     }
 }
 

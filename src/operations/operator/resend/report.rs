@@ -18,7 +18,7 @@ use super::{
     skip::ResendSkip,
 };
 use crate::{
-    list::Detail,
+    list::{Detail, ListRow},
     operator::{Error, Operator, ResendRefusal},
     status,
 };
@@ -44,15 +44,13 @@ pub struct ResentRecipient {
     pub later_email: Option<MessageId>,
 }
 
-/// A recipient that gets no copy of the message `id`.
+/// A recipient that gets no copy of the message `id`, which is the latest try for that person.
 pub struct SkippedRecipient {
     pub id: MessageId,
     pub address: EmailAddress,
     /// A sentence without its full stop.
     pub reason: String,
     pub step: ResendStep,
-    /// The provider that the step should avoid.
-    pub not_through: Option<String>,
     /// See [`ResentRecipient::later_email`].
     pub later_email: Option<MessageId>,
 }
@@ -79,14 +77,14 @@ impl Operator {
     /// Adds the recipients of a candidate to the lists of the page, as far as those have room.
     pub(super) async fn list_recipients(
         &self,
+        row: &ListRow,
         candidate: &Candidate<'_>,
-        subject: &str,
         result: &Result<SentCopy, ResendSkip>,
         request: &BulkResendRequest,
         page: &mut BulkResendPage,
     ) {
         let first = candidate.first;
-        // Its copy has not arrived either, and is listed in its place.
+        // Another resend has just sent it a copy.
         if matches!(result, Err(ResendSkip::AlreadySent)) && !first.status.is_failed() {
             return;
         }
@@ -95,9 +93,9 @@ impl Operator {
             let skip = match result {
                 Ok(copy) if copy.recipients.contains(&index) => {
                     page.resent.push(ResentRecipient {
-                        id: first.id,
+                        id: row.summary.id,
                         address,
-                        subject: subject.to_owned(),
+                        subject: row.summary.subject.clone().unwrap_or_default(),
                         not_through: copy.not_through.clone(),
                         later_email: None,
                     });
@@ -113,27 +111,10 @@ impl Operator {
                 // Copies may be stored already, so an error must not fail the call.
                 let advice = Box::pin(self.advise(first, index, &address, skip)).await;
                 let (reason, step) = advice.unwrap_or_else(|_| (reason(skip), ResendStep::ResendLater));
-                let bounce =
-                    recipient.delivery.filter(|_| *skip == ResendSkip::FailedCopy && step == ResendStep::Resend);
-                let not_through = bounce.and_then(|bounce| self.provider_to_avoid(first, bounce));
-                page.skipped.push(SkippedRecipient {
-                    id: first.id,
-                    address,
-                    reason,
-                    step,
-                    not_through,
-                    later_email: None,
-                });
+                page.skipped.push(SkippedRecipient { id: first.id, address, reason, step, later_email: None });
             }
         }
         page.resent.truncate(if request.omits_resent { 0 } else { MAX_LISTED_RECIPIENTS });
-    }
-
-    /// The provider at which a copy has bounced, if its chain has another one and the mailbox is not the reason.
-    fn provider_to_avoid(&self, copy: &MessageStatus, event: &DeliveryEvent) -> Option<String> {
-        let has_other =
-            self.settings().chains.get(&copy.chain)?.providers().any(|name| name != event.provider.as_str());
-        (has_other && event.bounce.is_some() && !is_about_mailbox(event)).then(|| event.provider.to_string())
     }
 
     /// Sets `later_email` for the listed recipients. The application may have sent the email again by itself.

@@ -1,7 +1,7 @@
 //! Decides which recipients of a message get an exclusive copy, and why the others are skipped.
 //!
 //! Everything here is pure. `exclusive.rs` reads the facts, and sends the copies. It also has the reasons that concern
-//! a whole message, such as that it is sensitive or is itself a copy.
+//! a whole message, such as that it is sensitive.
 
 use postrider_email::{delivery::ProviderName, message::RecipientIndex};
 
@@ -19,12 +19,8 @@ pub(super) enum Eligible {
 /// Why a message gets no copy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ResendSkip {
-    #[error("the recipient has a copy, or the message is one")]
+    #[error("the recipient has a copy")]
     AlreadySent,
-    #[error("it is a copy, and did not arrive either")]
-    FailedCopy,
-    #[error("it is a canceled copy, and its first message takes its place")]
-    CanceledCopy,
     #[error("it is reported as delivered")]
     Delivered,
     #[error("it is still on its way to other recipients")]

@@ -77,8 +77,13 @@ fn copies(words: &str) -> Vec<LaterCopy> {
     let copies = words.split(' ').map(|word| {
         let (name, result) = word.split_once(':').expect("a colon");
         let address = EmailAddress::parse(&format!("{}@example.org", name.trim_end_matches('!'))).expect("an address");
-        let copy =
-            Some(DecidingCopy { id: MessageId::new_at(time::OffsetDateTime::now_utc()), address, fate: Fate::Sent });
+        let copy = Some(DecidingCopy {
+            id: MessageId::new_at(time::OffsetDateTime::now_utc()),
+            status: Status::SuccessSent,
+            recipient: RecipientIndex(0),
+            address,
+            fate: Fate::Sent,
+        });
         let result = RecipientEmailResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
         LaterCopy { result, corrects_address: name.ends_with('!') }
     });

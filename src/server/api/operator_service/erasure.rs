@@ -1,7 +1,7 @@
 //! Reads the request of an erasure, and writes its response. A page token is valid for the same address or filter only.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use postrider_operations::operator::{ErasePosition, EraseRequest, EraseSelectionRequest, ErasedPage, input};
+use postrider_operations::operator::{ErasePosition, EraseRequest, Erased, ErasedPage, input};
 use postrider_proto::{v1 as pb, v1::message_selection::Selection};
 use postrider_store::ErasureMode;
 use tonic::Status;
@@ -20,7 +20,7 @@ const SEPARATOR: char = '.';
 
 pub(super) fn read_request(request: &pb::EraseMessagesRequest) -> Result<EraseRequest, Status> {
     Ok(EraseRequest {
-        address: input::address("address", &request.address).or_status()?,
+        erased: read_erased(request)?,
         page_size: read_page_size(request.page_size)?,
         from: read_position(request)?,
         mode: mode(request),
@@ -28,7 +28,10 @@ pub(super) fn read_request(request: &pb::EraseMessagesRequest) -> Result<EraseRe
     })
 }
 
-pub(super) fn read_selection_request(request: &pb::EraseMessagesRequest) -> Result<EraseSelectionRequest, Status> {
+fn read_erased(request: &pb::EraseMessagesRequest) -> Result<Erased, Status> {
+    if request.selection.is_none() {
+        return input::address("address", &request.address).or_status().map(Erased::Person);
+    }
     // A process that does not know `selection` would erase all messages of the address. Without one, it refuses the call.
     if !request.address.is_empty() {
         return Err(errors::invalid_field("selection", "cannot be used together with address"));
@@ -39,12 +42,7 @@ pub(super) fn read_selection_request(request: &pb::EraseMessagesRequest) -> Resu
             "would erase every message; add a condition, such as a tag",
         ));
     }
-    Ok(EraseSelectionRequest {
-        selection: read_selection(request.selection.clone())?,
-        page_size: read_page_size(request.page_size)?,
-        from: read_page_token(&list_of(request), &request.page_token)?,
-        mode: mode(request),
-    })
+    read_selection(request.selection.clone()).map(Erased::Selection)
 }
 
 pub(super) fn response(request: &pb::EraseMessagesRequest, page: ErasedPage) -> pb::EraseMessagesResponse {

@@ -1,6 +1,8 @@
 //! Parses the filters, selections and page tokens of operator calls about messages, and converts the results to
 //! protobuf. A *selection* names the messages that a call acts on, by their IDs or by a filter.
 
+use std::collections::BTreeMap;
+
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_email::{
     delivery::{self, EmailResult, EventCause, OutcomeClass},
@@ -40,6 +42,11 @@ pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
 
 pub(super) fn summary(row: ListRow) -> pb::MessageSummary {
     let unsent_recipients = row.unsent_recipients().iter().map(|address| address.as_str().to_owned()).collect();
+    let targets = if row.is_by_result { row.targets() } else { BTreeMap::new() };
+    let deciding_messages = targets.into_iter().map(|(id, status)| pb::DecidingMessage {
+        message_id: id.to_string(),
+        status: to_proto::status(status).into(),
+    });
     let message = row.summary;
     let is_pending = message.status.is_some_and(delivery::Status::is_queued);
     let delivery = row.delivery.as_ref().map(|event| to_proto::delivery_kind(event.kind));
@@ -71,17 +78,22 @@ pub(super) fn summary(row: ListRow) -> pb::MessageSummary {
         sender: message.request.sender,
         idempotency_key: message.request.idempotency_key.unwrap_or_default(),
         tags: message.request.tags,
+        deciding_messages: deciding_messages.collect(),
         ..Default::default()
     }
 }
 
 /// A summary with its result and its fates.
-pub(super) fn row(mut row: ListRow, reason: String) -> pb::MessageSummary {
+pub(super) fn row(row: ListRow, reason: String) -> pb::MessageSummary {
     let troubled = row.recipients.get(row.shown).filter(|shown| !shown.own.reason.is_empty());
     let reply = troubled.map(|ListedRecipient { own, .. }| {
         format!("{} {}", own.code, delivery::text_after_code(&own.code, &own.detail))
     });
+    let last_copy = row.tries().and_then(|tries| tries.last.as_ref());
     pb::MessageSummary {
+        copy_count: row.tries().map_or(0, |tries| u32::try_from(tries.count).unwrap_or(u32::MAX)),
+        last_copy_id: last_copy.map(|copy| copy.id.to_string()).unwrap_or_default(),
+        last_copy_fate: last_copy.map_or("", |copy| copy.fate.as_str()).to_owned(),
         result: row.headline().map_or(pb::EmailResult::Unspecified, |it| to_proto::email_result(it.result)).into(),
         deciding_recipient: u32::try_from(row.deciding).unwrap_or(0),
         copy_of: row.copy_of().map(|id| id.to_string()).unwrap_or_default(),
@@ -90,19 +102,19 @@ pub(super) fn row(mut row: ListRow, reason: String) -> pb::MessageSummary {
         shown_as_sent_again: troubled.map_or(row.summary.has_copy, |shown| shown.is_sent_again),
         shown_recipient: u32::try_from(row.shown).unwrap_or(0),
         shown_reply: reply.unwrap_or_default().trim().to_owned(),
-        recipient_fates: row.recipients.drain(..).map(recipient_fate).collect(),
+        recipient_fates: row.recipients.iter().map(recipient_fate).collect(),
         ..summary(row)
     }
 }
 
-fn recipient_fate(ListedRecipient { result, own, role, is_sent_again, .. }: ListedRecipient) -> pb::RecipientFate {
+fn recipient_fate(ListedRecipient { result, own, role, is_sent_again, .. }: &ListedRecipient) -> pb::RecipientFate {
     pb::RecipientFate {
-        role: role.to_owned(),
+        role: (*role).to_owned(),
         fate: own.fate.as_str().to_owned(),
         reason: own.reason.to_owned(),
-        provider: own.provider.map(to_proto::name).unwrap_or_default(),
-        sent_again: is_sent_again,
-        result: to_proto::email_result(result).into(),
+        provider: own.provider.clone().map(to_proto::name).unwrap_or_default(),
+        sent_again: *is_sent_again,
+        result: to_proto::email_result(*result).into(),
     }
 }
 

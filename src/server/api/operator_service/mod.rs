@@ -237,11 +237,7 @@ impl OperatorService for OperatorApi {
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
         let (actor, request) = split_actor(request);
-        let page = if request.selection.is_some() {
-            self.operator().erase_selection(&actor, erasure::read_selection_request(&request)?).await
-        } else {
-            self.operator().erase(&actor, erasure::read_request(&request)?).await
-        };
+        let page = self.operator().erase(&actor, erasure::read_request(&request)?).await;
         Ok(Response::new(erasure::response(&request, page.or_status()?)))
     }
 

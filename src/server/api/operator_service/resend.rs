@@ -88,14 +88,14 @@ fn resent_recipient(
 }
 
 fn skipped_recipient(
-    SkippedRecipient { id, address, reason, step, not_through, later_email }: SkippedRecipient,
+    SkippedRecipient { id, address, reason, step, later_email }: SkippedRecipient,
 ) -> pb::SkippedRecipient {
     pb::SkippedRecipient {
         message_id: id.to_string(),
         address: address.as_str().to_owned(),
         reason,
         step: to_proto::resend_step(step).into(),
-        not_through: not_through.unwrap_or_default(),
+        not_through: String::new(),
         later_message_id: later_email.map(|id| id.to_string()).unwrap_or_default(),
     }
 }

@@ -48,6 +48,22 @@ impl Outbox {
         ids: &[MessageId],
         client: Option<&ClientId>,
     ) -> Result<Vec<Option<Status>>, StoreError> {
+        self.cancel_each(ids, client, Mode::Application).await
+    }
+
+    /// Like [`cancel`](Self::cancel), for messages whose copies take their place. It also ends those with an unknown
+    /// outcome.
+    #[boxed]
+    pub async fn cancel_replaced(&self, ids: &[MessageId]) -> Result<Vec<Option<Status>>, StoreError> {
+        self.cancel_each(ids, None, Mode::Operator).await
+    }
+
+    async fn cancel_each(
+        &self,
+        ids: &[MessageId],
+        client: Option<&ClientId>,
+        mode: Mode,
+    ) -> Result<Vec<Option<Status>>, StoreError> {
         let mut statuses: HashMap<MessageId, Status> = HashMap::new();
         let mut unresolved: BTreeSet<MessageId> = ids.iter().copied().collect();
         for _ in 0..MAX_TRIES {
@@ -55,7 +71,7 @@ impl Outbox {
                 break;
             }
             let to_cancel: Vec<MessageId> = unresolved.iter().copied().collect();
-            let found = self.cancel_unfinished(&to_cancel, client, Mode::Application).await?;
+            let found = self.cancel_unfinished(&to_cancel, client, mode).await?;
             statuses.extend(found.into_iter().map(|found| (found.id, found.status)));
             unresolved.retain(|id| !statuses.contains_key(id));
             if unresolved.is_empty() {
@@ -104,6 +120,7 @@ impl Outbox {
         client: Option<&ClientId>,
         mode: Mode,
     ) -> Result<Vec<CanceledMessage>, StoreError> {
+        self.require_own_marker().await?;
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);

@@ -60,9 +60,19 @@ impl Outbox {
     /// when a claim has not found the database's own marker. Usually runs one SQL statement.
     #[boxed]
     pub async fn hold_if_restored(&self) -> Result<(), StoreError> {
-        if self.marker().await? != Marker::Foreign {
-            return Ok(());
+        if self.marker().await? == Marker::Foreign { self.hold().await } else { Ok(()) }
+    }
+
+    /// The same, but fails while the marker is missing. Until then, nobody can tell whether a message may have been sent.
+    pub(super) async fn require_own_marker(&self) -> Result<(), StoreError> {
+        match self.marker().await? {
+            Marker::Own { .. } => Ok(()),
+            Marker::Foreign => self.hold().await,
+            Marker::Missing => Err(StoreError::Unavailable("the database has no restore marker".into())),
         }
+    }
+
+    async fn hold(&self) -> Result<(), StoreError> {
         if let Some(messages) = self.database.slow_query_pool.with_retries("restored", || self.try_hold()).await? {
             tracing::warn!(
                 messages,

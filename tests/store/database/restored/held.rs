@@ -195,13 +195,16 @@ async fn tables_that_are_refilled_under_a_running_process_send_nothing_before_or
 #[ignore = "slow"]
 async fn the_remedy_for_a_marker_that_stays_missing_holds_the_emails() {
     let site = Site::new().await;
-    let ids = site.queue(ORIGINAL, [email_to("ada@example.org")]).await;
+    let ids = site.queue(ORIGINAL, [email_to("ada@example.org"), email_to("bob@example.org")]).await;
     site.execute(ORIGINAL, "delete from restore_marker").await;
     let process = site.serve(ORIGINAL).await;
     let problem = listed(&process, "RESTORE_MARKER_MISSING", |_| true).await;
+    let outbox = site.database(ORIGINAL).await.outbox;
+    let canceled = [ids[1].parse().unwrap()];
+    outbox.cancel_many(&canceled).await.expect_err("nobody can tell whether it was sent");
     site.execute(ORIGINAL, problem.next_step.split('`').nth(1).unwrap()).await;
-    process.wrote(WARNING).await;
-    assert_holds(&process, &ids, "later@example.org").await;
+    assert_eq!(outbox.cancel_many(&canceled).await.unwrap(), [true]);
+    assert_holds(&process, &ids[..1], "later@example.org").await;
     process.finish().await;
 }
 

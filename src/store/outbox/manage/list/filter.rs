@@ -85,9 +85,10 @@ pub(super) fn is_for_unfinished(filter: &Filter) -> bool {
     lane.is_some() || *is_held || (!statuses.is_empty() && statuses.iter().all(|status| !status.is_finished()))
 }
 
-/// Whether only messages that are queued, or that wait for a copy, can match.
+/// Whether only messages that are queued, or that wait for a copy of their own, can match. In a list for one domain, a
+/// copy to a corrected address may wait for another copy of its original.
 pub(super) fn is_for_pending(filter: &Filter) -> bool {
-    filter.results == [EmailResult::Pending]
+    filter.results == [EmailResult::Pending] && filter.recipient_domain.is_none()
 }
 
 /// Returns the range of ids that the time conditions allow. The upper bound is exclusive.

@@ -1,5 +1,7 @@
 //! Decides whether the texts of a message match a search, how well, and which of them did.
 
+use postrider_email::message::address_key;
+
 use super::{
     Phase, SearchText,
     folding::{Fit, Folded, fold},
@@ -30,6 +32,16 @@ impl SearchText {
         if labels.contains(&self.folded) || self.id_suffix.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
         {
             return Fit::Whole;
+        }
+        // A whole address names one person.
+        if let Some(address) = &self.address_key {
+            let mut texts = message.subject.iter().chain(message.names.iter().flatten()).chain(&message.values);
+            let is_recipient = message.recipients.iter().any(|own| address_key(own) == *address);
+            return if is_recipient || texts.any(|text| has_address(text, address)) {
+                Fit::Whole
+            } else {
+                Fit::Missing
+            };
         }
         let addresses: Vec<Folded> = message.recipients.iter().map(|address| Folded::address(address)).collect();
         let phrases = message.subject.iter().chain(message.names.iter().flatten());
@@ -78,6 +90,16 @@ impl SearchText {
     fn score(&self, fit: impl Fn(&Folded) -> Fit) -> usize {
         self.words.iter().map(|word| fit(word) as usize).sum()
     }
+}
+
+/// Whether the text contains the address, and not only a longer one.
+fn has_address(text: &str, address: &str) -> bool {
+    let text = address_key(text);
+    text.match_indices(address).any(|(start, _)| {
+        let (before, after) = (&text[..start], &text[start + address.len()..]);
+        let is_joined_before = before.trim_end_matches(['.', '_', '+']).ends_with(char::is_alphanumeric);
+        !is_joined_before && !after.trim_start_matches('.').starts_with(char::is_alphanumeric)
+    })
 }
 
 /// The first item with the highest score; `None` if all have 0.

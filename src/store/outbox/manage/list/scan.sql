@@ -5,6 +5,7 @@
 --  $3      the maximum number of messages
 --  $4      whether to read only unfinished messages
 --  $5      whether to read only failed messages, which have a separate index
+--  $6      the client, if only its messages are wanted. Unfinished messages have no such index
 select
     coalesce(array_agg(id order by id desc), '{}') as "ids!",
     coalesce(array_agg(size_bytes order by id desc), '{}') as "sizes!"
@@ -15,6 +16,7 @@ from (
         where id >= $1
             and id < $2
             and not $4::boolean
+            and ($6::text is null or client collate "C" = $6)
         order by id desc
         limit $3
     )

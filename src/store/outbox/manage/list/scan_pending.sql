@@ -1,5 +1,5 @@
--- Like `scan.sql`, but returns only the messages whose result may be PENDING: those that are queued, those that a queued
--- copy may replace, and those that may get an automatic copy. It reads no partition, so its range can span all days.
+-- Like `scan.sql`, but returns only the messages whose result may be PENDING: those that are queued, those with a queued
+-- copy, and those that may get an automatic copy. It reads no partition, so its range can span all days.
 --
 --  $1, $2  the range of ids; the end is exclusive
 --  $3      the maximum number of messages
@@ -12,36 +12,31 @@ with queued as materialized (
     order by id desc
     limit $3
 ),
--- A copy is newer than what it replaces, so one that is older than the whole window does not matter.
-queued_copy as materialized (
-    select pending.id, copy_link.first_id
+-- The messages with a queued copy, or with a copy that has one. Each window reads only the links in its own range.
+copied as materialized (
+    select distinct first_id
     from copy_link
-    join idempotency on (idempotency.client, idempotency.key) = (copy_link.client, copy_link.idempotency_key)
-    join pending on pending.id = idempotency.message_id
-    where pending.failed_at is null
-        and pending.id >= coalesce((select id from queued order by id desc offset $3 - 1), $1)
-        and exists (select from copy_link)
-),
--- The copies whose family has more than two members. Only for them is the function worth its cost.
-with_more_relatives as materialized (
-    select id
-    from queued_copy
-    where (select count(*) from copy_link where first_id = queued_copy.first_id) > 1
-        or (
-            select true
-            from idempotency
-            join copy_link on (copy_link.client, copy_link.idempotency_key) = (idempotency.client, idempotency.key)
-            where idempotency.message_id = queued_copy.first_id
-            limit 1
-        )
+    cross join lateral (
+        select message_id as id
+        from idempotency
+        where (idempotency.client, idempotency.key) = (copy_link.client, copy_link.idempotency_key)
+        limit 1
+    ) as copy
+    where first_id >= coalesce((select id from queued order by id desc offset $3 - 1), $1)
+        and first_id < $2
+        and case
+            when (select failed_at is null from pending where pending.id = copy.id) then true
+            when (select true from copy_link as next where next.first_id = copy.id limit 1) then (
+                select bool_or((select failed_at is null from pending where pending.id = family.id))
+                from copy_family(copy.id) as family
+            )
+        end
+    order by first_id desc
+    limit $3
 ),
 waiting (id) as (
     select first_id
-    from queued_copy
-    union
-    select family.id
-    from with_more_relatives
-    cross join copy_family(with_more_relatives.id) as family
+    from copied
     union
     select message_id
     from blocked_recipient

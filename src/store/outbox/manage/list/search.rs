@@ -33,6 +33,8 @@ pub struct SearchText {
     pub(super) words: Vec<Folded>,
     /// If the text could be the end of a message ID: the value of its digits, and their bit mask.
     pub(super) id_suffix: Option<(u128, u128)>,
+    /// If the text is a whole address: its key.
+    pub(super) address_key: Option<String>,
 }
 
 impl SearchText {
@@ -54,7 +56,8 @@ impl SearchText {
         let bare = bare_address(text);
         let words = words(&folded).iter().map(|word| Folded::new(word)).collect();
         let folded_bare = Folded::new(bare);
-        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_suffix: id_suffix(whole) })
+        let (id_suffix, address_key) = (id_suffix(whole), EmailAddress::parse(bare).ok().map(|address| address.key()));
+        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_suffix, address_key })
     }
 
     /// The text as it was written.
@@ -70,6 +73,12 @@ impl SearchText {
     /// Returns the ID if the text is a complete message ID, or a Message-ID header built from one.
     pub(super) fn message_id(&self) -> Option<MessageId> {
         self.bare.split('@').next()?.parse().ok()
+    }
+
+    /// Whether the text is this ID, or its end.
+    pub fn is_id_of(&self, id: MessageId) -> bool {
+        let is_end = self.id_suffix.is_some_and(|(end, mask)| id.as_uuid().as_u128() & mask == end);
+        is_end || self.message_id() == Some(id)
     }
 
     /// Builds the index lookup for exact matches. `names` are looked up as correlation IDs and providers' message IDs,

@@ -238,7 +238,8 @@ async fn read_matching(
         is_scheduled(filter),
         (!results.is_empty()).then_some(results.as_slice()) as _,
         required_event(filter).map(DeliveryEventKind::as_str),
-        filter.is_held
+        filter.is_held,
+        filter.is_by_result() && search.is_none() && filter.recipient.is_none() && filter.recipient_domain.is_none()
     )
     .fetch_all(tx)
     .await

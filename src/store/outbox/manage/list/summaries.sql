@@ -38,7 +38,8 @@ with wanted as not materialized (
         $29::boolean as is_scheduled,
         $30::text[] as results,
         $31::text as event_kind,
-        $32::boolean as only_held
+        $32::boolean as only_held,
+        $33::boolean as skips_further_tries
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -161,15 +162,28 @@ examined as not materialized (
         ) as has_relatives
     from unnest($1::uuid[]) with ordinality as given (id, ordinal), wanted
     -- Most messages lack the event that a filter requires, so this check avoids reading their rows.
-    where coalesce(event_kind, wanted.cause) is null
-        or (
-            select true
-            from delivery_event
-            where message_id = id
-                and (event_kind is null or kind::text = event_kind)
-                and (wanted.cause is null or delivery_event.cause = wanted.cause)
-                and (delivery is distinct from 'BLOCKED' or delivery_event.cause is not null)
-            limit 1
+    where (
+            coalesce(event_kind, wanted.cause) is null
+            or (
+                select true
+                from delivery_event
+                where message_id = id
+                    and (event_kind is null or kind::text = event_kind)
+                    and (wanted.cause is null or delivery_event.cause = wanted.cause)
+                    and (delivery is distinct from 'BLOCKED' or delivery_event.cause is not null)
+                limit 1
+            )
+        )
+        and (
+            not (skips_further_tries and exists (select from copy_link))
+            or (
+                select (select true from message where message.id = first_id)
+                from idempotency
+                join copy_link on (copy_link.client, copy_link.idempotency_key) = (idempotency.client, idempotency.key)
+                where message_id = given.id
+                    and copy_link.recipients is distinct from '{}'
+                limit 1
+            ) is not true
         )
 )
 
@@ -238,7 +252,7 @@ where (statuses is null or state.status = any (statuses::status[]))
     end
     and case is_canceled
         when true then state.status in ('CANCELED', 'SUCCESS_SENT') and not is_accepted_for_all
-        when false then state.status <> 'CANCELED'
+        when false then state.status <> 'CANCELED' or has_relatives
         else true
     end
     and (

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use postrider_email::message::MessageId;
+use postrider_email::message::{ClientId, MessageId};
 use sqlx::AssertSqlSafe;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -175,7 +175,8 @@ impl Outbox {
                 bounds.below,
                 sql_limit(bounds.size),
                 only_unfinished,
-                only_failed
+                only_failed,
+                filter.client.as_ref().map(ClientId::as_str)
             )
             .fetch_one(&mut tx)
             .await?;
