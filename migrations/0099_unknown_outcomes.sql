@@ -108,7 +108,8 @@ begin
             id, first_id, is_exclusive, source, persons,
             case
                 when id in (select first_id from family) then true
-                -- This only saves the look-up: a message that a provider reports on may have been sent.
+                -- These two only save the slow look-up. A message that a provider reports on may have been sent.
+                when (select true from pending where pending.id = family.id) then true
                 when (select true from delivery_event where message_id = family.id limit 1) then true
                 else not is_canceled_unsent(id)
             end as counts

@@ -12,6 +12,9 @@ use unicode_normalization::UnicodeNormalization as _;
 /// The maximum number of spellings that are looked up in an index.
 const MAX_SPELLINGS: usize = 256;
 
+/// Each pattern for `like` costs a pass over the bytes. Four cover the last two letters of the local part.
+const MAX_LIKE_PATTERNS: usize = 4;
+
 /// The maximum size of a stored local part.
 const MAX_LOCAL_BYTES: usize = 64;
 
@@ -56,13 +59,17 @@ impl AddressPattern {
         format!("^{}@{}$", build_pattern(&self.local, literal), literal(&self.domain))
     }
 
-    /// The end of the address that has only one spelling once ASCII letters are in lower case, and that no text form
-    /// of an array or of bytes escapes. It has at least the domain.
-    pub(super) fn plain_end(&self) -> String {
-        let is_plain = |letter: &&Spellings| letter.iter().all(|form| form.is_ascii() && !form.contains(['"', '\\']));
-        let plain = self.local.iter().rev().take_while(is_plain).count();
-        let local = self.local[self.local.len() - plain..].iter().map(|letter| letter[0].to_ascii_lowercase());
-        format!("{}@{}", String::from_iter(local), self.domain)
+    /// Patterns for `like`, one of which matches any bytes that contain the address. Each has one spelling of its end.
+    pub(super) fn like_patterns(&self) -> Vec<Vec<u8>> {
+        let mut ends = vec![format!("@{}", self.domain)];
+        for letter in self.local.iter().rev() {
+            if ends.len() * letter.len() > MAX_LIKE_PATTERNS {
+                break;
+            }
+            ends = letter.iter().flat_map(|form| ends.iter().map(move |end| format!("{form}{end}"))).collect();
+        }
+        // A wildcard in the address only lets more bytes match.
+        ends.iter().map(|end| format!("%{}%", end.replace('\\', "_")).into_bytes()).collect()
     }
 
     /// Matches a text that contains the address anywhere, with its domain in Punycode or Unicode, and in composed (NFC)

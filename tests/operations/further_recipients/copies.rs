@@ -48,11 +48,9 @@ async fn a_copy_avoids_only_a_provider_that_was_at_fault_or_has_dropped_it_again
     assert_eq!(provider(&shop.app.status(&blocked).await.copies[0]).await, "backup");
 
     bounce(&shop, &copy, &customer(0)).await;
-    assert_listed(&shop, NOT_ARRIVED, &[&copy, &dropped]).await;
-    assert!(shop.console.get(PREVIEW).await.body.contains("not_through=first"));
-    let advice = shop.run(RESEND).await.out;
-    let (_, step) = advice.trim_end().split_once("postrider ").unwrap();
-    assert_eq!(provider(&copy_by(&shop, step, &copy).await).await, "backup");
+    assert_listed(&shop, NOT_ARRIVED, &[&dropped]).await;
+    shop.console.get(PREVIEW).await.assert(200, "not through first");
+    assert_eq!(provider(&copy_by(&shop, RESEND, &copy).await).await, "backup");
     shop.app.finish().await;
 }
 
@@ -74,8 +72,8 @@ async fn a_person_who_has_complained_is_skipped_with_that_reason() {
 }
 
 #[tokio::test]
-async fn a_second_copy_cancels_a_refused_one_unless_that_may_have_been_sent() {
-    for (unknown_since, expected) in [("null", Status::Canceled), ("now()", Status::FailedNotRetryable)] {
+async fn a_second_copy_cancels_a_refused_one_even_if_that_may_have_been_sent() {
+    for unknown_since in ["null", "now()"] {
         let shop = shop().await;
         let id = refused_invoice(&shop, Further::Nobody).await;
         shop.first.set_refusal(Some(ACCESS_DENIED));
@@ -83,7 +81,7 @@ async fn a_second_copy_cancels_a_refused_one_unless_that_may_have_been_sent() {
         shop.app.database.execute(&format!("update pending set unknown_since = {unknown_since}")).await;
         shop.first.set_refusal(None);
         copy_by(&shop, &format!("resend {id}"), &id).await;
-        assert_eq!(shop.app.status(&refused).await.status(), expected);
+        assert_eq!(shop.app.status(&refused).await.status(), Status::Canceled);
         assert_listed(&shop, NOT_ARRIVED, &[]).await;
         shop.app.finish().await;
     }
@@ -192,7 +190,7 @@ async fn a_corrected_address_counts_after_deferrals_but_not_after_an_outage() {
 }
 
 #[tokio::test]
-async fn an_unknown_email_needs_no_action_while_its_copy_stands_in_for_it() {
+async fn an_unknown_email_needs_no_action_once_it_has_a_copy() {
     let shop = Box::pin(Shop::start(Kind::Gateway, None, |setup| setup)).await;
     shop.first.set_fault("drop");
     let unknown_outcome_policy = UnknownOutcomePolicy::Hold.into();
@@ -200,14 +198,13 @@ async fn an_unknown_email_needs_no_action_while_its_copy_stands_in_for_it() {
     shop.app.wait_for(&id, Status::FailedOutcomeUnknown).await;
     shop.first.set_fault("none");
     let assert_shown = async |id: &str, result: EmailResult| {
-        let needs_action = result == EmailResult::Unknown;
         let status = shop.app.status(id).await;
+        let needs_action = status.copies.is_empty();
         assert_eq!((status.result(), status.waiting_for.is_empty()), (result, !needs_action));
         let page = shop.console.get(&format!("message?id={id}")).await.text();
         assert_eq!(page.contains("Retry…"), needs_action, "{page}");
         for text in [page, shop.run(&format!("show {id}")).await.out] {
             assert_eq!(text.contains("manual action"), needs_action, "{text}");
-            assert_eq!(text.contains("No action is needed, since it was sent again."), !needs_action, "{text}");
         }
     };
     assert_shown(&id, EmailResult::Unknown).await;

@@ -89,7 +89,7 @@ async fn every_view_shows_the_same_result_alone_and_with_a_bcc() {
 
             let csv = shop.run(&format!("{list} --output csv")).await.out.replace('"', "");
             let cells = format!(
-                "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id},,{result},case{number}\r\n",
+                "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id},,{result},case{number},0,,",
                 fate.as_str(),
                 provider.unwrap_or("")
             );

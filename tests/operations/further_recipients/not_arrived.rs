@@ -40,6 +40,16 @@ pub(super) async fn bounce(shop: &Shop, id: &str, address: &str) {
     shop.app.database.execute("delete from suppression").await;
 }
 
+/// Checks that the email is the only one that is listed, and that a bulk resend brings it to the customer once.
+async fn resend_once(shop: Shop, id: &str) {
+    assert_listed(&shop, NOT_ARRIVED, &[id]).await;
+    assert!(shop.run(RESEND).await.out.starts_with("1 will be sent again"));
+    shop.wait_until_idle().await;
+    assert_eq!(shop.received_by(&customer(0)), 1);
+    assert_listed(&shop, NOT_ARRIVED, &[]).await;
+    shop.app.finish().await;
+}
+
 /// Checks the reason for the one skipped recipient, and that the console's link leads to a form. Then runs the printed
 /// commands, after which the customer must have the invoice once.
 async fn take_step(shop: Shop, id: &str, reason: &str) {
@@ -157,7 +167,7 @@ async fn a_suppressed_recipient_has_a_step_although_another_gets_a_copy() {
 }
 
 #[tokio::test]
-async fn a_failed_copy_has_a_step_and_a_canceled_copy_has_none() {
+async fn an_email_is_sent_again_after_a_canceled_copy_and_a_failed_one() {
     let shop = shop().await;
     let first = refused_invoice(&shop, Further::Bcc).await;
     shop.first.set_refusal(Some(ACCESS_DENIED));
@@ -166,14 +176,13 @@ async fn a_failed_copy_has_a_step_and_a_canceled_copy_has_none() {
         shop.wait_until_idle().await;
     }
     shop.first.set_refusal(None);
-    let [canceled, copy] = shop.app.status(&first).await.copies.try_into().unwrap();
-    assert_listed(&shop, NOT_ARRIVED, &[&copy, &canceled, &first]).await;
-    Box::pin(take_step(shop, &copy, "it is a copy, and did not arrive either")).await;
+    assert_eq!(shop.app.status(&first).await.copies.len(), 2);
+    Box::pin(resend_once(shop, &first)).await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_failed_copy_has_a_step_again_if_its_own_copy_is_canceled() {
+async fn a_failed_copy_is_sent_again_if_its_own_copy_is_canceled() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = shop().await;
         let first = refused_invoice(&shop, further).await;
@@ -183,12 +192,11 @@ async fn a_failed_copy_has_a_step_again_if_its_own_copy_is_canceled() {
         let copy = shop.app.status(&first).await.copies.remove(0);
         shop.run(&format!("resend {copy}")).await.expect_success();
         shop.wait_until_idle().await;
-        let copy_of_copy = shop.app.status(&copy).await.copies.remove(0);
-        assert_listed(&shop, NOT_ARRIVED, &[&copy_of_copy, &copy, &first]).await;
+        assert_listed(&shop, NOT_ARRIVED, &[&first]).await;
 
         shop.run("cancel --status failed").await.expect_success();
         shop.first.set_refusal(None);
-        Box::pin(take_step(shop, &copy, "it is a copy, and did not arrive either")).await;
+        Box::pin(resend_once(shop, &first)).await;
     }
 }
 

@@ -332,7 +332,8 @@ impl<'a> Sequence<'a> {
         let preview = self.resend_all(pb::ResendMessagesRequest { dry_run: true, ..Default::default() }).await;
         for to in preview.resent_recipients {
             let recipients = self.service.status(&to.message_id).await.recipients;
-            let result = recipients.iter().find(|recipient| recipient.address == to.address).unwrap().result();
+            let result =
+                recipients.iter().find(|one| person_of(&one.address) == person_of(&to.address)).unwrap().result();
             if result != pb::EmailResult::NotArrived {
                 return Err(format!("{} is {result:?}, and would get a copy", to.address));
             }

@@ -13,7 +13,8 @@ use super::{KEY, System, access::with_clients, column, email_about, short};
 async fn listed(visitor: &Visitor, page: &str) -> Vec<String> {
     let answer = visitor.get(page).await;
     assert_eq!(answer.status, 200, "{page}: {}", answer.text());
-    answer.body.split(r#"href="message?id="#).skip(1).map(|rest| rest[..36].to_owned()).collect()
+    let links = answer.body.split(r#"href="message?id="#).skip(1);
+    links.filter(|rest| !rest[36..].starts_with("\">last copy")).map(|rest| rest[..36].to_owned()).collect()
 }
 
 #[tokio::test]

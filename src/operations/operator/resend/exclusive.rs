@@ -15,6 +15,7 @@ use postrider_store::{CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage,
 
 use super::{
     ResendRefusal,
+    report::is_about_mailbox,
     skip::{self, Eligible, RecipientFacts, ResendSkip},
 };
 use crate::{
@@ -297,7 +298,10 @@ impl<'a> Candidate<'a> {
 
     fn provider_at_fault(&self) -> Option<ProviderName> {
         let mut events = self.requested_recipients().into_iter().filter_map(|(_, recipient)| recipient.delivery);
-        events.find(|event| event.cause.is_some()).map(|event| event.provider.clone())
+        // A provider that has dropped the email again is suspect even without a cause.
+        let is_dropped_again =
+            |event: &DeliveryEvent| self.first.copy_of.is_some() && event.bounce.is_some() && !is_about_mailbox(event);
+        events.find(|event| event.cause.is_some() || is_dropped_again(event)).map(|event| event.provider.clone())
     }
 
     /// The requested recipients that a provider has accepted.

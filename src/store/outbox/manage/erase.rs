@@ -222,7 +222,7 @@ impl Outbox {
             below,
             i64::try_from(MAX_EXAMINED).unwrap_or(i64::MAX),
             pattern.exact(),
-            pattern.plain_end(),
+            &pattern.like_patterns(),
             pattern.in_content(),
             content::MAX_MAILBOX_BYTES,
             content::MAX_OTHER_MAILBOXES

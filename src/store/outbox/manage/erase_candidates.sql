@@ -11,21 +11,18 @@
 --  $1, $2  the range of ids, within one day; the end is exclusive
 --  $3      the maximum number of messages to examine
 --  $4      the pattern of the address
---  $5, $6  its plain end in lower case, and its pattern in the content
+--  $5, $6  the `like` patterns of its end, and its pattern in the content
 --  $7, $8  the maximum size of a mailbox in the content, and the maximum number of mailboxes besides the recipients
 with examined as materialized (
     select
         id,
         sender,
         recipients,
-        -- A pattern is slow, so it is tried only where the plain part of the address occurs.
-        case
-            when strpos(lower(sender collate "C"), $5) > 0 and sender ~ $4 then true
-            when strpos(lower(recipients::text collate "C"), $5) > 0
-                and exists (select from unnest(recipients) as recipient where recipient ~ $4) then true
-            when strpos(lower(encode(head.bytes, 'escape') collate "C"), $5) > 0 then encode(head.bytes, 'hex') ~ $6
-            else false
-        end as has_address
+        sender ~ $4
+            or exists (select from unnest(recipients) as recipient where recipient ~ $4)
+            -- The exact search takes ten times as long as reading the row, so a quick one goes first.
+            or case when head.bytes like any ($5::bytea[]) then encode(head.bytes, 'hex') ~ $6 else false end
+            as has_address
     from message
     cross join lateral (
         select substring(
