@@ -248,7 +248,8 @@ begin
             id, first_id, is_exclusive, source, persons,
             case
                 when id in (select first_id from family) then true
-                -- This only saves the look-up: a provider reports on no canceled email.
+                -- These two only save the slow look-up. A message that a provider reports on may have been sent.
+                when (select true from pending where pending.id = family.id) then true
                 when (select true from delivery_event where message_id = family.id limit 1) then true
                 else not is_canceled_unsent(id)
             end as counts
@@ -559,7 +560,7 @@ COMMENT ON COLUMN postrider.pending.expire_at IS 'The deadline that the caller s
 
 COMMENT ON COLUMN postrider.pending.give_up_at IS 'When it reaches retry.longest_wait.';
 
-COMMENT ON COLUMN postrider.pending.unknown_since IS 'When the first attempt with an unknown outcome began, or a restore was noticed. The release of a message with HOLD clears it.';
+COMMENT ON COLUMN postrider.pending.unknown_since IS 'When the first attempt with an unknown outcome began, or a restore was noticed. A release clears the time of the restore.';
 
 COMMENT ON COLUMN postrider.pending.begun_at IS 'Since when an attempt may be in progress under this lease. If set when the lease expires, the outcome is unknown. Null: sending has not begun.';
 
@@ -619,7 +620,7 @@ COMMENT ON COLUMN postrider.pending.possible_copies IS 'The provider and the sta
 
 COMMENT ON COLUMN postrider.pending.crashes IS 'How many of its attempts were interrupted by the loss of their process. A retry by an operator resets it.';
 
-COMMENT ON COLUMN postrider.pending.due_before_restore IS 'While the obstacle is RESTORED, the earliest due time after the release.';
+COMMENT ON COLUMN postrider.pending.due_before_restore IS 'Set for a message that was held after a restore: the earliest due time after its release.';
 
 CREATE FUNCTION postrider.is_held(message postrider.pending) RETURNS boolean
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -963,9 +964,9 @@ CREATE FUNCTION postrider.record_restore() RETURNS void
         returning pending.id, held.status as status_before, pending.status, rounds, open_recipients
     ),
     history as (
-        insert into event (message_id, at, kind, round, class, scope, code, detail, offered)
+        insert into event (message_id, at, kind, round, provider, class, scope, code, detail, offered)
         select
-            id, now(), 'TAKEOVER', rounds, 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
+            id, now(), 'TAKEOVER', rounds, '', 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
             'the original database may have sent it since the backup', open_recipients
         from updated
     )
@@ -1245,7 +1246,7 @@ CREATE FUNCTION postrider.unconfirmed_attempts(id uuid, min_id uuid, max_id uuid
     LANGUAGE sql STABLE PARALLEL SAFE
     AS $$
     select
-        event.provider, event.round, event.at,
+        nullif(event.provider, ''), event.round, event.at,
         case
             when event.verdicts is null then event.offered
             else array(
@@ -1306,7 +1307,10 @@ CREATE FUNCTION postrider.unsent_recipients(id uuid, recipient_count integer, mi
         order by
             verdict.recipient,
             verdict.class = 'ACCEPTED' desc,
-            case when event.kind = 'LATE_OUTCOME' then -event.ordinal else event.ordinal end desc
+            case
+                when event.kind = 'LATE_OUTCOME' or (event.kind = 'TAKEOVER' and event.provider = '') then -event.ordinal
+                else event.ordinal
+            end desc
     ) as latest using (recipient)
     where latest.class is distinct from 'ACCEPTED'
 $$;

@@ -1,6 +1,6 @@
 //! `postrider cancel`, and what the commands that change many messages share.
 
-use std::slice;
+use std::{collections::BTreeSet, slice};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 use postrider_email::delivery;
@@ -207,6 +207,13 @@ impl Cancel {
             unsent = message.map(|message| message.unsent_recipients);
         }
         self.print(id, response, unsent.as_deref())?;
+        if response.result() == v1::EmailResult::Pending {
+            let recipients = Box::pin(self.status(id, client, operator)).await.unwrap_or_default().recipients;
+            let waiting = recipients.into_iter().filter(|recipient| recipient.result() == v1::EmailResult::Pending);
+            for copy in BTreeSet::from_iter(waiting.filter_map(|one| Some(one.deciding_copy?.message_id))) {
+                output::print_note(&format!("its copy is still on its way; to stop it: postrider cancel {copy}"))?;
+            }
+        }
         if status_output::exit_status(response.status()) == ExitStatus::NotSent
             && response.result() == v1::EmailResult::Unknown
         {

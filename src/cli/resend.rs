@@ -29,8 +29,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// place, the first is canceled. On a terminal, it asks first if only some of the recipients were not reached.
 ///
 /// With filters, a copy goes to each matching recipient that a provider has accepted, unless its latest event is a
-/// delivery. No recipient gets a second copy, so the command can be interrupted and run again. On a terminal, it counts
-/// and asks first.
+/// delivery. Nobody gets another copy unless the last has not arrived, so the command can be run again. On a
+/// terminal, it counts and asks first.
 ///
 /// With --result not-arrived or --delivery not-arrived, the copies go to the recipients with that result. It lists them,
 /// and says what to do for those that it skips. --delivery unsent selects only the unsent ones.

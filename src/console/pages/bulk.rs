@@ -393,6 +393,7 @@ impl Plan {
 async fn first_messages(context: &PageContext, ids: &[MessageId]) -> Result<Html, PageError> {
     let shown = &ids[..ids.len().min(MAX_SHOWN_MESSAGES)];
     let summaries = context.outbox().summaries(shown).await?;
+    let copies = context.outbox().copy_links(shown).await?;
     Ok(html! {
         table #selected .rows {
             thead { tr { th { "Subject" } th { "To" } th { "Accepted" } } }
@@ -401,6 +402,7 @@ async fn first_messages(context: &PageContext, ids: &[MessageId]) -> Result<Html
                     tr {
                         td data-label="Subject" {
                             (message_list::subject(&message.id.to_string(), message.subject.as_deref()))
+                            @if copies.original_of(message.id).is_some() { " " small { "Copy" } }
                         }
                         td data-label="To" {
                             (message.recipients.first().map_or("", String::as_str))

@@ -241,8 +241,7 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
 /// "Cancel selected…" until a message is selected.
 fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let statuses = &query.filter.statuses;
-    let may_match_unfinished =
-        statuses.is_empty() || query.filter.is_by_result() || statuses.iter().any(|status| !status.is_finished());
+    let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
     let may_match_failed = !query.filter.is_held && query.filter.clone().for_action(Status::is_failed).is_some();
     let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
     let filter = context.parameters().without(&["page"]);

@@ -142,14 +142,18 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
             subject = plan.subject;
             later_emails = plan.later_emails;
         }
-        Err(operator::Error::Resend(refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_)))) => {
+        Err(operator::Error::Resend(
+            refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_) | ResendRefusal::Corrected(_)),
+        )) => {
             form_error.get_or_insert(FormError::Refused(refusal));
         }
         Err(operator::Error::Resend(refusal)) => return Ok(refusal_page(first.id, &refusal)),
         Err(error) => return Err(error.into()),
     }
 
-    let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(parameters).ok().flatten()).collect();
+    let indexes = (0..).map(RecipientIndex).take(first.recipients.len());
+    let mut addresses = Vec::from_iter(indexes.map(|index| copies.tries(&first, index).address));
+    addresses.extend(other_address(parameters).ok().flatten());
     let suppressions = operator.find_suppressions(&first.client, &addresses).await?;
     let default =
         if first.copy_of.is_some() { "The provider that this copy avoids, if any" } else { "Any provider may be used" };

@@ -395,9 +395,10 @@ impl Filter {
     }
 
     /// Whether it asks what has become of the emails that applications have sent. Their copies are then further tries of
-    /// them, and not listed. A lane or a hold is about the waiting message itself.
+    /// them, and not listed. A status, a lane or a hold is about each message itself.
     pub fn is_by_result(&self) -> bool {
-        (!self.results.is_empty() || self.is_not_arrived()) && self.lane.is_none() && !self.is_held
+        let is_about_messages = !self.statuses.is_empty() || self.lane.is_some() || self.is_held;
+        (!self.results.is_empty() || self.is_not_arrived()) && !is_about_messages
     }
 
     /// Whether the store can count its messages without reading their events and subjects.

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::{Error, Operator, audit::target};
 use crate::{
     formulas::escape_formulas,
-    list::{Detail, ListRow, MAX_ROWS, read_histories},
+    list::{Detail, ListRow, ListedRecipient, MAX_ROWS, read_histories},
     status::{EmailResult, Fate, is_delivered},
 };
 
@@ -129,6 +129,7 @@ fn write_message(
         let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
         let tries = recipient.map(|recipient| &recipient.tries);
         let deciding = recipient.and_then(|recipient| recipient.deciding_copy.as_ref());
+        let of_copy = recipient.filter(|_| row.is_by_result).and_then(|recipient| describe_copy(recipient, address));
         let by_copy = deciding.and_then(|copy| Some((copies.get(&copy.id)?, copy.recipient)));
         let sent = by_copy.or(row.status.as_ref().map(|message| (message, RecipientIndex(index))));
         let accepted = sent.and_then(|(message, index)| acceptance(message, index));
@@ -141,7 +142,7 @@ fn write_message(
             summary.document_type.as_deref().unwrap_or_default(),
             summary.request.idempotency_key.as_deref().unwrap_or_default(),
             own.map(|own| own.fate).or(row.fate).map_or("", Fate::as_str),
-            &Vec::from_iter(reason.into_iter().chain(origin.as_deref()).chain(copy)).join("; "),
+            &Vec::from_iter([reason, origin.as_deref(), of_copy.as_deref(), copy].into_iter().flatten()).join("; "),
             own.and_then(|own| own.provider.as_ref()).map_or("", |provider| provider.as_str()),
             &summary.id.to_string(),
             original.and_then(|original| original.request.idempotency_key.as_deref()).unwrap_or_default(),
@@ -158,6 +159,17 @@ fn write_message(
             accepted.and_then(|entry| entry.provider_message_id.as_deref()).unwrap_or_default(),
         ];
         write_row(writer, cells);
+    }
+}
+
+/// What the row of the deciding copy would add: its address if that differs, and its reason.
+fn describe_copy(recipient: &ListedRecipient, address: &str) -> Option<String> {
+    let to = recipient.deciding_copy.as_ref()?.address.as_str();
+    match (to == address, recipient.reason) {
+        (true, "") => None,
+        (true, reason) => Some(format!("its copy: {reason}")),
+        (false, "") => Some(format!("its copy went to {to}")),
+        (false, reason) => Some(format!("its copy to {to}: {reason}")),
     }
 }
 

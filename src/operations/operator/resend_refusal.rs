@@ -21,8 +21,10 @@ pub enum ResendRefusal {
     Sensitive,
     #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
     StillQueued,
-    #[error("a recipient has a copy already, which has arrived, may have, or is on its way{}", earlier_copy_hint(*.0))]
+    #[error("a recipient has a copy already, and it has not failed or bounced{}", earlier_copy_hint(*.0))]
     AlreadySent(Option<MessageId>),
+    #[error("the recipient has a copy already, at a corrected address; send message {0} again, to either address")]
+    Corrected(MessageId),
     #[error("another copy was made meanwhile, which is message {0}")]
     CopiedMeanwhile(MessageId),
     #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
@@ -43,7 +45,7 @@ pub enum ResendRefusal {
 }
 
 fn earlier_copy_hint(copy: Option<MessageId>) -> String {
-    copy.map(|copy| format!("; for one more all the same, send message {copy} again")).unwrap_or_default()
+    copy.map(|copy| format!("; to send one more, send message {copy} again")).unwrap_or_default()
 }
 
 /// Names only the first violation and counts the rest, because gRPC sends the text in a header.

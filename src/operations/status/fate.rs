@@ -141,11 +141,17 @@ fn own_status(message: &MessageStatus, recipient: &Recipient<'_>) -> Status {
     }
 }
 
-/// How the message had failed for an open recipient: no provider would take it, or its rounds or its time were used up.
+/// How the message had failed for an open recipient: its time or its rounds were used up, a reply was lost, or no
+/// provider would take it.
 fn status_before_resend(message: &MessageStatus, recipient: &Recipient<'_>) -> Status {
     let is_refused = recipient.verdict.is_none_or(|verdict| verdict.class == OutcomeClass::Declined);
     let has_given_up = message.events.iter().any(|entry| entry.kind == HistoryKind::GaveUp);
-    if is_refused && !has_given_up { Status::FailedNotRetryable } else { Status::FailedRetriesExhausted }
+    match recipient.verdict {
+        _ if has_given_up => Status::FailedRetriesExhausted,
+        Some(verdict) if verdict.class == OutcomeClass::OutcomeUnknown => Status::FailedOutcomeUnknown,
+        _ if is_refused => Status::FailedNotRetryable,
+        _ => Status::FailedRetriesExhausted,
+    }
 }
 
 impl RecipientFate {

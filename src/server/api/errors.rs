@@ -324,6 +324,7 @@ impl IntoStatus for ResendRefusal {
             ResendRefusal::Sensitive
             | ResendRefusal::StillQueued
             | ResendRefusal::AlreadySent(_)
+            | ResendRefusal::Corrected(_)
             | ResendRefusal::CopiedMeanwhile(_)
             | ResendRefusal::ClientGone(_)
             | ResendRefusal::Policy(..) => ErrorReason::ResendRefused.status(&message),

@@ -127,7 +127,7 @@ fn unknown_outcome(value: i32) -> Result<Option<UnknownOutcome>, Violation> {
 
 /// Whether a list for this filter may have an email in place of the copy that an action applies to.
 pub fn is_by_result(filter: &pb::MessageFilter) -> bool {
-    !filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived
+    filter.statuses.is_empty() && (!filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived)
 }
 
 /// Whether the filter narrows an action. Saying what to do with scheduled messages does not, unless it selects only them.

@@ -78,6 +78,7 @@ async fn an_email_whose_copies_fail_and_bounce_keeps_one_row_until_a_copy_arrive
         panic!("{file}")
     };
     assert_eq!([&row[10], &row[14], &row[15], &row[16]], [&first, "4", "DELIVERED", "relay"]);
+    assert!(row[8].ends_with(&format!("its copy went to {OTHER}; sent again")), "{row:?}");
     assert!(row[0] <= row[17] && row[17] <= row[18], "{row:?}");
     tokio::join!(system.app.finish(), app.finish());
 }
@@ -90,7 +91,9 @@ async fn canceling_the_pending_emails_stops_their_copies_and_leaves_them_to_be_s
     system.app.cancel(&given_up).await;
     system.command("providers set relay off").await;
     system.command("resend --result not-arrived --yes").await;
-    assert_eq!(system.listed("--result pending").await.len(), 1);
+    let [row] = &system.listed("--result pending").await[..] else { panic!("one email is pending") };
+    let by_id = run_as(&system.app, "operate", &format!("cancel {}", row["message_id"].as_str().unwrap())).await;
+    assert!(by_id.err.contains(&format!("postrider cancel {}", row["last_copy_id"].as_str().unwrap())), "{by_id:?}");
 
     assert_eq!(system.command("cancel --result pending --yes").await, "1 was canceled\n");
     let app = system.with_clients(|setup| setup).await;
@@ -108,6 +111,8 @@ async fn a_copy_for_all_recipients_goes_to_the_address_that_an_earlier_copy_has_
     let first = system.failed(to_three()).await;
     system.with_fault("reject:*", &format!("resend {first} --to {OTHER} --in-place-of {BOB}")).await;
 
+    let to_mistyped = resend(&system.app, "", again(&first, BOB)).await;
+    assert_refused(to_mistyped, "RESEND_REFUSED: the recipient has a copy already, at a corrected address");
     system.with_fault("none", &format!("resend {first}")).await;
     assert_eq!(arrived(&system, &system.relay).await, [ADA, HIDDEN, OTHER]);
     assert_eq!(system.count("pending").await, 0);
@@ -122,6 +127,10 @@ async fn an_email_with_an_unknown_outcome_leaves_the_failed_ones_with_its_copy()
     system.with_fault("none", &format!("resend {first}")).await;
     assert!(system.listed("--status failed").await.is_empty());
     assert_eq!(system.command("retry --all --include-outcome-unknown --yes").await, "0 will be retried\n");
-    assert_eq!(system.listed("--result sent").await[0]["message_id"], first);
+    let row = system.listed("--result sent").await.remove(0);
+    assert_eq!(
+        (&row["message_id"], &row["recipient_fates"][0]["fate"]),
+        (&first.into(), &"FAILED_OUTCOME_UNKNOWN".into())
+    );
     system.app.finish().await;
 }

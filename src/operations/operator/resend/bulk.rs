@@ -54,7 +54,7 @@ const WERE_CANCELED: &str = "some of these emails had been canceled";
 const NOT_YET_CANCELED: &str = "some failed emails already have a copy, so a retry would send them twice; `postrider \
                                 resend` with this filter and --yes cancels them";
 const COPIES_LEFT_OUT: &str =
-    "messages that are copies are left out; select their originals, as with --result not-arrived";
+    "messages that are copies are left out; use --result not-arrived, or send such a message again by its ID";
 
 /// A request to send the messages that match a filter again.
 #[derive(Clone)]
@@ -62,7 +62,7 @@ pub struct BulkResendRequest {
     /// Selects the messages, and also which of their recipients get a copy.
     pub filter: Filter,
     /// The provider to avoid. With `None`, each copy avoids the provider that sent its first message, if the chain
-    /// has another provider. With the filter NOT_ARRIVED, it does so only if that provider was at fault.
+    /// has another provider. With the filter NOT_ARRIVED, it does so only if that provider may be at fault.
     pub not_through: Option<ProviderName>,
     pub dry_run: bool,
     /// Where to start: the `next` of the previous page.

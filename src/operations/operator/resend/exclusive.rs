@@ -54,7 +54,7 @@ pub(super) enum Avoid<'a> {
     Provider(&'a ProviderName),
     /// The provider that sent the first message, if the chain has another.
     FirstIfPossible,
-    /// The same, but only if the email has bounced through that provider's fault.
+    /// The same, but only if the email has bounced through that provider's fault, or if a copy has bounced there too.
     FirstIfAtFault,
     Nothing,
 }
@@ -227,9 +227,10 @@ impl Operator {
             Avoid::FirstIfAtFault => candidate.provider_at_fault().map(ProviderExclusion::IfPossible),
             Avoid::Nothing => None,
         };
+        let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
         let options = CopyOptions {
             recipients,
-            exclusion: not_through,
+            exclusion: not_through.or(inherited),
             priority: resend.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,
         };
@@ -298,7 +299,7 @@ impl<'a> Candidate<'a> {
 
     fn provider_at_fault(&self) -> Option<ProviderName> {
         let mut events = self.requested_recipients().into_iter().filter_map(|(_, recipient)| recipient.delivery);
-        // A provider that has dropped the email again is suspect even without a cause.
+        // Once a copy has bounced too, its provider is suspect even without a cause.
         let is_dropped_again =
             |event: &DeliveryEvent| self.first.copy_of.is_some() && event.bounce.is_some() && !is_about_mailbox(event);
         events.find(|event| event.cause.is_some() || is_dropped_again(event)).map(|event| event.provider.clone())

@@ -29,6 +29,7 @@ use postrider_store::{
 use super::{Error, Operator, ResendRefusal, audit::target};
 pub use automatic::resending_clients;
 pub use bulk::{BulkResendPage, BulkResendRequest};
+use plan::Conflict;
 pub use plan::{InPlaceOf, ResendPlan};
 pub use report::{MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient};
 
@@ -203,8 +204,10 @@ impl Operator {
             expire_at: None,
         };
         let copy = self.build_copy(message, options).await?;
-        if let Some(standing) = plan.standing_copy {
-            return Err(ResendRefusal::AlreadySent(standing).into());
+        match plan.conflict {
+            Some(Conflict::Standing(copy)) => return Err(ResendRefusal::AlreadySent(copy).into()),
+            Some(Conflict::Corrected(copy)) => return Err(ResendRefusal::Corrected(copy).into()),
+            None => {}
         }
         let suppressions = self.find_suppressions(client, &plan.recipients).await?;
         Ok(PreparedCopy { copy, subject, suppressions })

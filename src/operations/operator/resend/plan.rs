@@ -38,11 +38,18 @@ pub struct ResendPlan {
     pub cancels_first: bool,
     /// Whether a provider has accepted the first message for some recipient.
     pub(crate) is_partly_sent: bool,
-    /// An earlier copy that prevents this one, since it has arrived, may have, or is on its way. Its ID is `None` if
-    /// retention has removed it.
-    pub(crate) standing_copy: Option<Option<MessageId>>,
+    /// Why an earlier copy prevents this one.
+    pub(crate) conflict: Option<Conflict>,
     /// Warnings for the operator. Each warning is a sentence without its full stop.
     pub warnings: Vec<String>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Conflict {
+    /// This copy has arrived, may have, or is on its way; `None` if retention has removed it.
+    Standing(Option<MessageId>),
+    /// The request names an address in whose place this copy went to another one.
+    Corrected(MessageId),
 }
 
 impl ResendPlan {
@@ -99,16 +106,18 @@ impl ResendPlan {
             indexed.filter(|(address, _)| contains(&persons, address)).unzip();
 
         let tries = Vec::from_iter(covered_recipients.iter().map(|index| copies.tries(first, *index)));
-        let (recipients, standing_copy) = match to {
+        let conflict = match to {
             Some(to) if is_to_another_address => {
                 let standing = covered_recipients.iter().find_map(|index| copies.standing_at(first, *index, to));
-                (asked, standing.map(Some))
+                standing.map(|copy| Conflict::Standing(Some(copy)))
             }
-            _ => {
-                let standing = tries.iter().find_map(|tries| Some(tries.standing()?.copy.as_ref().map(|copy| copy.id)));
-                (tries.into_iter().map(|tries| tries.address).take(asked.len()).collect(), standing)
-            }
+            _ => tries.iter().find_map(|tries| match (tries.standing(), tries.latest(), to) {
+                (Some(standing), ..) => Some(Conflict::Standing(standing.copy.as_ref().map(|copy| copy.id))),
+                (_, Some(copy), Some(to)) if copy.address.key() != to.key() => Some(Conflict::Corrected(copy.id)),
+                _ => None,
+            }),
         };
+        let recipients = if to.is_some() { asked } else { tries.into_iter().map(|tries| tries.address).collect() };
 
         let replaces_first = status::unaccepted_indexes(first)
             .iter()
@@ -122,11 +131,11 @@ impl ResendPlan {
             is_to_another_address,
             not_reached: all.iter().filter(|one| !was_reached(one)).map(|one| one.address.clone()).collect(),
             is_partly_sent: all.iter().any(|recipient| recipient.state == RecipientState::Accepted),
-            standing_copy,
+            conflict,
             warnings: Vec::new(),
         };
         for (address, corrected) in plan.counts_for.iter().zip(&plan.recipients) {
-            if !is_to_another_address && address.key() != corrected.key() {
+            if to.is_none() && address.key() != corrected.key() {
                 let (address, corrected) = (address.as_str(), corrected.as_str());
                 plan.warnings.push(format!("it goes to {corrected}, to which {address} was corrected"));
             }
