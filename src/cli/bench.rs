@@ -26,7 +26,7 @@ pub(super) struct Bench {
     /// What to measure. Default: everything.
     #[arg(value_name = "SCENARIO", value_parser = scenario_parser())]
     scenarios: Vec<&'static Scenario>,
-    /// Run smaller measurements, in under five minutes.
+    /// Run smaller measurements, in under five minutes, and without goals.
     #[arg(long)]
     quick: bool,
     /// Messages per measurement.
@@ -70,10 +70,13 @@ impl Bench {
         let telemetry = telemetry::init_without_output().map_err(|error| CommandError::Usage(error.to_string()))?;
         let mut signals = StopSignals::new()?;
         let options = self.options()?;
-        let report = tokio::select! {
+        let mut report = tokio::select! {
             report = bench::run(&options, &|step| { output::print_stderr(&format!("{step} …")).ok(); }) => report?,
             () = signals.received() => return Err(CommandError::Other("interrupted".to_owned())),
         };
+        if self.quick {
+            report.remove_goals();
+        }
         self.format.print(&report.to_json(), &report.to_string())?;
         telemetry.shutdown().await;
         Ok(ExitStatus::Done)

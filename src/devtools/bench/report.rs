@@ -101,6 +101,14 @@ pub struct BenchReport {
 }
 
 impl BenchReport {
+    /// Removes the goals, for measurements that are too short to decide them.
+    pub fn remove_goals(&mut self) {
+        for row in &mut self.rows {
+            (row.min_ratio, row.max_ratio) = (None, None);
+            row.measured.iter_mut().for_each(|figure| figure.max = None);
+        }
+    }
+
     /// As JSON, with one object per row.
     pub fn to_json(&self) -> Value {
         let rows: Vec<Value> = self.rows.iter().map(ReportRow::to_json).collect();
@@ -174,6 +182,14 @@ mod tests {
         let json = &report.to_json()["scenarios"][0];
         assert_eq!((&json["met"], &json["figures"]["left"]), (&Value::Null, &7.0.into()));
         assert!(report.to_string().trim_end().ends_with("left 7"), "{report}");
+    }
+
+    #[test]
+    fn a_report_without_its_goals_misses_none() {
+        let mut report =
+            BenchReport { conditions: Vec::new(), rows: vec![latency(9.0), accept(1.0, 1.0), slower(9.0)] };
+        report.remove_goals();
+        assert!(report.rows.iter().all(|row| row.is_met() && !row.shows_met_or_missed()));
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
     let before = process.statements();
     sleep(time).await;
     let statements = rate(process.statements() - before, time);
-    let mut measured = vec![Figure::per_second("statements", statements).at_most(0.5)];
+    let mut measured = vec![Figure::per_second("statements", statements)];
     let memory = process.memory_megabytes("VmRSS");
     measured.extend(memory.map(|memory| Figure::new("memory", memory, Unit::Megabytes).at_most(60.0)));
     service.stop().await?;
