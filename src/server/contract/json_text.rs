@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use memchr::memmem;
 use postrider_email::policy::BROKEN_CHARACTER;
 use serde::de::IgnoredAny;
 
@@ -54,17 +55,17 @@ pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
 /// of [`BROKEN_CHARACTER`].
 pub(crate) fn mark_broken_characters(json: &mut [u8]) {
     const ESCAPE_BYTES: usize = r"\ud83d".len();
-    let mut from = 0;
-    while let Some(offset) = json.get(from..).and_then(|rest| memchr::memchr(b'\\', rest)) {
+    let (finder, mut from) = (memmem::Finder::new(br"\u"), 0);
+    while let Some(offset) = finder.find(&json[from..]) {
         let at = from + offset;
         from = match (escaped_unit(&json[at..]), json.get(at + ESCAPE_BYTES..).and_then(escaped_unit)) {
+            _ if is_escaped(json, at) => at + 2,
             (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => at + 2 * ESCAPE_BYTES,
             (Some(0xd800..0xe000), _) => {
                 let escape = format!(r"\u{:04x}", u32::from(BROKEN_CHARACTER));
                 json[at..at + ESCAPE_BYTES].copy_from_slice(escape.as_bytes());
                 at + ESCAPE_BYTES
             }
-            // The next character is escaped, and may be a backslash.
             _ => at + 2,
         };
     }
@@ -94,14 +95,13 @@ fn next_long_string(json: &[u8], mut from: usize) -> Option<Range<usize>> {
 }
 
 /// Returns the text after the closing quote of a string. `json` must begin just after the opening quote.
-fn after_string(mut json: &[u8]) -> &[u8] {
-    while let Some(at) = memchr::memchr2(b'"', b'\\', json) {
-        if json[at] == b'"' {
-            return &json[at + 1..];
-        }
-        json = json.get(at + 2..).unwrap_or_default();
-    }
-    &[]
+fn after_string(json: &[u8]) -> &[u8] {
+    memchr::memchr_iter(b'"', json).find(|at| !is_escaped(json, *at)).map_or(&[], |end| &json[end + 1..])
+}
+
+/// Whether an odd number of backslashes stands before this offset.
+fn is_escaped(json: &[u8], at: usize) -> bool {
+    json[..at].iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1
 }
 
 #[cfg(test)]
@@ -119,6 +119,7 @@ mod tests {
     fn only_halves_of_surrogate_pairs_are_marked() {
         for (json, expected) in [
             (r"a\ud83d", r"a\uffff"),
+            (r"\\\ud83d\u", r"\\\uffff\u"),
             (r"\uDE00\ud83d\ude00\ud83d\n", r"\uffff\ud83d\ude00\uffff\n"),
             (r"\\ud83d \u00e4 \ud8 \", r"\\ud83d \u00e4 \ud8 \"),
         ] {
