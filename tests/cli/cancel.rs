@@ -246,13 +246,13 @@ async fn canceling_old_messages_is_refused_if_some_are_scheduled_and_no_option_s
     send(&program, &["--subject", "Invoice"]).await;
     let cancel = async |options: &[&str]| program.run([&["cancel", "--before", "0s"], options].concat()).await;
 
-    for options in [&["--status", "pending"][..], &["--dry-run"], &["--subject", "n"]] {
+    for options in [&["--status", "pending"][..], &["--dry-run"], &["--subject", "n"], &["--since", "1h"]] {
         let refused = cancel(options).await;
         assert!(refused.code == 5 && refused.err.contains("1 message that is scheduled for later"), "{refused:?}");
         assert!(refused.err.contains("--scheduled excluded") && refused.err.contains("--scheduled included"));
     }
     assert_eq!(program.database().count("pending where not cancel_requested").await, 2);
-    for (options, count) in [(["--since", "1h"], 2), (["--subject", "Invoice"], 1), (["--scheduled", "included"], 2)] {
+    for (options, count) in [(["--subject", "Invoice"], 1), (["--scheduled", "included"], 2)] {
         let planned = cancel(&[&options[..], &["--dry-run"]].concat()).await;
         assert!(planned.expect_success().starts_with(&format!("{count} would be canceled")), "{planned:?}");
     }

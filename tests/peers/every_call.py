@@ -150,6 +150,7 @@ with grpc.secure_channel(stubs.address, credentials, compression=grpc.Compressio
     equal(operators.MarkRefusedEmailsSeen(operator.MarkRefusedEmailsSeenRequest(client="nobody")).count, 0)
     equal(list(operators.ListFailedWebhooks(operator.ListFailedWebhooksRequest()).webhooks), [])
     equal(operators.RetryWebhooks(operator.RetryWebhooksRequest(client="shop")).count, 0)
+    selection = operator.MessageSelection(ids=operator.MessageIds(message_ids=[sent]))
     equal(operators.ConfirmMessages(operator.ConfirmMessagesRequest(selection=selection, dry_run=True)).count, 0)
     equal(operators.ReleaseRestoredMessages(operator.ReleaseRestoredMessagesRequest()).count, 0)
 

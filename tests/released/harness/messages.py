@@ -22,8 +22,8 @@ DELIVERED_AND_BOUNCED = (
     "01a2df59-9792-7277-9bc6-e5a563e9ff7e",
 )
 
-# A message of v17. Up to 0.15.0 it was not listed as not arrived, although that is its result.
-CANCELED_COPY = "01a2d788-680f-7756-9cc5-cd4a3d70d63d"
+# A message of v7.
+WITH_AN_UNKNOWN_COPY = "01a2b2fc-c1cd-76cf-aab3-280e22fe9936"
 
 # A message of v17.
 WITH_ONLY_AN_EXTRA_COPY = "01a2d788-25f2-7bd8-b7ca-831712661396"
@@ -160,6 +160,9 @@ def corrected(call: dict) -> dict:
     # Up to 0.16.0, an operator could not cancel the three emails of v1 with FAILED_OUTCOME_UNKNOWN.
     if call["what"] == "a dry run" and call["method"].endswith("CancelMessages") and answer.get("count") == "7":
         answer["count"] = "10"
+    # Up to 0.16.0, these recipients got another copy, although theirs may have arrived.
+    if call["request"].get("messageId") == WITH_AN_UNKNOWN_COPY and call["what"] in ("a dry run", "a suppressed recipient"):
+        answer = {"refused": {"code": "FAILED_PRECONDITION", "reason": "RESEND_REFUSED"}}
     if call["request"].get("filter") == {"delivery": "DELIVERY_FILTER_NOT_ARRIVED"}:
         select_by_result(answer)
     return with_corrected_result(answer)
@@ -173,11 +176,6 @@ def select_by_result(answer: dict) -> None:
         del answer["expired"]
     if all([leave_out(answer, "skippedRecipients", id) for id in DELIVERED_AND_BOUNCED]):
         del answer["delivered"]
-        answer["otherSkipped"] = "2"
-    is_of_v17 = WITH_ONLY_AN_EXTRA_COPY in json.dumps(answer)
-    if is_of_v17 and "messages" in answer:
-        answer["messages"].insert(0, {"messageId": CANCELED_COPY})
-    elif is_of_v17:
         answer["otherSkipped"] = "2"
 
 
@@ -211,8 +209,6 @@ def corrected_output(command: dict) -> dict | list:
                 # The check has restored their dump, so from v21 on they may have been sent.
                 for recipient in row.get("recipient_fates", []):
                     del recipient["reason"]
-        if "not-arrived" in command["arguments"] and WITH_ONLY_AN_EXTRA_COPY in json.dumps(output):
-            output.insert(0, {"message_id": CANCELED_COPY})
     # Up to 0.12.0, an extra copy caused the warning that the email was sent again.
     if command["arguments"][:2] == ["resend", WITH_ONLY_AN_EXTRA_COPY]:
         output["warnings"] = [text for text in output["warnings"] if not text.startswith("it was sent again before")]

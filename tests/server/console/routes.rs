@@ -346,8 +346,9 @@ async fn a_delayed_lane_has_no_card_while_the_problem_of_a_provider_counts_its_e
         site.app.set_clock_ahead(Duration::ZERO);
         site.app.database.execute(postpone).await;
         list = list_after(&site.app, 360).await;
-        // A probe may have come in between.
-        if list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning) {
+        // A probe, or a correction of the clock, may have come in between.
+        let is_ahead = list.problems.iter().any(|problem| problem.code == "LANE_DELAYED");
+        if is_ahead && list.problems.iter().all(|problem| problem.severity() == ProblemSeverity::Warning) {
             break;
         }
     }

@@ -41,7 +41,7 @@ impl Outbox {
     /// or a failed status. A message that is being sent stays IN_PROCESS, and no further provider is tried. Returns
     /// `None` for unknown messages, and for those of other clients if `client` is given.
     ///
-    /// Runs one SQL statement, and a second, read-only one if a message was already finished. It is safe to retry.
+    /// Runs one SQL statement, and up to two read-only ones if a message was already finished. It is safe to retry.
     #[boxed]
     pub async fn cancel(
         &self,
@@ -120,7 +120,6 @@ impl Outbox {
         client: Option<&ClientId>,
         mode: Mode,
     ) -> Result<Vec<CanceledMessage>, StoreError> {
-        self.require_own_marker().await?;
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);
@@ -130,7 +129,10 @@ impl Outbox {
             sqlx::query_file!("outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run, is_by_operator)
                 .fetch_all(&self.database.general_pool)
         };
-        let rows = self.database.general_pool.with_retries("cancel", statement).await?;
+        let mut rows = self.database.general_pool.with_retries("cancel", statement).await?;
+        if rows.is_empty() && !ids.is_empty() && self.hold_before_change().await? {
+            rows = self.database.general_pool.with_retries("cancel", statement).await?;
+        }
         self.statistics.record_status_changes(if is_dry_run { 0 } else { rows.len() });
 
         let mut messages = Vec::with_capacity(rows.len());

@@ -24,6 +24,8 @@ with input as materialized (
             and ($2::text is null or message.client = $2)
         limit 1
     ) as message
+    -- In a copy of the database, the messages must get their unknown outcome first.
+    where (select bool_and(is_own) from restore_origin)
     order by wanted.id
 ),
 -- Forces an index lookup per ID, even if the planner estimates that the table is small.

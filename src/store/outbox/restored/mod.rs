@@ -63,11 +63,12 @@ impl Outbox {
         if self.marker().await? == Marker::Foreign { self.hold().await } else { Ok(()) }
     }
 
-    /// The same, but fails while the marker is missing. Until then, nobody can tell whether a message may have been sent.
-    pub(super) async fn require_own_marker(&self) -> Result<(), StoreError> {
+    /// The same, and returns whether it was restored. Fails while the marker is missing, since nobody can tell then whether
+    /// a message may have been sent.
+    pub(super) async fn hold_before_change(&self) -> Result<bool, StoreError> {
         match self.marker().await? {
-            Marker::Own { .. } => Ok(()),
-            Marker::Foreign => self.hold().await,
+            Marker::Own { .. } => Ok(false),
+            Marker::Foreign => self.hold().await.map(|()| true),
             Marker::Missing => Err(StoreError::Unavailable("the database has no restore marker".into())),
         }
     }
