@@ -123,7 +123,7 @@ impl Outbox {
         let mut family = vec![send(&self.service, request).await];
 
         // Every fifth email keeps failing or bouncing, and is sent again each time.
-        for step in 0..if number % 5 == 0 { self.random.random_range(2..=4) } else { 0 } {
+        for step in 0..if number.is_multiple_of(5) { self.random.random_range(2..=4) } else { 0 } {
             let latest = self.status(family.last().unwrap()).await;
             self.miss(&latest).await;
             if self.random.random_bool(0.4) {
