@@ -1,8 +1,8 @@
 //! Compares the picture of the statuses in `docs/sending.md`, and the table of rare changes in `docs/reference.md`,
 //! with the possible transitions.
 //!
-//! They come from the model, which [`super::interleavings`] compares with Postgres. The model has no operator's retry,
-//! so that runs on Postgres here.
+//! They come from the model, which [`super::interleavings`] compares with Postgres. The model has no operator and no
+//! restore, so those run on Postgres here.
 
 use std::{
     collections::{BTreeSet, HashSet},
@@ -11,9 +11,9 @@ use std::{
 
 use postrider_email::{
     delivery::{Next, OutcomeClass, Round, Status},
-    message::RecipientIndex,
+    message::{MessageId, RecipientIndex},
 };
-use postrider_store::{RetryOptions, Settlement};
+use postrider_store::{Confirmation, RetryOptions, Settlement};
 use postrider_test_support::{
     documents::{blocks, read},
     outbox::{Draft, attempt, claim},
@@ -68,6 +68,7 @@ async fn the_picture_and_its_table_show_every_transition_and_no_other() {
         Setup { recipients: 2, give_up_at: 2, crashes: 0, answers, ..ONE_RECIPIENT },
     ];
     let mut transitions = transitions_by_retry().await;
+    transitions.extend(transitions_by_operator().await);
     transitions.extend(setups.into_iter().flat_map(transitions_of_model));
 
     let pictures = blocks(PICTURE_PAGE, "mermaid");
@@ -170,12 +171,44 @@ async fn transitions_by_retry() -> BTreeSet<Transition> {
             limit: None,
         };
         db.outbox.retry(&ids, options).await.expect("the message is retried");
-        let query = sqlx::query_scalar("select status::text from outbox where id = $1").bind(lease.id.as_uuid());
-        let stored: String = query.fetch_one(&db.sql).await.expect("the message has a status");
-        let after = Status::parse(&stored).expect("a known status");
-        transitions.insert((status.as_str(), after.as_str()));
+        transitions.insert((status.as_str(), stored_status(&db, lease.id).await));
         // The next claim must not find this message.
         db.outbox.cancel_many(&ids).await.expect("the message is canceled");
     }
     transitions
+}
+
+async fn transitions_by_operator() -> BTreeSet<Transition> {
+    let db = Database::new().await;
+    let expired = Draft::default().accept(&db.outbox, 1).await[0];
+    let lease = claim(&db.outbox, 1).await[0].lease;
+    let round = Round { attempts: vec![attempt("primary", &[OutcomeClass::Unavailable])], ..Round::default() };
+    db.outbox.settle(&[Settlement::new(lease, 1, round, Next::Finished(Status::Expired))]).await.expect("it expires");
+    let held = Draft::default().accept(&db.outbox, 2).await;
+    db.execute("insert into restore_marker default values").await;
+    db.outbox.hold_if_restored().await.expect("they are held");
+
+    let mut transitions = BTreeSet::new();
+    for (id, actions) in
+        [(expired, &["confirm"][..]), (held[0], &["confirm"]), (held[1], &["CancelEmail", "cancel", "confirm"])]
+    {
+        for action in actions {
+            let before = stored_status(&db, id).await;
+            let confirmation = Confirmation { id, recipients: vec![RecipientIndex(0)] };
+            let result = match *action {
+                "CancelEmail" => db.outbox.cancel(&[id], None).await.map(drop),
+                "cancel" => db.outbox.cancel_many(&[id]).await.map(drop),
+                _ => db.outbox.confirm(&[confirmation], "it was sent").await.map(drop),
+            };
+            result.expect(action);
+            transitions.insert((before, stored_status(&db, id).await));
+        }
+    }
+    transitions
+}
+
+async fn stored_status(db: &Database, id: MessageId) -> &'static str {
+    let query = sqlx::query_scalar("select status::text from outbox where id = $1").bind(id.as_uuid());
+    let stored: String = query.fetch_one(&db.sql).await.expect("the message has a status");
+    Status::parse(&stored).expect("a known status").as_str()
 }

@@ -140,8 +140,7 @@ type Standing = (Option<Row>, Option<Status>);
 /// The state of a message once these recipients are known to be accepted.
 fn without(record: &Record, accepted: Recipients) -> Standing {
     let Some(mut row) = record.row else { return (None, record.finished) };
-    let is_settled = matches!(row.status, Status::NotYetSent | Status::FailedNotRetryable);
-    if accepted.is_empty() || is_settled {
+    if accepted.is_empty() {
         return (Some(row), None);
     }
     row.open = row.open.without(accepted);
