@@ -3,7 +3,7 @@
 //! There are no compression dictionaries, and attachments are not shared by hash. A dictionary holds pieces of real
 //! emails, which erasure would miss. Sharing helps only with identical files, and needs reference counts.
 
-use std::{cell::RefCell, io, sync::Arc, time::Duration};
+use std::{cell::RefCell, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use postrider_email::message::MessageId;
@@ -13,10 +13,7 @@ use prost::Message as _;
 use time::Date;
 use tokio::time::Instant;
 use uuid::Uuid;
-use zstd::{
-    bulk::{Compressor, Decompressor},
-    zstd_safe::CParameter,
-};
+use zstd::bulk::{Compressor, Decompressor};
 
 use super::encoding::{PlainContent, with_head_length};
 use crate::{
@@ -26,12 +23,7 @@ use crate::{
     error::unreadable,
 };
 
-/// Faster levels store a fifth more of a typical HTML email, and do not shrink base64 at all.
 const ZSTD_LEVEL: i32 = 1;
-
-/// A table that fits into the CPU's first cache, and fewer short matches. A typical HTML email is compressed a tenth to
-/// a fifth faster, and takes up to 3 % more room. Plain prose takes up to 11 % more.
-const ZSTD_PARAMETERS: [CParameter; 2] = [CParameter::HashLog(12), CParameter::MinMatch(7)];
 
 /// Smaller content is not compressed. Postgres keeps it in its row as it is.
 const MIN_COMPRESSED_BYTES: usize = 2048;
@@ -44,7 +36,8 @@ const MAX_INLINE_BYTES: usize = 1024 * 1024;
 
 thread_local! {
     // The contexts are reused, because creating one takes longer than compressing a short email.
-    static COMPRESSOR: RefCell<Compressor<'static>> = RefCell::new(compressor().expect("zstd has these settings"));
+    static COMPRESSOR: RefCell<Compressor<'static>> =
+        RefCell::new(Compressor::new(ZSTD_LEVEL).expect("zstd has this level"));
     static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
 }
 
@@ -202,12 +195,6 @@ async fn upload(
         run_blocking_if_large(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
     let deadline = CALL_DEADLINE.try_with(|deadline| *deadline).ok();
     (plain, store.upload(day, part, deadline).await)
-}
-
-fn compressor() -> io::Result<Compressor<'static>> {
-    let mut compressor = Compressor::new(ZSTD_LEVEL)?;
-    ZSTD_PARAMETERS.into_iter().try_for_each(|parameter| compressor.set_parameter(parameter))?;
-    Ok(compressor)
 }
 
 fn compress(body: &[u8]) -> Vec<u8> {
