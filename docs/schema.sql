@@ -488,13 +488,21 @@ CREATE FUNCTION postrider.is_canceled_unsent(id uuid) RETURNS boolean
     LANGUAGE plpgsql STABLE
     SET plan_cache_mode TO 'force_custom_plan'
     AS $$
+declare
+    cause text;
 begin
-    return exists (select from event where message_id = id and status = 'CANCELED')
-        and not exists (select from unconfirmed_attempts(id, id, id));
+    select cancel_cause into cause from event where message_id = id and status = 'CANCELED';
+    if not found then
+        return false;
+    end if;
+    if cause is not null then
+        return cause = 'WITHDRAWN';
+    end if;
+    return not exists (select from unconfirmed_attempts(id, id, id));
 end
 $$;
 
-COMMENT ON FUNCTION postrider.is_canceled_unsent(id uuid) IS 'Whether a message has ended as CANCELED, and cannot have been sent.';
+COMMENT ON FUNCTION postrider.is_canceled_unsent(id uuid) IS 'Whether a message was taken back before anybody could get it.';
 
 CREATE TABLE postrider.pending (
     id uuid NOT NULL,
@@ -1584,6 +1592,7 @@ CREATE TABLE postrider.event (
     last_code text,
     last_provider_message_id text,
     skipped jsonb,
+    cancel_cause text,
     CONSTRAINT event_finishes_or_not CHECK ((((status IS NULL) = (finished_at IS NULL)) AND ((status IS NULL) = (rounds IS NULL)) AND ((status IS NULL) = (attempts IS NULL)))),
     CONSTRAINT event_finishes_with_a_final_status CHECK ((status = ANY (ARRAY['EXPIRED'::postrider.status, 'CANCELED'::postrider.status, 'SUCCESS_SENT'::postrider.status]))),
     CONSTRAINT event_of_an_attempt_tells_its_outcome CHECK (((kind <> ALL (ARRAY['ATTEMPT'::postrider.event_kind, 'LATE_OUTCOME'::postrider.event_kind])) OR ((provider IS NOT NULL) AND (class IS NOT NULL)))),
@@ -1640,6 +1649,8 @@ COMMENT ON COLUMN postrider.event.last_code IS 'In a final event that is not an 
 COMMENT ON COLUMN postrider.event.last_provider_message_id IS 'In a final event that is not an attempt: pending.provider_message_id.';
 
 COMMENT ON COLUMN postrider.event.skipped IS 'The providers skipped in this round since the previous attempt, each with its reason.';
+
+COMMENT ON COLUMN postrider.event.cancel_cause IS 'For a cancellation: WITHDRAWN before anybody could get it, CLOSED after a failure or when somebody may have it, REPLACED by a copy, or AUTOMATIC_COPY if only that was canceled. Null before 0.18.0.';
 
 CREATE TABLE postrider.failing_alert_channel (
     channel text NOT NULL,
@@ -2201,6 +2212,21 @@ WITH (autovacuum_vacuum_scale_factor='0.02');
 
 COMMENT ON TABLE postrider.webhook_queue IS 'The webhooks that their endpoint has not accepted yet.';
 
+CREATE TABLE postrider.withheld_bounce (
+    message_id uuid NOT NULL,
+    fingerprint bigint NOT NULL,
+    occurred_at timestamp with time zone NOT NULL,
+    permanent boolean,
+    is_about_other_address boolean NOT NULL,
+    recipient_index smallint,
+    provider text NOT NULL,
+    bounce_reason text,
+    code text NOT NULL,
+    cause text
+);
+
+COMMENT ON TABLE postrider.withheld_bounce IS 'Bounces from a provider that had answered with a server error. A confirmation copies them to delivery_event.';
+
 ALTER TABLE ONLY postrider.alert_state
     ADD CONSTRAINT alert_state_pkey PRIMARY KEY (singleton);
 
@@ -2350,6 +2376,9 @@ ALTER TABLE ONLY postrider.webhook_cursor
 
 ALTER TABLE ONLY postrider.webhook_queue
     ADD CONSTRAINT webhook_queue_pkey PRIMARY KEY (client, "position");
+
+ALTER TABLE ONLY postrider.withheld_bounce
+    ADD CONSTRAINT withheld_bounce_pkey PRIMARY KEY (message_id, fingerprint);
 
 CREATE INDEX audit_log_by_action ON postrider.audit_log USING btree (action, id);
 

@@ -165,7 +165,11 @@ impl Cancel {
         operator: &mut OperatorClient,
     ) -> Result<CancelEmailResponse, Status> {
         let needs_operator = match &as_client {
-            Ok(response) => response.status() == v1::Status::FailedOutcomeUnknown,
+            // A sent email that is pending may await its automatic copy.
+            Ok(response) => {
+                response.status() == v1::Status::FailedOutcomeUnknown
+                    || (response.status() == v1::Status::SuccessSent && response.result() == v1::EmailResult::Pending)
+            }
             Err(refusal) => matches!(refusal.code(), Code::NotFound | Code::PermissionDenied),
         };
         if !needs_operator {
@@ -179,12 +183,16 @@ impl Cancel {
 
     async fn cancel_as_operator(&self, id: &str, operator: &mut OperatorClient) -> Result<CancelEmailResponse, Status> {
         let request = CancelMessagesRequest { selection: Some(id_selection(vec![id.to_owned()])), dry_run: false };
-        operator.cancel_messages(self.options.service.request(request)).await?;
+        let count = operator.cancel_messages(self.options.service.request(request)).await?.into_inner().count;
         // `CancelMessages` returns only a count, so read the message's status separately.
         let request =
             self.options.service.request(GetMessageRequest { message_id: id.to_owned(), ..Default::default() });
         let message = operator.get_message(request).await?.into_inner();
         let message = message.status.unwrap_or_default();
+        let was_sent = message.recipients.iter().all(|one| one.state() == v1::RecipientState::Accepted);
+        if count > 0 && was_sent && !message.recipients.is_empty() {
+            output::print_note(&format!("{id}: its automatic copy was canceled")).ok();
+        }
         let results = message.recipients.iter().map(v1::RecipientStatus::result).chain([message.result()]);
         Ok(CancelEmailResponse {
             status: message.status,
@@ -283,9 +291,10 @@ impl Cancel {
         Ok(())
     }
 
-    async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
+    async fn cancel_all(&self, selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.filter.connect(&self.options.service).await?;
         self.check_scheduled(&selected, &mut client).await?;
+        let mut selected = selected.after_awaiting_copies(&self.options.filter.read()?);
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };

@@ -2,15 +2,13 @@
 
 use clap::Args;
 use postrider_operations::operator::is_confirmed_by_filter;
-use postrider_proto::v1::{ConfirmMessagesRequest, MessageSelection};
+use postrider_proto::v1::{ConfirmMessagesRequest, ConfirmMessagesResponse, MessageSelection};
 use serde_json::json;
 
 use super::{
     CommandError, ExitStatus, bulk::BulkOptions, connection::OperatorClient, filter::SelectedMessages, output,
+    retry::skipped_json,
 };
-
-const WHICH_ONES: &str =
-    "only a message that may have been sent, and is failed, canceled, expired or held, is confirmed";
 
 /// Record that messages with an unknown outcome were sent.
 ///
@@ -42,17 +40,29 @@ impl Confirm {
         let mut selected = SelectedMessages::read(&self.options, &self.message_ids, self.all, is_confirmed_by_filter)?;
         let mut client = self.options.filter.connect(service).await?;
         if self.options.needs_confirmation() {
-            let count = async |client: &mut OperatorClient, selection| self.call(client, selection, true).await;
+            let count =
+                async |client: &mut OperatorClient, selection| Ok(self.call(client, selection, true).await?.count);
             selected = selected.confirm("Confirm", service, &mut client, count).await?;
         }
-        let confirm = async |client: &mut OperatorClient, selection| self.call(client, selection, *dry_run).await;
+        let mut skipped = Vec::new();
+        let confirm = async |client: &mut OperatorClient, selection| {
+            let answer = self.call(client, selection, *dry_run).await?;
+            // A filter is applied by IDs too, and may match many messages that nobody has asked about.
+            skipped.extend(answer.skipped.into_iter().filter(|_| !self.message_ids.is_empty()));
+            Ok(answer.count)
+        };
         let count = self.options.apply(selected, &mut client, |count| format!("{count} confirmed"), confirm).await?;
         let result = if *dry_run { "would be confirmed" } else { "confirmed" };
-        format.print_line(&json!({ "count": count, "dry_run": dry_run }), &format!("{count} {result}\n"))?;
-        match (self.message_ids.len() as u64).saturating_sub(count) {
-            0 => {}
-            _ if count == 0 => return Err(CommandError::other(WHICH_ONES)),
-            skipped => output::print_note(&format!("skipped {skipped}: {WHICH_ONES}"))?,
+        let mut json = json!({ "count": count, "dry_run": dry_run });
+        if !skipped.is_empty() {
+            json["skipped"] = skipped.iter().map(skipped_json).collect();
+        }
+        format.print_line(&json, &format!("{count} {result}\n"))?;
+        for message in &skipped {
+            output::print_note(&format!("{}: {}", message.message_id, message.reason))?;
+        }
+        if count == 0 && !self.message_ids.is_empty() {
+            return Err(CommandError::other("no message was confirmed"));
         }
         Ok(ExitStatus::Done)
     }
@@ -62,8 +72,8 @@ impl Confirm {
         client: &mut OperatorClient,
         selection: MessageSelection,
         dry_run: bool,
-    ) -> Result<u64, CommandError> {
+    ) -> Result<ConfirmMessagesResponse, CommandError> {
         let request = ConfirmMessagesRequest { selection: Some(selection), dry_run, note: self.note.clone() };
-        Ok(client.confirm_messages(self.options.service.request(request)).await?.into_inner().count)
+        Ok(client.confirm_messages(self.options.service.request(request)).await?.into_inner())
     }
 }

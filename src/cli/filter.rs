@@ -19,7 +19,7 @@ use postrider_proto::v1::{
     message_selection::Selection,
 };
 use postrider_server::contract::{
-    from_proto::{has_condition, is_by_result},
+    from_proto::{awaiting_copy, has_condition, is_by_result},
     to_proto,
 };
 use prost_types::Timestamp;
@@ -283,6 +283,8 @@ pub(super) enum SelectedMessages {
         page_token: String,
         /// The messages of the last page that did not fit into its batch.
         rest: Vec<String>,
+        /// What is selected after these.
+        then: Box<Self>,
     },
     Nothing,
 }
@@ -341,7 +343,27 @@ impl SelectedMessages {
 
     /// All messages that match `filter` and have one of the `eligible` statuses; any status if that is empty.
     pub(super) fn matching(filter: MessageFilter, eligible: Vec<i32>) -> Self {
-        Self::Matching { filter: filter.into(), eligible, page_token: String::new(), rest: Vec::new() }
+        Self::Nothing.after(filter, eligible)
+    }
+
+    /// Puts the emails of a filter first whose automatic copy is still to be made.
+    pub(super) fn after_awaiting_copies(self, filter: &MessageFilter) -> Self {
+        match awaiting_copy(filter) {
+            Some(awaiting) if !matches!(self, Self::Ids(_)) => {
+                self.after(awaiting, vec![v1::Status::SuccessSent.into()])
+            }
+            _ => self,
+        }
+    }
+
+    fn after(self, filter: MessageFilter, eligible: Vec<i32>) -> Self {
+        Self::Matching {
+            filter: filter.into(),
+            eligible,
+            page_token: String::new(),
+            rest: Vec::new(),
+            then: self.into(),
+        }
     }
 
     /// A table of the most frequent subjects. It is empty if nothing matches.
@@ -438,17 +460,19 @@ impl SelectedMessages {
         service: &ConnectionOptions,
         client: &mut OperatorClient,
     ) -> Result<Option<Vec<SelectedRow>>, CommandError> {
-        while let Self::Matching { filter, eligible, page_token, .. } = self {
+        while let Self::Matching { filter, eligible, page_token, then, .. } = self {
             let page_size = i32::try_from(BATCH_SIZE).unwrap_or(i32::MAX);
             let filter = Some(MessageFilter::clone(filter));
             let request =
                 ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
             let page = client.list_messages(service.request(request)).await?.into_inner();
-            print_hint(&page)?;
+            if matches!(**then, Self::Nothing) {
+                print_hint(&page)?;
+            }
             *page_token = page.next_page_token;
             let rows = Vec::from_iter(page.messages.into_iter().filter_map(|row| SelectedRow::new(row, eligible)));
             if page_token.is_empty() {
-                *self = Self::Nothing;
+                *self = std::mem::replace(then, Self::Nothing);
             }
             // A page may be empty although more pages follow, so go on to the next one.
             if !rows.is_empty() {

@@ -115,7 +115,7 @@ fn skipped_exit_status(skipped: &SkippedMessage) -> ExitStatus {
     }
 }
 
-fn skipped_json(skipped: &SkippedMessage) -> Value {
+pub(super) fn skipped_json(skipped: &SkippedMessage) -> Value {
     let status = (skipped.status() != Status::Unspecified).then(|| status_name(skipped.status));
     json!({ "message_id": skipped.message_id, "status": status, "reason": skipped.reason })
 }

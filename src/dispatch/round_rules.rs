@@ -6,12 +6,12 @@ use std::{sync::Arc, time::Duration};
 use postrider_chain::{AttemptLog, Chain, DemotionPolicy, MessageTimes, Offer};
 use postrider_email::{
     delivery::{
-        self, Attempt, CopyLimit, DeliveryState, Next, PossibleCopies, ProviderName, RetryPolicy, Round, Skip, SkipEnd,
-        SkipReason, Status,
+        self, Attempt, CopyLimit, DeliveryState, Next, PartialReports, PossibleCopies, ProviderName, RetryPolicy,
+        Round, Skip, SkipEnd, SkipReason, Status,
     },
     message::{Message, RecipientIndex},
 };
-use postrider_store::{ClaimedMessage, EarlierAttempts, PartialReports, Settlement};
+use postrider_store::{ClaimedMessage, EarlierAttempts, Settlement};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 

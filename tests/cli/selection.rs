@@ -184,7 +184,7 @@ async fn retry_says_why_it_skips_a_message() {
     for (id, code, cause) in [
         (&*sent, 13, "it was sent"),
         (&waiting, 10, "it has not failed"),
-        (&late, 11, "it was canceled, its content is gone, a later copy replaces it, or its expire_at has passed"),
+        (&late, 11, "its expire_at has passed"),
         (UNKNOWN, 4, "there is no such message"),
     ] {
         let output = program.run(["retry", id]).await;

@@ -162,7 +162,7 @@ fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &Me
             @if !status::confirmable_recipients(message).is_empty() {
                 a.button href=(link("confirm", &[("id", id)])) { "Confirm as sent…" }
             }
-            @if !status.is_finished() { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
+            @if !status.is_finished() || result.awaits_copy(message) { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
         }
     }
 }

@@ -86,7 +86,9 @@ impl MessageList {
     }
 
     pub(crate) fn has_unfinished(&self) -> bool {
-        self.messages.iter().any(|row| !row.targets_among(|status| !status.is_finished()).is_empty())
+        self.messages
+            .iter()
+            .any(|row| row.awaits_copy() || !row.targets_among(|status| !status.is_finished()).is_empty())
     }
 
     pub(crate) fn has_confirmable(&self) -> bool {
@@ -212,7 +214,7 @@ fn is_confirmable(row: &ListRow) -> bool {
 
 /// The value of a row's checkbox: the IDs that an action applies to, separated by commas. Empty if there is none.
 fn selectable_ids(row: &ListRow) -> String {
-    let ids = row.targets_among(|status| !status.is_finished() || is_confirmable(row));
+    let ids = row.targets_among(|status| !status.is_finished() || row.awaits_copy() || is_confirmable(row));
     Vec::from_iter(ids.iter().map(MessageId::to_string)).join(",")
 }
 

@@ -187,8 +187,7 @@ impl Verdict {
         !self.is_mere_copy && (self.class.counts_as_round() || self.scope == OutcomeScope::MessageAtProvider)
     }
 
-    /// Whether it is an error after which an API may have sent the message. The SQL function `server_errors` has the
-    /// same codes.
+    /// Whether it is an error after which an API may have sent the message.
     pub fn is_server_error(&self) -> bool {
         self.class == OutcomeClass::Unavailable
             && ["500", "408", "2", Self::PASSED_ON].iter().any(|status| self.code.starts_with(status))

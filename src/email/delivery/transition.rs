@@ -2,17 +2,10 @@
 //! expired, its time is over, or it was canceled. Both are pure functions: the time and the random number are
 //! arguments.
 //!
-//! Some rules are in SQL under `store/outbox/` instead. They depend on what other processes write, so the statement
-//! that locks the row decides them:
+//! [`super::change`] applies their decisions to the stored message, which others may have changed meanwhile.
 //!
-//! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is
-//!   finished, and a message without open recipients is marked as sent.
-//! - `dispatch/reported.sql`: a delivery event for a recipient with an unknown outcome is such a late outcome.
-//! - `needless_copies.sql`: a copy is not sent to a recipient who has received the first email meanwhile.
-//! - `manage/cancel.sql`: the status of a canceled message that nobody is sending, as in `DeliveryState::end_status`.
-//!
-//! `dispatch/claim.sql` and `dispatch/reclaim.sql` select the messages for [`reclaim`]. A new reason to end a message
-//! needs a condition there too.
+//! The store's `claim.sql` and `reclaim.sql` select the messages for [`reclaim`]. Another reason to end a message needs
+//! a condition there too.
 
 use std::time::Duration;
 

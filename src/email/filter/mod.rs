@@ -401,12 +401,6 @@ impl Filter {
         (!self.results.is_empty() || self.is_not_arrived()) && !is_about_messages
     }
 
-    /// Whether the store can count its messages without reading their events and subjects.
-    pub fn is_countable(&self) -> bool {
-        let has_sent_later = self.includes_sent_later() && self.accepted_after.is_some();
-        !self.needs_history() && !has_sent_later && self.failed_provider.is_none() && self.subject.is_none()
-    }
-
     /// Whether a message from before `accepted_after` matches too, if a provider accepted it between the two times. A
     /// provider's fault hits the emails that were sent in its time, also those that were scheduled or had to wait.
     pub fn includes_sent_later(&self) -> bool {
@@ -436,6 +430,17 @@ impl Filter {
         }
         let statuses = self.statuses_among(is_eligible);
         (!statuses.is_empty()).then_some(Self { statuses, ..self })
+    }
+
+    /// Narrows it to the sent emails that are pending for a copy after a block; `None` if it selects none of them. A
+    /// cancellation takes those too, since their automatic copy may be still to be made.
+    pub fn awaiting_copy(&self) -> Option<Self> {
+        let allows_sent = self.statuses.is_empty() || self.statuses.contains(&Status::SuccessSent);
+        let allows_pending = self.results.is_empty() || self.results.contains(&EmailResult::Pending);
+        let is_for_unfinished = self.lane.is_some() || self.is_held;
+        let delivery = self.delivery.or(Some(DeliveryFilter::Blocked));
+        let narrowed = || Self { statuses: Vec::new(), results: vec![EmailResult::Pending], delivery, ..self.clone() };
+        (allows_sent && allows_pending && !is_for_unfinished).then(narrowed)
     }
 
     /// Whether it has only conditions that a refused email can meet. Such an email did not arrive, and was not canceled.

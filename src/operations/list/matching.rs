@@ -86,8 +86,11 @@ impl<'a> Comparison<'a> {
             && self.filter.recipient_domain.as_deref().is_none_or(|wanted| wanted == address.domain())
     }
 
-    /// Whether somebody has canceled the email for this recipient on purpose.
+    /// Whether somebody has canceled the email for this recipient on purpose, or the copy that decides.
     pub(super) fn is_canceled_for(&self, index: usize) -> bool {
+        if self.result.recipients.get(index).is_some_and(|one| one.copy.as_ref().is_some_and(|copy| copy.is_closed)) {
+            return true;
+        }
         let is_left_out = self.recipients.get(index).is_some_and(|recipient| is_unsent(self.message, recipient));
         let is_canceled = self.message.status == Status::Canceled || (is_left_out && was_canceled(self.message));
         is_canceled
@@ -123,6 +126,7 @@ impl<'a> Comparison<'a> {
                 // An event that names no recipient may be about this one.
                 let events = &self.message.delivery_events;
                 recipient.state == RecipientState::Accepted
+                    && !recipient.is_confirmed
                     && events.iter().all(|event| event.recipient_index.is_some())
             }
             (DeliveryFilter::Arrived, Some(event)) => event.kind == DeliveryEventKind::Delivered,

@@ -36,6 +36,8 @@ pub struct ListRow {
     pub(crate) original: Option<MessageId>,
     /// The copies of its original that were known when its result was decided.
     pub(crate) family: BTreeSet<MessageId>,
+    /// The revisions of the message and its relatives at that time.
+    pub(crate) revisions: BTreeMap<MessageId, usize>,
     /// Whether the row stands for its copies too, as in a list by result.
     pub is_by_result: bool,
     /// The worst among the latest delivery events of the recipients that the list selects.
@@ -125,6 +127,7 @@ impl ListRow {
             shown: named.or_else(|| worst_fate(&recipients)).unwrap_or(0),
             original: copies.links().original_of(status.id),
             family: copies.links().family(status.id),
+            revisions: copies.revisions(&status),
             is_by_result: filter.is_by_result(),
             summary,
             status: Some(status),
@@ -144,6 +147,7 @@ impl ListRow {
             shown: 0,
             original: None,
             family: BTreeSet::new(),
+            revisions: BTreeMap::new(),
             is_by_result: false,
             delivery: None,
             is_partly_reported: false,
@@ -192,6 +196,11 @@ impl ListRow {
     /// The targets whose status an action takes.
     pub fn targets_among(&self, is_eligible: impl Fn(Status) -> bool) -> Vec<MessageId> {
         self.targets().into_iter().filter(|(_, status)| is_eligible(*status)).map(|(id, _)| id).collect()
+    }
+
+    /// Whether the message is finished, and pending only for an automatic copy that is still to be made.
+    pub fn awaits_copy(&self) -> bool {
+        self.result.as_ref().zip(self.status.as_ref()).is_some_and(|(result, status)| result.awaits_copy(status))
     }
 
     /// The copies for the recipient who decides.

@@ -2,18 +2,18 @@
 //!
 //! A call that ends early has handled some of the messages, and can be retried. No address is logged.
 
-use postrider_email::{delivery, filter::Scheduled, message::MessageId};
+use postrider_email::{
+    delivery::{self, Unchanged},
+    filter::Scheduled,
+    message::MessageId,
+};
 use postrider_primitives::{boxed, plural::counted};
-use postrider_store::{Actor, AuditAction, CountFor, Filter, RetryOptions};
+use postrider_store::{Actor, AuditAction, Change, Filter, Mode, RetryOptions};
 
 use super::{
     Error, Operator, Selection,
     audit::counts,
     selection::{BATCH_SIZE, SelectedMessages, batch_size},
-};
-use crate::{
-    list::{self, MAX_ROWS},
-    status::is_partly_sent,
 };
 
 /// A request to retry, cancel, confirm or release.
@@ -40,8 +40,8 @@ pub struct BulkCounts {
     pub too_old: u64,
 }
 
-/// A message that the request names by ID and that cannot be retried.
-pub struct NotRetryable {
+/// A message that the request names by ID, and that the action skips.
+pub struct SkippedMessage {
     pub id: MessageId,
     /// `None` if there is no such message.
     pub status: Option<delivery::Status>,
@@ -52,6 +52,10 @@ impl BulkRequest {
     pub fn new(selection: Selection) -> Self {
         Self { selection, dry_run: false, include_outcome_unknown: false, is_from_list: false, limit: None }
     }
+
+    pub(super) fn mode(&self) -> Mode {
+        if self.dry_run { Mode::DryRun } else { Mode::Write }
+    }
 }
 
 impl Operator {
@@ -60,8 +64,8 @@ impl Operator {
     pub async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let retry = self.retry_options(&request);
         let (selected, mut target) = self.select(request.selection, delivery::Status::is_failed).await?;
-        if retry.dry_run {
-            return self.count_retryable(selected, retry).await;
+        if request.dry_run {
+            return self.retry_selected(selected, retry).await;
         }
         if retry.include_outcome_unknown {
             target.description += ", including unknown outcomes";
@@ -72,114 +76,55 @@ impl Operator {
     }
 
     fn retry_options(&self, request: &BulkRequest) -> RetryOptions {
-        let BulkRequest { ref selection, dry_run, include_outcome_unknown, is_from_list, limit } = *request;
+        let BulkRequest { ref selection, include_outcome_unknown, is_from_list, limit, .. } = *request;
         let include_too_old = !is_from_list && matches!(selection, Selection::Ids(ids) if ids.len() == 1);
-        RetryOptions { include_outcome_unknown, include_too_old, longest_wait: self.longest_wait, dry_run, limit }
+        RetryOptions {
+            include_outcome_unknown,
+            include_too_old,
+            longest_wait: self.longest_wait,
+            mode: request.mode(),
+            limit,
+        }
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
     #[boxed]
-    pub async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<NotRetryable>, Error> {
+    pub async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<SkippedMessage>, Error> {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
-        let found = self.statuses.find_all(ids, None).await?;
-        let include_outcome_unknown = request.include_outcome_unknown;
-        let dry_run = RetryOptions { dry_run: true, limit: None, ..self.retry_options(request) };
-        let by_id = RetryOptions { include_too_old: true, ..dry_run };
-
-        let mut skipped = Vec::new();
-        for id in ids {
-            let message = found.get(id).cloned().transpose()?;
-            let reason = match message.as_ref().map(|message| (message.id, message.status)) {
-                None => "there is no such message",
-                Some((_, delivery::Status::SuccessSent)) if message.as_ref().is_some_and(is_partly_sent) => {
-                    "it was partly sent, and is finished; unless it is sensitive, send it again to the others \
-                     (postrider resend ID --to ADDRESS)"
-                }
-                Some((_, delivery::Status::SuccessSent)) => "it was sent",
-                Some((_, delivery::Status::Canceled)) => "it was canceled",
-                Some((_, delivery::Status::Expired)) => "it has expired",
-                Some(_) if message.as_ref().is_some_and(|message| message.is_restored) => {
-                    "it has not failed, and is held because the database was restored (postrider release)"
-                }
-                Some((_, delivery::Status::RequiredResend)) => {
-                    "it has not failed, and is still to be sent; after a repair of the provider of its last attempt, \
-                     end its backoff (postrider providers set NAME on, 3 minutes or more after that attempt)"
-                }
-                Some((_, status)) if !status.is_failed() => "it has not failed, and is still to be sent",
-                Some((id, _)) if !include_outcome_unknown && self.without_possible_arrivals(&[id]).await?.1 > 0 => {
-                    "it may have been sent; set include_outcome_unknown (--include-outcome-unknown) to risk a duplicate"
-                }
-                Some((id, _)) if self.store.outbox.retry(&[id], by_id).await?.is_empty() => {
-                    "it was canceled, its content is gone, a later copy replaces it, or its expire_at has passed"
-                }
-                Some((id, _)) if self.store.outbox.retry(&[id], dry_run).await?.is_empty() => {
-                    "it is sensitive, and has waited too long; retry it alone to send it all the same"
-                }
-                Some(_) => continue,
-            };
-            skipped.push(NotRetryable { id: *id, status: message.map(|message| message.status), reason });
-        }
-        Ok(skipped)
-    }
-
-    async fn count_retryable(&self, selected: SelectedMessages, dry_run: RetryOptions) -> Result<BulkCounts, Error> {
-        let Some(filter) = selected.countable_filter() else { return self.retry_selected(selected, dry_run).await };
-        let counts = self.store.outbox.count_matching(filter, CountFor::Retry).await?;
-        let mut total = BulkCounts { messages: counts.messages, ..BulkCounts::default() };
-        for ids in counts.undecided.chunks(BATCH_SIZE) {
-            let counted = self.retry_selected(SelectedMessages::Ids(ids.to_vec()), dry_run).await?;
-            total.messages += counted.messages;
-            total.skipped += counted.skipped;
-        }
-        Ok(total)
+        let own_ids = self.without_aliases(ids).await?;
+        let dry_run = RetryOptions { mode: Mode::DryRun, limit: None, ..self.retry_options(request) };
+        let changes = self.store.outbox.retry(&own_ids, dry_run).await?;
+        Ok(skipped_messages(ids, &own_ids, &changes, why_not_retried))
     }
 
     async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Error> {
-        let RetryOptions { include_outcome_unknown, dry_run, limit, .. } = retry;
-        let mut count = 0;
-        let mut skipped = 0;
-        // The SQL statement enforces the limit. Shrinking the batch would not be exact, because a batch may hold
-        // messages that cannot be retried.
-        while limit != Some(count)
+        let RetryOptions { include_outcome_unknown, mode, limit, .. } = retry;
+        let mut total = BulkCounts::default();
+        // The store enforces the limit. Shrinking the batch would not be exact, because a batch may hold messages that
+        // cannot be retried.
+        while limit != Some(total.messages)
             && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE).await?
         {
-            let (ids, others) =
-                if include_outcome_unknown { (ids, 0) } else { self.without_possible_arrivals(&ids).await? };
-            skipped += others;
-            let limit = limit.map(|limit| limit - count);
-            let lanes = self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await?;
-            count += lanes.iter().map(|(_, count)| count).sum::<u64>();
-            if !dry_run {
-                let now = self.store.outbox.clock().now();
-                for (lane, _) in &lanes {
+            let limit = limit.map(|limit| limit - total.messages);
+            for change in self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await? {
+                total.messages += u64::from(change.is_applied());
+                total.skipped += u64::from(change.skipped_for() == Some(Unchanged::MayHaveArrived));
+                if let Some(lane) = change.lane.filter(|_| change.is_applied() && mode == Mode::Write) {
                     // Tell the dispatchers that the lane has due messages.
-                    self.notifier.accepted(*lane, now);
+                    self.notifier.accepted(lane, change.now);
                 }
             }
         }
-        if !dry_run {
-            tracing::info!(count, include_outcome_unknown, "messages are tried again");
+        if mode == Mode::Write {
+            tracing::info!(count = total.messages, include_outcome_unknown, "messages are tried again");
         }
-        Ok(BulkCounts { messages: count, skipped, ..BulkCounts::default() })
-    }
-
-    /// Returns the failed messages among these that a retry sends to nobody who may have the email. Also returns how
-    /// many others a retry could send.
-    async fn without_possible_arrivals(&self, ids: &[MessageId]) -> Result<(Vec<MessageId>, u64), Error> {
-        let mut safe = Vec::new();
-        let mut others = 0;
-        for ids in ids.chunks(MAX_ROWS) {
-            let (messages, copies) = list::read_histories(&self.store.outbox, ids).await?;
-            for message in messages.values().filter(|message| message.status.is_failed() && !message.forbids_retry) {
-                if copies.may_arrive_twice_by_retry(message) { others += 1 } else { safe.push(message.id) }
-            }
-        }
-        Ok((safe, others))
+        Ok(total)
     }
 
     /// Cancels messages. A dry run only counts them.
     #[boxed]
     pub async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let mode = request.mode();
         let BulkRequest { selection, dry_run, limit, .. } = request;
         if let Selection::Filter(filter) = &selection
             && filter.is_unclear_about_scheduled()
@@ -192,12 +137,19 @@ impl Operator {
             );
             return Err(Error::invalid("selection.filter.accepted_before", cause));
         }
-        let (selected, target) = self.select(selection, |status| !status.is_finished()).await?;
+        // These come first. Otherwise a copy could be made after the waiting ones were canceled.
+        let awaiting = match &selection {
+            Selection::Filter(filter) => filter.awaiting_copy(),
+            Selection::Ids(_) => None,
+        };
+        let is_sent = |status| status == delivery::Status::SuccessSent;
+        let awaiting = awaiting.map_or(SelectedMessages::Nothing, |filter| SelectedMessages::matching(filter, is_sent));
+        let (unfinished, target) = self.select(selection, |status| !status.is_finished()).await?;
         if dry_run {
-            return self.count_cancelable(selected).await;
+            return self.cancel_selected([awaiting, unfinished], mode, None).await;
         }
         let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
-        let canceled = self.cancel_selected(selected, dry_run, limit).await;
+        let canceled = self.cancel_selected([awaiting, unfinished], mode, limit).await;
         if let Ok(total) = &canceled {
             tracing::info!(count = total.messages, "messages were canceled");
         }
@@ -214,31 +166,74 @@ impl Operator {
             return Ok(0);
         }
         let selected = SelectedMessages::matching(Filter { statuses, ..scheduled }, delivery::Status::is_queued);
-        Ok(self.count_cancelable(selected).await?.messages)
+        Ok(self.cancel_selected([selected], Mode::DryRun, None).await?.messages)
     }
 
-    async fn count_cancelable(&self, selected: SelectedMessages) -> Result<BulkCounts, Error> {
-        let Some(filter) = selected.countable_filter() else { return self.cancel_selected(selected, true, None).await };
-        let counts = self.store.outbox.count_matching(filter, CountFor::Cancel).await?;
-        Ok(BulkCounts { messages: counts.messages, may_have_been_sent: counts.maybe_sent, ..BulkCounts::default() })
-    }
-
-    async fn cancel_selected(
+    async fn cancel_selected<const N: usize>(
         &self,
-        mut selected: SelectedMessages,
-        dry_run: bool,
+        selections: [SelectedMessages; N],
+        mode: Mode,
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
-        let outbox = &self.store.outbox;
         let mut total = BulkCounts::default();
-        while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages)).await? {
-            let canceled = if dry_run { outbox.preview_cancel(&ids).await } else { outbox.cancel_many(&ids).await };
-            for may_have_been_sent in canceled? {
-                total.messages += 1;
-                total.may_have_been_sent += u64::from(may_have_been_sent);
+        for mut selected in selections {
+            while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages)).await? {
+                for may_have_been_sent in self.store.outbox.cancel_many(&ids, mode).await? {
+                    total.messages += 1;
+                    total.may_have_been_sent += u64::from(may_have_been_sent);
+                }
             }
         }
         Ok(total)
+    }
+}
+
+/// Names those of the `given` IDs that an action has skipped. `own_ids` are the same IDs without aliases.
+pub(super) fn skipped_messages(
+    given: &[MessageId],
+    own_ids: &[MessageId],
+    changes: &[Change],
+    explain: fn(&Change, Unchanged) -> &'static str,
+) -> Vec<SkippedMessage> {
+    let skipped = given.iter().zip(own_ids).filter_map(|(&id, own_id)| {
+        let Some(change) = changes.iter().find(|change| change.id == own_id.as_uuid()) else {
+            return Some(SkippedMessage { id, status: None, reason: "there is no such message" });
+        };
+        Some(SkippedMessage {
+            id,
+            status: Some(change.message.row.status),
+            reason: explain(change, change.skipped_for()?),
+        })
+    });
+    skipped.collect()
+}
+
+fn why_not_retried(change: &Change, cause: Unchanged) -> &'static str {
+    use delivery::Status::{Canceled, Expired, RequiredResend, SuccessSent};
+    let history = change.message.history();
+    match (cause, change.message.row.status) {
+        (_, SuccessSent) if !history.recipients().all(|recipient| history.is_accepted(recipient)) => {
+            "it was partly sent, and is finished; unless it is sensitive, send it again to the others \
+             (postrider resend ID --to ADDRESS)"
+        }
+        (_, SuccessSent) => "it was sent",
+        (_, Canceled) => "it was canceled",
+        (_, Expired) => "it has expired",
+        _ if change.message.row.is_held() => {
+            "it has not failed, and is held because the database was restored (postrider release)"
+        }
+        (_, RequiredResend) => {
+            "it has not failed, and is still to be sent; after a repair of the provider of its last attempt, \
+             end its backoff (postrider providers set NAME on, 3 minutes or more after that attempt)"
+        }
+        (Unchanged::MayHaveArrived, _) => {
+            "it may have been sent; set include_outcome_unknown (--include-outcome-unknown) to risk a duplicate"
+        }
+        (Unchanged::TooOld, _) => "it is sensitive, and has waited too long; retry it alone to send it all the same",
+        (Unchanged::Canceled, _) => "it was canceled, or its content is gone",
+        (Unchanged::Replaced, _) => "a later copy replaces it",
+        (Unchanged::Expired, _) => "its expire_at has passed",
+        _ => "it has not failed, and is still to be sent",
     }
 }
 

@@ -1,16 +1,13 @@
 //! Records that messages with an unknown outcome were sent, as an operator has learned from the provider.
 
-use postrider_email::{delivery::Status, message::MessageId};
+use postrider_email::delivery::{Status, Unchanged};
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction, Confirmation};
+use postrider_store::{Actor, AuditAction, Change, Mode};
 
 use super::{
-    BulkCounts, BulkRequest, Error, Operator,
+    BulkCounts, BulkRequest, Error, Operator, Selection, SkippedMessage,
+    bulk_actions::skipped_messages,
     selection::{SelectedMessages, batch_size},
-};
-use crate::{
-    list::{self, MAX_ROWS},
-    status::confirmable_recipients,
 };
 
 const MAX_NOTE_CHARS: usize = 200;
@@ -26,7 +23,7 @@ impl Operator {
         }
         let (selected, mut target) = self.select(request.selection, is_confirmed_by_filter).await?;
         if request.dry_run {
-            return self.confirm_selected(selected, None, None).await;
+            return self.confirm_selected(selected, "", Mode::DryRun, None).await;
         }
         let mut detail = format!("{} says that it was sent", actor.client);
         if !note.is_empty() {
@@ -36,7 +33,7 @@ impl Operator {
             target.terms = Some(format!("{terms}note {note}"));
         }
         let entry = self.begin_audit(actor, AuditAction::ConfirmMessages, target).await?;
-        let confirmed = self.confirm_selected(selected, Some(&detail), request.limit).await;
+        let confirmed = self.confirm_selected(selected, &detail, Mode::Write, request.limit).await;
         if let Ok(total) = &confirmed {
             tracing::info!(count = total.messages, "messages were confirmed as sent");
             self.backlog.clear();
@@ -44,30 +41,40 @@ impl Operator {
         entry.close(confirmed, |total| format!("{} confirmed", total.messages)).await
     }
 
-    /// `detail` is the text for the history. Without one, the messages are only counted.
+    /// The messages that a request names by ID and that cannot be confirmed, each with the cause.
+    #[boxed]
+    pub async fn not_confirmable(&self, request: &BulkRequest) -> Result<Vec<SkippedMessage>, Error> {
+        let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
+        let own_ids = self.without_aliases(ids).await?;
+        let changes = self.store.outbox.confirm(&own_ids, "", Mode::DryRun).await?;
+        Ok(skipped_messages(ids, &own_ids, &changes, why_not_confirmed))
+    }
+
+    /// `detail` is the text for the history.
     async fn confirm_selected(
         &self,
         mut selected: SelectedMessages,
-        detail: Option<&str>,
+        detail: &str,
+        mode: Mode,
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
         while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages)).await? {
-            for ids in ids.chunks(MAX_ROWS) {
-                let confirmations = self.confirmations(ids).await?;
-                total.messages += match detail {
-                    Some(detail) => self.store.outbox.confirm(&confirmations, detail).await?,
-                    None => confirmations.len() as u64,
-                };
-            }
+            let changes = self.store.outbox.confirm(&ids, detail, mode).await?;
+            total.messages += changes.iter().filter(|change| change.is_applied()).count() as u64;
         }
         Ok(total)
     }
+}
 
-    async fn confirmations(&self, ids: &[MessageId]) -> Result<Vec<Confirmation>, Error> {
-        let (messages, _) = list::read_histories(&self.store.outbox, ids).await?;
-        let all = messages.values().map(|one| Confirmation { id: one.id, recipients: confirmable_recipients(one) });
-        Ok(all.filter(|one| !one.recipients.is_empty()).collect())
+fn why_not_confirmed(change: &Change, cause: Unchanged) -> &'static str {
+    let history = change.message.history();
+    match cause {
+        Unchanged::Queued => "it is still to be sent; wait for its end, or cancel it first",
+        Unchanged::Reported => "its provider has reported on it, so it counts as sent and is not sent again",
+        _ if history.recipients().any(|recipient| history.is_accepted(recipient)) => "it counts as sent already",
+        _ if !history.reports.is_empty() => "its provider has reported what became of it",
+        _ => "no attempt can have sent it",
     }
 }
 

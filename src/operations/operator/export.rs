@@ -6,14 +6,12 @@ use std::{
 };
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, OutcomeClass, Verdict},
+    delivery::{DeliveryEventKind, Reach},
     message::{MessageId, RecipientIndex},
 };
 use postrider_monitoring::wording::list_horizon;
 use postrider_primitives::boxed;
-use postrider_store::{
-    Actor, AuditAction, Filter, HistoryEntry, ListQuery, MessageStatus, PageCursor, RefusedEmail, Summary,
-};
+use postrider_store::{Actor, AuditAction, Filter, ListQuery, MessageStatus, PageCursor, RefusedEmail, Summary};
 use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
@@ -21,7 +19,7 @@ use super::{Error, Operator, audit::target};
 use crate::{
     formulas::escape_formulas,
     list::{Detail, ListRow, ListedRecipient, MAX_ROWS, read_histories},
-    status::{EmailResult, Fate, is_delivered},
+    status::{EmailResult, Fate},
 };
 
 /// Without the byte order mark, Excel reads the file in a legacy encoding.
@@ -132,7 +130,7 @@ fn write_message(
         let of_copy = recipient.filter(|_| row.is_by_result).and_then(|recipient| describe_copy(recipient, address));
         let by_copy = deciding.and_then(|copy| Some((copies.get(&copy.id)?, copy.recipient)));
         let sent = by_copy.or(row.status.as_ref().map(|message| (message, RecipientIndex(index))));
-        let accepted = sent.and_then(|(message, index)| acceptance(message, index));
+        let accepted = sent.and_then(|(message, index)| message.history().handover(index));
         let cells: [&str; COLUMNS] = [
             &time_cell(summary.accepted_at),
             &summary.request.sender,
@@ -153,10 +151,10 @@ fn write_message(
             &summary.request.tags.join(", "),
             &tries.map(|tries| tries.count.to_string()).unwrap_or_default(),
             tries.and_then(|tries| tries.last.as_ref()).map_or("", |copy| copy.fate.as_str()),
-            accepted.and_then(|entry| entry.provider.as_ref()).map_or("", |provider| provider.as_str()),
-            &accepted.map(|entry| time_cell(entry.at)).unwrap_or_default(),
+            accepted.and_then(|handover| handover.provider).map_or("", |provider| provider.as_str()),
+            &accepted.map(|handover| time_cell(handover.at)).unwrap_or_default(),
             &sent.and_then(|(message, index)| delivered_at(message, index)).map(time_cell).unwrap_or_default(),
-            accepted.and_then(|entry| entry.provider_message_id.as_deref()).unwrap_or_default(),
+            accepted.and_then(|handover| handover.provider_message_id).unwrap_or_default(),
         ];
         write_row(writer, cells);
     }
@@ -173,17 +171,11 @@ fn describe_copy(recipient: &ListedRecipient, address: &str) -> Option<String> {
     }
 }
 
-/// The entry of the history in which the recipient was accepted.
-fn acceptance(message: &MessageStatus, recipient: RecipientIndex) -> Option<&HistoryEntry> {
-    let is_accepted = |(index, verdict): &(_, Verdict)| *index == recipient && verdict.class == OutcomeClass::Accepted;
-    message.events.iter().find(|entry| entry.verdicts.iter().any(is_accepted))
-}
-
 /// The time of the first delivery, unless a bounce overrules it.
 fn delivered_at(message: &MessageStatus, recipient: RecipientIndex) -> Option<OffsetDateTime> {
     let own = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
     let deliveries = own.map(|recorded| &recorded.event).filter(|event| event.kind == DeliveryEventKind::Delivered);
-    deliveries.map(|event| event.at).min().filter(|_| is_delivered(message, recipient))
+    deliveries.map(|event| event.at).min().filter(|_| message.history().reach(recipient) == Reach::Delivered)
 }
 
 /// The message ID is that under which the email was accepted after all, if it was. Only a message has a result.

@@ -49,7 +49,7 @@ use crate::{
     problems::{DemotionSearches, ReadFailureLog},
     status::StatusLookup,
 };
-pub use bulk_actions::{BulkCounts, BulkRequest, NotRetryable};
+pub use bulk_actions::{BulkCounts, BulkRequest, SkippedMessage};
 pub use confirmations::is_confirmed_by_filter;
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use erasure::{ErasePosition, EraseRequest, Erased, ErasedPage, PersonHash};

@@ -27,6 +27,8 @@ pub enum ResendRefusal {
     Corrected(MessageId),
     #[error("another copy was made meanwhile, which is message {0}")]
     CopiedMeanwhile(MessageId),
+    #[error("the message or one of its copies was retried, canceled, confirmed or erased meanwhile; look at it again")]
+    Changed,
     #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
     ClientGone(ClientId),
     #[error("the present settings for client {0} refuse the copy: {list}", list = describe_violations(.1))]

@@ -1,8 +1,8 @@
 //! Releases the messages that are held because the database was restored.
 
-use postrider_email::delivery::Status;
+use postrider_email::delivery::{Status, Unchanged};
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction, Filter, ReleaseOptions};
+use postrider_store::{Actor, AuditAction, Filter, Mode, ReleaseOptions};
 
 use super::{
     BulkCounts, BulkRequest, Error, Operator, Selection,
@@ -14,13 +14,14 @@ impl Operator {
     /// Lets the held messages of a selection be sent. A dry run only counts them.
     #[boxed]
     pub async fn release(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let mode = request.mode();
         let BulkRequest { selection, dry_run, include_outcome_unknown, limit, .. } = request;
         let selection = match selection {
             Selection::Filter(filter) => Selection::Filter(Filter { is_held: true, ..*filter }.into()),
             ids => ids,
         };
         let (selected, mut target) = self.select(selection, Status::is_queued).await?;
-        let options = ReleaseOptions { include_outcome_unknown, dry_run };
+        let options = ReleaseOptions { include_outcome_unknown, mode };
         if dry_run {
             return self.release_selected(selected, options, None).await;
         }
@@ -43,11 +44,15 @@ impl Operator {
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
         while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages + total.too_old)).await? {
-            let counts = self.store.outbox.release_held(&ids, options).await?;
-            total.messages += counts.released;
-            total.skipped += counts.still_held;
-            total.too_old += counts.too_old;
-            if !options.dry_run {
+            for change in self.store.outbox.release_held(&ids, options).await? {
+                match change.skipped_for() {
+                    None if change.message.is_too_old(change.now) => total.too_old += 1,
+                    None => total.messages += 1,
+                    Some(Unchanged::MayHaveArrived) => total.skipped += 1,
+                    Some(_) => {}
+                }
+            }
+            if options.mode == Mode::Write {
                 self.notifier.lanes_changed();
                 self.backlog.clear();
             }

@@ -71,14 +71,6 @@ impl Operator {
 }
 
 impl SelectedMessages {
-    /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
-    pub(super) fn countable_filter(&self) -> Option<&Filter> {
-        match self {
-            Self::Matching { filter, .. } if filter.is_countable() => Some(filter),
-            _ => None,
-        }
-    }
-
     /// The messages that match a filter and have a status for which `is_eligible` holds.
     pub(super) fn matching(filter: Filter, is_eligible: fn(delivery::Status) -> bool) -> Self {
         let filter = filter.for_action(is_eligible);

@@ -135,6 +135,7 @@ impl Provider {
         let Some((code, detail)) = self.reply.split_once(' ') else { return };
         let provider = self.status.provider.clone();
         email.events.push(HistoryEntry {
+            cancel_cause: None,
             kind: HistoryKind::Attempt,
             at: START,
             duration: None,

@@ -1,19 +1,15 @@
 //! Reads what the result of a message depends on besides itself: its copies, and whether one is still to come.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use postrider_email::{
-    delivery::{DeliveryEvent, DeliveryEventKind, EmailResult, Status, latest_event},
+    delivery::{CancelCause, DeliveryEvent, DeliveryEventKind, EmailResult, latest_event},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
 
-use super::{
-    result::{
-        DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, at_right_address, decide, own_results,
-        right_address,
-    },
-    retried_recipients,
+use super::result::{
+    DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, at_right_address, decide, own_results, right_address,
 };
 
 /// The copies of some messages.
@@ -22,6 +18,8 @@ pub struct Copies {
     links: CopyLinks,
     /// For each relative that is kept and readable, what it says about each of its recipients.
     results: HashMap<MessageId, Vec<RecipientEmailResult>>,
+    /// For the same relatives, the revision that those results come from.
+    revisions: HashMap<MessageId, usize>,
     /// The recipients to whom `policy.resend_blocked` may still send a copy.
     awaiting: HashSet<(MessageId, RecipientIndex)>,
 }
@@ -70,8 +68,9 @@ impl Copies {
         if ids.is_empty() {
             return Ok(copies);
         }
-        for snapshot in outbox.condensed_statuses(&ids).await? {
-            copies.results.extend(snapshot.status.ok().map(|copy| (copy.id, results_of_copy(&copy))));
+        for copy in outbox.condensed_statuses(&ids).await?.into_iter().filter_map(|snapshot| snapshot.status.ok()) {
+            copies.results.insert(copy.id, results_of_copy(&copy));
+            copies.revisions.insert(copy.id, copy.history().revision());
         }
         Ok(copies)
     }
@@ -81,21 +80,16 @@ impl Copies {
         decide(message, |recipient| self.later_copies(message, recipient))
     }
 
-    /// Whether a retry of this failed message goes to somebody who may have the email, also through a copy.
-    pub(crate) fn may_arrive_twice_by_retry(&self, message: &MessageStatus) -> bool {
-        let retried = Vec::from_iter(retried_recipients(message).into_iter().map(|(index, _)| index));
-        let has_copy = |index: &RecipientIndex| self.links.is_sent_again(message.id, *index);
-        // A retry leaves out those who have a copy, unless that is all of them.
-        let are_all_copied = retried.iter().all(has_copy);
-        let results = self.result(message).recipients;
-        let mut reached = retried.iter().filter(|index| are_all_copied || !has_copy(index));
-        message.status == Status::FailedOutcomeUnknown
-            || reached.any(|index| results[usize::from(index.0)].result != EmailResult::NotArrived)
-    }
-
     /// The latest copy that takes the place of the message for this recipient.
     pub fn latest(&self, message: MessageId, recipient: RecipientIndex) -> Option<MessageId> {
         self.links.latest_copy(message, &[recipient])
+    }
+
+    /// The revisions of the message and its relatives. A copy that is decided from them is stored only while they last.
+    pub(crate) fn revisions(&self, message: &MessageStatus) -> BTreeMap<MessageId, usize> {
+        let relatives = self.links.family(message.id).into_iter().chain(self.links.original_of(message.id));
+        let relatives = relatives.filter_map(|id| Some((id, *self.revisions.get(&id)?)));
+        relatives.chain([(message.id, message.history().revision())]).collect()
     }
 
     pub(crate) fn links(&self) -> &CopyLinks {
@@ -163,11 +157,14 @@ impl Copies {
     }
 }
 
-/// The bounce for which a recipient may get an automatic copy. The error says why the events allow none.
+/// The bounce for which a recipient may get an automatic copy. The error says why the history allows none.
 pub(crate) fn blocking_bounce(
     message: &MessageStatus,
     recipient: RecipientIndex,
 ) -> Result<&DeliveryEvent, &'static str> {
+    if message.events.iter().any(|entry| entry.cancel_cause == Some(CancelCause::AutomaticCopy)) {
+        return Err("an operator has canceled its copy");
+    }
     let mut events = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
     if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
         return Err("it was reported as delivered");
@@ -193,9 +190,12 @@ fn is_other_address(address: &EmailAddress, other: &EmailAddress) -> bool {
 }
 
 fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
+    let is_closed = copy.events.iter().any(|entry| entry.cancel_cause == Some(CancelCause::Closed));
     let all = own_results(copy).into_iter().zip(&copy.recipients).zip((0..).map(RecipientIndex));
     let results = all.map(|(((fate, result), address), recipient)| {
-        let copy = DecidingCopy { id: copy.id, status: copy.status, recipient, address: address.clone(), fate };
+        let is_closed = is_closed && !copy.history().is_accepted(recipient);
+        let copy =
+            DecidingCopy { id: copy.id, status: copy.status, recipient, address: address.clone(), fate, is_closed };
         RecipientEmailResult { copy: Some(copy), ..result }
     });
     results.collect()

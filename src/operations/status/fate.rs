@@ -2,8 +2,8 @@
 
 use postrider_email::{
     delivery::{
-        BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, ProviderName, RecipientState, Status,
-        Verdict,
+        BounceReason, DeliveryEvent, DeliveryEventKind, Doubt, EventCause, OutcomeClass, ProviderName, Reach,
+        RecipientState, Status, Verdict,
     },
     message::RecipientIndex,
 };
@@ -11,10 +11,7 @@ use postrider_primitives::named_enum;
 use postrider_provider::events::bounce_of_reply;
 use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
-use super::{
-    Recipient, has_expired, is_open_after_server_error, is_partly_sent, is_unsent, recipients, was_canceled,
-    was_canceled_after_copy,
-};
+use super::{Recipient, has_expired, is_partly_sent, is_unsent, recipients, was_canceled, was_canceled_for_copy};
 
 const MAILBOX_FULL: &str = "the mailbox is full";
 
@@ -105,7 +102,9 @@ pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
             .filter(|event| status == Status::SuccessSent || event.kind != DeliveryEventKind::Delayed)
         {
             Some(event) => RecipientFate::reported(event),
-            None if status == Status::Expired && is_open_after_server_error(message, RecipientIndex(index)) => {
+            None if status == Status::Expired
+                && message.history().reach(RecipientIndex(index)) == Reach::Maybe(Doubt::ServerError) =>
+            {
                 RecipientFate {
                     reason: EXPIRED_IN_DOUBT,
                     ..RecipientFate::unreported(message, Fate::Expired, recipient)
@@ -133,7 +132,7 @@ fn own_status(message: &MessageStatus, recipient: &Recipient<'_>) -> Status {
         RecipientState::Accepted => Status::SuccessSent,
         RecipientState::Rejected => Status::FailedNotRetryable,
         RecipientState::Open if is_unsent(message, recipient) && has_expired(message) => Status::Expired,
-        RecipientState::Open if is_unsent(message, recipient) && was_canceled_after_copy(message) => {
+        RecipientState::Open if is_unsent(message, recipient) && was_canceled_for_copy(message) => {
             status_before_resend(message, recipient)
         }
         RecipientState::Open if message.status == Status::SuccessSent => Status::Canceled,

@@ -23,8 +23,10 @@ pub struct Recipient<'a> {
     pub state: RecipientState,
     /// The verdict that determines `state`.
     pub verdict: Option<&'a Verdict>,
-    /// The provider that gave the verdict.
+    /// The provider that gave the verdict or, after a confirmation, the only one that can have the email.
     pub provider: Option<&'a ProviderName>,
+    /// Whether only an operator says that it was sent.
+    pub is_confirmed: bool,
     /// The latest delivery event for this recipient.
     pub delivery: Option<&'a DeliveryEvent>,
 }
@@ -83,11 +85,15 @@ pub fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
     let mut recipients = Vec::with_capacity(message.recipients.len());
     for ((address, recorded), index) in message.recipients.iter().zip(latest).zip(0..) {
         let verdict = recorded.map(|recorded| recorded.verdict);
+        let confirmation =
+            message.history().handover(RecipientIndex(index)).filter(|handover| handover.is_confirmation);
         recipients.push(Recipient {
             address,
             state: RecipientState::from_verdict(verdict, message.status),
             verdict,
-            provider: recorded.and_then(|recorded| recorded.provider),
+            provider: confirmation
+                .map_or(recorded.and_then(|recorded| recorded.provider), |handover| handover.provider),
+            is_confirmed: confirmation.is_some(),
             delivery: latest_event(&message.delivery_events, RecipientIndex(index)),
         });
     }

@@ -1,7 +1,6 @@
 //! Finds a message by its ID or an alias, and describes its status. Callers and operators get the same answer. An alias
 //! is the ID of a duplicate request, which refers to the original message.
 
-mod arrival;
 mod banner;
 mod copies;
 mod fate;
@@ -26,7 +25,6 @@ use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::{MessageStatus, Outbox, ShortHistories, StoreError};
 use time::OffsetDateTime;
 
-pub(crate) use arrival::is_delivered;
 pub use banner::Banner;
 pub(crate) use copies::blocking_bounce;
 pub use copies::{Copies, Tries};
@@ -44,10 +42,7 @@ pub use unsent::{
     confirmable_recipients, has_expired, is_resolved_failure, is_unsent, possibly_reached, unsent_recipients,
     was_canceled,
 };
-pub(crate) use unsent::{
-    is_open_after_server_error, is_partly_sent, retried_recipients, unaccepted_indexes, was_canceled_after_copy,
-    was_replaced,
-};
+pub(crate) use unsent::{is_partly_sent, retried_recipients, unaccepted_indexes, was_canceled_for_copy, was_replaced};
 
 /// Looks up the status of messages.
 #[derive(Clone)]

@@ -279,6 +279,7 @@ pub(crate) mod tests {
 
     fn refused_by_primary(scope: OutcomeScope, due_at: Option<OffsetDateTime>) -> MessageStatus {
         let attempt = HistoryEntry {
+            cancel_cause: None,
             kind: HistoryKind::Attempt,
             at: NOW,
             duration: None,

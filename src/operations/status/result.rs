@@ -1,18 +1,12 @@
 //! Decides whether an email has arrived, from the fates of the message and of its copies. It reads nothing.
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, OutcomeClass, RecipientState, Status},
+    delivery::{Doubt, EmailResult, Reach, RecipientState, Status},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
-use postrider_intake::RefusalCode;
-use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
+use postrider_store::MessageStatus;
 
-use super::{
-    Fate,
-    arrival::{Arrival, arrival},
-    fate::lost_reply_reason,
-    is_open_after_server_error, recipient_fates, recipients,
-};
+use super::{Fate, fate::lost_reply_reason, recipient_fates, recipients};
 
 const KEY_REUSED: &str = "its idempotency key belongs to another email";
 
@@ -45,6 +39,8 @@ pub struct DecidingCopy {
     pub recipient: RecipientIndex,
     pub address: EmailAddress,
     pub fate: Fate,
+    /// Whether somebody has canceled it for that person, and wants no other try.
+    pub is_closed: bool,
 }
 
 /// A copy that was sent for a recipient, or may yet be.
@@ -68,6 +64,12 @@ fn result_of(fate: Fate) -> EmailResult {
 }
 
 impl MessageResult {
+    /// Whether its message is finished, and pending only for an automatic copy that is still to be made.
+    pub fn awaits_copy(&self, message: &MessageStatus) -> bool {
+        let awaits_copy = |one: &RecipientEmailResult| one.result == EmailResult::Pending && one.copy.is_none();
+        message.status.is_finished() && self.recipients.iter().any(awaits_copy)
+    }
+
     /// The copies that decide for the recipients who have the email's result.
     pub fn deciding_copies(&self) -> impl Iterator<Item = &DecidingCopy> {
         self.recipients
@@ -120,40 +122,40 @@ pub(crate) fn deciding_recipient(
 
 /// The fate of each recipient, and the result that it would have without copies.
 pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailResult)> {
-    let is_key_reused = is_key_reused(message);
-    let has_unnamed_bounce = has_unnamed_bounce(message);
+    let history = message.history();
     let mut results = Vec::new();
     for ((fate, recipient), index) in recipient_fates(message).into_iter().zip(recipients(message)).zip(indexes()) {
-        let arrival = arrival(&message.delivery_events, index);
-        let (result, reason) = match result_of(fate.fate) {
-            _ if is_key_reused => (EmailResult::Unknown, KEY_REUSED),
+        let (result, reason) = match (result_of(fate.fate), history.reach(index)) {
+            _ if history.is_key_reused() => (EmailResult::Unknown, KEY_REUSED),
             _ if fate.fate == Fate::Complained => (EmailResult::Delivered, "it was marked as spam"),
-            _ if arrival == Some(Arrival::Delivered) => (EmailResult::Delivered, ""),
+            (_, Reach::Delivered) => (EmailResult::Delivered, ""),
             // A bounce can precede the end of its attempt, and another attempt may follow.
-            EmailResult::NotArrived if recipient.state == RecipientState::Open && message.status.is_queued() => {
+            (EmailResult::NotArrived | EmailResult::Pending, _)
+                if recipient.state == RecipientState::Open && message.status.is_queued() =>
+            {
                 (EmailResult::Pending, fate.reason)
             }
-            _ if arrival == Some(Arrival::Disputed) => {
-                (EmailResult::Unknown, "it was reported both as delivered and as bounced")
-            }
-            EmailResult::NotArrived if has_unresolved_lost_reply(message, index) => {
-                (EmailResult::Unknown, lost_reply_reason(message, fate.fate))
-            }
-            EmailResult::NotArrived if is_open_after_server_error(message, index) => {
-                let reason = match fate.fate {
-                    Fate::Canceled => "it was canceled after a server error, so it may have been sent",
-                    _ => "a provider answered with a server error, so it may have been sent",
-                };
-                (EmailResult::Unknown, reason)
-            }
-            EmailResult::Sent if has_unnamed_bounce => {
-                (EmailResult::Unknown, "it bounced for a recipient whom the provider did not name")
-            }
-            result => (result, fate.reason),
+            // This status has its own reason, such as an answer that was not understood.
+            (EmailResult::Unknown, _) => (EmailResult::Unknown, fate.reason),
+            (_, Reach::Maybe(doubt)) => (EmailResult::Unknown, doubt_reason(message, doubt, fate.fate)),
+            (result, _) => (result, fate.reason),
         };
         results.push((fate.fate, RecipientEmailResult::new(result, reason)));
     }
     results
+}
+
+fn doubt_reason(message: &MessageStatus, doubt: Doubt, fate: Fate) -> &'static str {
+    match (doubt, fate) {
+        (Doubt::LostReply, _) => lost_reply_reason(message, fate),
+        (Doubt::ServerError, Fate::Canceled) => "it was canceled after a server error, so it may have been sent",
+        (Doubt::ServerError, Fate::Bounced) => {
+            "it bounced, but another provider may have sent it despite a server error"
+        }
+        (Doubt::ServerError, _) => "a provider answered with a server error, so it may have been sent",
+        (Doubt::Disputed, _) => "it was reported both as delivered and as bounced",
+        (Doubt::UnnamedBounce, _) => "it bounced for a recipient whom the provider did not name",
+    }
 }
 
 /// The best result; of equal ones, the latest.
@@ -180,70 +182,10 @@ pub(super) fn at_right_address(own_address: &EmailAddress, tries: Vec<LaterCopy>
 
 /// The result of a request by SQL that could not be read.
 fn without_recipients(message: &MessageStatus) -> RecipientEmailResult {
-    if is_key_reused(message) {
+    if message.history().is_key_reused() {
         return RecipientEmailResult::new(EmailResult::Unknown, KEY_REUSED);
     }
     RecipientEmailResult::new(result_of(Fate::of_message(message)), "")
-}
-
-/// Whether it is a request by SQL whose key belongs to another email, which may have arrived.
-fn is_key_reused(message: &MessageStatus) -> bool {
-    let code = message.events.first().filter(|entry| entry.provider.is_none()).and_then(|entry| entry.code.as_deref());
-    code == Some(RefusalCode::KeyReused.as_str())
-}
-
-fn has_unnamed_bounce(message: &MessageStatus) -> bool {
-    let mut unnamed = message.delivery_events.iter().filter(|recorded| recorded.recipient_index.is_none());
-    message.recipients.len() > 1 && unnamed.any(|recorded| recorded.event.kind == DeliveryEventKind::Bounced)
-}
-
-/// Whether a reply was lost, and not every attempt that may have reached the recipient is known to have bounced.
-pub(super) fn has_unresolved_lost_reply(message: &MessageStatus, recipient: RecipientIndex) -> bool {
-    let is_lost = |entry: &HistoryEntry| class_for(entry, recipient) == Some(OutcomeClass::OutcomeUnknown);
-    let may_be_taken = |entry: &&HistoryEntry| match class_for(entry, recipient) {
-        Some(OutcomeClass::Accepted) => entry.kind == HistoryKind::Attempt,
-        _ => is_lost(entry) && !has_late_refusal(message, entry, recipient),
-    };
-    let attempts: Vec<&HistoryEntry> = message.events.iter().filter(may_be_taken).collect();
-    // A bounce does not say which of several attempts at its provider it is about.
-    let is_resolved = |attempt: &HistoryEntry| {
-        has_bounced_there(message, attempt, recipient)
-            && attempts.iter().filter(|other| may_share_provider(attempt, other)).count() == 1
-    };
-    attempts.iter().any(|attempt| is_lost(attempt)) && !attempts.iter().all(|attempt| is_resolved(attempt))
-}
-
-/// The original of a restored database may have used any provider.
-fn may_share_provider(one: &HistoryEntry, other: &HistoryEntry) -> bool {
-    one.is_restore() || other.is_restore() || one.provider == other.provider
-}
-
-/// Whether the provider of the attempt has reported a bounce.
-fn has_bounced_there(message: &MessageStatus, attempt: &HistoryEntry, recipient: RecipientIndex) -> bool {
-    message.delivery_events.iter().any(|recorded| {
-        recorded.recipient_index == Some(recipient)
-            && recorded.event.kind == DeliveryEventKind::Bounced
-            && (attempt.is_restore() || attempt.provider.as_ref() == Some(&recorded.event.provider))
-    })
-}
-
-/// Whether a dispatcher that had lost its lease has stored after all that the provider did not take the email.
-fn has_late_refusal(message: &MessageStatus, lost: &HistoryEntry, recipient: RecipientIndex) -> bool {
-    let is_refusal = |class| !matches!(class, OutcomeClass::Accepted | OutcomeClass::OutcomeUnknown);
-    let mut late = message.events.iter().filter(|entry| entry.kind == HistoryKind::LateOutcome);
-    lost.kind == HistoryKind::Reclaim
-        && late.any(|entry| {
-            (entry.round, &entry.provider) == (lost.round, &lost.provider)
-                && class_for(entry, recipient).is_some_and(is_refusal)
-        })
-}
-
-/// The outcome of an entry for one recipient. An entry without verdicts is about all of them.
-fn class_for(entry: &HistoryEntry, recipient: RecipientIndex) -> Option<OutcomeClass> {
-    if entry.verdicts.is_empty() {
-        return entry.class;
-    }
-    entry.verdicts.iter().find(|(index, _)| *index == recipient).map(|(_, verdict)| verdict.class)
 }
 
 fn indexes() -> impl Iterator<Item = RecipientIndex> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use postrider_email::{
-    delivery::{DeliveryEvent, DeliveryEventKind, RecipientState, Status, Verdict, text_after_code},
+    delivery::{DeliveryEvent, DeliveryEventKind, Doubt, Reach, RecipientState, Status, Verdict, text_after_code},
     message::RecipientIndex,
 };
 use postrider_monitoring::wording;
@@ -11,8 +11,8 @@ use postrider_primitives::{named_enum, rfc3339};
 use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{
-    EmailResult, MessageResult, Recipient, fate::bounce_reason, is_open_after_server_error, is_resolved_failure,
-    possibly_reached, recipient_fates, recipients, unsent::has_unconfirmed_recipient, was_canceled_after_copy,
+    EmailResult, MessageResult, Recipient, fate::bounce_reason, is_resolved_failure, possibly_reached, recipient_fates,
+    recipients, unsent::has_unconfirmed_recipient, was_canceled_for_copy,
 };
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
@@ -79,11 +79,9 @@ pub fn describe_copies(result: &MessageResult) -> String {
 fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
     let address = disclosure.address(recipient).unwrap_or("the recipient");
     let Some(event) = recipient.delivery else {
-        let through = match recipient.provider {
-            Some(provider) => format!(" through provider {provider}"),
-            None => ", as an operator has confirmed".to_owned(),
-        };
-        return format!("Sent to {address}{through}; no delivery or bounce has been reported");
+        let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
+        let confirmed = if recipient.is_confirmed { ", as an operator has confirmed" } else { "" };
+        return format!("Sent to {address}{through}{confirmed}; no delivery or bounce has been reported");
     };
     let reply = disclosure.reply(&event.code, &event.detail);
     match event.kind {
@@ -122,8 +120,8 @@ fn describe_not_sent(
 ) -> String {
     let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
     let waiting = wording::waiting(waiting_for);
-    let has_server_error =
-        (0..).map(RecipientIndex).take(all.len()).any(|index| is_open_after_server_error(message, index));
+    let history = message.history();
+    let has_server_error = history.recipients().any(|index| history.reach(index) == Reach::Maybe(Doubt::ServerError));
     let mut entries = message.events.iter().filter(|entry| entry.kind != HistoryKind::LateOutcome);
     let is_since_restore = entries.next_back().is_some_and(HistoryEntry::is_restore);
     let ending = if message.status == Status::Expired { "Expired" } else { "Canceled" };
@@ -141,7 +139,7 @@ fn describe_not_sent(
             format!("Needs {waiting_for}{}; after a server error, it may have been sent", reply.unwrap_or_default())
         }
         // A resend cancels a failed message. That must not hide why it has failed.
-        (Status::Canceled, reply) if was_canceled_after_copy(message) => {
+        (Status::Canceled, reply) if was_canceled_for_copy(message) => {
             format!("{}{}", describe_failure(message), reply.unwrap_or_default())
         }
         (Status::Canceled, _) => "Canceled before it was sent".to_owned(),

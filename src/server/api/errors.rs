@@ -326,6 +326,7 @@ impl IntoStatus for ResendRefusal {
             | ResendRefusal::AlreadySent(_)
             | ResendRefusal::Corrected(_)
             | ResendRefusal::CopiedMeanwhile(_)
+            | ResendRefusal::Changed
             | ResendRefusal::ClientGone(_)
             | ResendRefusal::Policy(..) => ErrorReason::ResendRefused.status(&message),
             ResendRefusal::Suppressed(_) => ErrorReason::RecipientSuppressed.status(&message),

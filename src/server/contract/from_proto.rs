@@ -131,6 +131,16 @@ pub fn is_by_result(filter: &pb::MessageFilter) -> bool {
     filter.statuses.is_empty() && (!filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived)
 }
 
+/// As [`Filter::awaiting_copy`](postrider_email::filter::Filter::awaiting_copy).
+pub fn awaiting_copy(filter: &pb::MessageFilter) -> Option<pb::MessageFilter> {
+    let pending = pb::EmailResult::Pending.into();
+    let allows_sent = filter.statuses.is_empty() || filter.statuses.contains(&pb::Status::SuccessSent.into());
+    let allows_pending = filter.results.is_empty() || filter.results.contains(&pending);
+    let delivery = if filter.delivery == 0 { pb::DeliveryFilter::Blocked.into() } else { filter.delivery };
+    let narrowed = || pb::MessageFilter { statuses: Vec::new(), results: vec![pending], delivery, ..filter.clone() };
+    (allows_sent && allows_pending && !filter.held).then(narrowed)
+}
+
 /// Whether the filter narrows an action. Saying what to do with scheduled messages does not, unless it selects only them.
 pub fn has_condition(filter: &pb::MessageFilter) -> bool {
     filter.scheduled() == pb::ScheduledFilter::Only

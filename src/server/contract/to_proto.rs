@@ -228,7 +228,7 @@ fn skipped(skip: Skip) -> pb::SkippedProvider {
 }
 
 fn recipient(recipient: Recipient<'_>, overall: RecipientEmailResult) -> pb::RecipientStatus {
-    let Recipient { address, state, verdict, provider, delivery } = recipient;
+    let Recipient { address, state, verdict, provider, delivery, .. } = recipient;
     let result = recipient_result(RecipientResult {
         address: address.as_str().to_owned(),
         state,

@@ -18,7 +18,7 @@ pub(super) mod stream;
 pub(super) mod undelivered;
 pub(super) mod unreported;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use postrider_email::{
@@ -26,6 +26,7 @@ use postrider_email::{
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_primitives::boxed;
+use sqlx::PgExecutor;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -99,52 +100,53 @@ impl EventLog {
         };
         Ok(self.database.general_pool.with_retries("query", statement).await?.unwrap_or_default())
     }
+}
 
-    /// The delivery events of these messages up to a position, in the order of their arrival. Runs one SQL statement.
-    pub(crate) async fn events_of(
-        &self,
-        ids: &[Uuid],
-        last_position: i64,
-    ) -> Result<Vec<(Uuid, Result<RecordedEvent, StoreError>)>, StoreError> {
-        let statement = || {
-            sqlx::query!(
-                r#"
-                select
-                    message_id, recipient_index, received_at,
-                    kind::text as "kind!",
-                    is_about_other_address is true as "is_about_other_address!",
-                    bounce_reason::text, permanent, cause, occurred_at, recipient, provider, code, detail
-                from delivery_event
-                where message_id = any ($1)
-                    and position <= $2
-                order by position
-                "#,
-                ids,
-                last_position
-            )
-        };
-        let rows = self.database.general_pool.fetch_all_with_retries("query", statement).await?;
-        let events = rows.into_iter().map(|row| {
-            let stored = EventRow {
-                kind: row.kind,
-                bounce_reason: row.bounce_reason,
-                permanent: row.permanent,
-                cause: row.cause,
-                occurred_at: row.occurred_at,
-                recipient: row.recipient,
-                provider: row.provider,
-                code: row.code,
-                detail: row.detail,
-            };
-            let recipient_index = row.recipient_index.and_then(|index| index.try_into().ok()).map(RecipientIndex);
-            let recorded = stored.into_event().map(|event| RecordedEvent {
-                event,
-                recipient_index,
-                received_at: row.received_at,
-                is_about_other_address: row.is_about_other_address,
-            });
-            (row.message_id, recorded)
-        });
-        Ok(events.collect())
+/// Returns the delivery events of these messages up to a position, in order of arrival. Runs at most one SQL statement.
+pub(crate) async fn read_reports(
+    database: impl PgExecutor<'_>,
+    ids: &[Uuid],
+    last_position: i64,
+) -> sqlx::Result<HashMap<Uuid, Vec<Result<RecordedEvent, StoreError>>>> {
+    let mut reports: HashMap<Uuid, Vec<_>> = HashMap::new();
+    if ids.is_empty() {
+        return Ok(reports);
     }
+    let statement = sqlx::query!(
+        r#"
+        select
+            message_id, recipient_index, received_at,
+            kind::text as "kind!",
+            is_about_other_address is true as "is_about_other_address!",
+            bounce_reason::text, permanent, cause, occurred_at, recipient, provider, code, detail
+        from delivery_event
+        where message_id = any ($1)
+            and position <= $2
+        order by position
+        "#,
+        ids,
+        last_position
+    );
+    for row in statement.fetch_all(database).await? {
+        let stored = EventRow {
+            kind: row.kind,
+            bounce_reason: row.bounce_reason,
+            permanent: row.permanent,
+            cause: row.cause,
+            occurred_at: row.occurred_at,
+            recipient: row.recipient,
+            provider: row.provider,
+            code: row.code,
+            detail: row.detail,
+        };
+        let recipient_index = row.recipient_index.and_then(|index| index.try_into().ok()).map(RecipientIndex);
+        let recorded = stored.into_event().map(|event| RecordedEvent {
+            event,
+            recipient_index,
+            received_at: row.received_at,
+            is_about_other_address: row.is_about_other_address,
+        });
+        reports.entry(row.message_id).or_default().push(recorded);
+    }
+    Ok(reports)
 }

@@ -9,7 +9,8 @@ use std::{
 use postrider_config::{self as config, ComplaintScope};
 use postrider_email::{
     delivery::{
-        DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
+        DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, PartialReports, ProviderName, SuppressionReason,
+        Verdict, one_line,
     },
     message::{ClientId, EmailAddress, MessageId, address_key},
 };
@@ -22,7 +23,7 @@ use uuid::Uuid;
 
 use super::EventLog;
 use crate::{
-    ERASED_ADDRESS, Outbox, PartialReports, StoreError,
+    ERASED_ADDRESS, Outbox, StoreError,
     checks::test_emails::record_test_events,
     database::{BY_INDEX, Tx, transaction},
     day::{Day, id_range},
@@ -62,7 +63,7 @@ impl EventRecorder {
     #[boxed]
     pub async fn record(&self, mut events: Vec<IncomingEvent>) -> Result<(), StoreError> {
         self.log.add_message_ids(&mut events).await?;
-        self.log.drop_refused(&mut events).await?;
+        self.log.keep_back_refused(&mut events).await?;
         if events.is_empty() {
             return Ok(());
         }
@@ -136,18 +137,8 @@ impl EventLog {
         let unmatched = Vec::from_iter(events.iter().copied().filter(|incoming| !has_message(incoming, &messages)));
         record_test_events(&mut tx, unmatched.iter().copied()).await?;
 
-        let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
-        let now = self.database.clock.now();
-        for incoming in events {
-            let matched = MatchedEvent::new(incoming, &messages);
-            suppressions.push(&matched, complaints);
-            columns.push(&matched, now);
-        }
-
-        // This lock makes the positions (sequence numbers) of events follow commit order.
-        let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS_LOCK);
-        sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut tx).await?;
-        let stored = columns.insert(&mut tx, &suppressions).await?;
+        let matched = Vec::from_iter(events.iter().map(|incoming| MatchedEvent::new(incoming, &messages)));
+        let counts = self.insert_events(&mut tx, &matched, complaints).await?;
         record_suspensions(&mut tx, events).await?;
         tx.commit().await?;
 
@@ -157,14 +148,33 @@ impl EventLog {
                 tracing::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
             }
         }
-        self.count_stored(stored, &messages);
+        self.count_stored(StoredEvents { counts, messages });
         self.record_unmatched_deliveries(unmatched).await
     }
 
+    /// Inserts the events, and the suppressions that result from them.
+    pub(super) async fn insert_events(
+        &self,
+        tx: &mut Tx,
+        events: &[MatchedEvent<'_>],
+        complaints: ComplaintScope,
+    ) -> sqlx::Result<Vec<StoredCount>> {
+        let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
+        let now = self.database.clock.now();
+        for matched in events {
+            suppressions.push(matched, complaints);
+            columns.push(matched, now);
+        }
+        // This lock makes the positions (sequence numbers) of events follow commit order.
+        let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS_LOCK);
+        sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *tx).await?;
+        columns.insert(tx, &suppressions).await
+    }
+
     /// Adds committed events to the statistics and the metrics.
-    fn count_stored(&self, stored: Vec<StoredCount>, messages: &HashMap<Uuid, FoundMessage>) {
-        for group in stored {
-            group.record_delivery_durations(messages);
+    pub(crate) fn count_stored(&self, StoredEvents { counts, messages }: StoredEvents) {
+        for group in counts {
+            group.record_delivery_durations(&messages);
             let StoredCount { provider, kind, bounce_reason, count, with_message, bounced_messages, .. } = group;
             for id in bounced_messages.into_iter().flatten() {
                 if let (Some(message), Ok(id)) = (messages.get(&id), MessageId::from_uuid(id)) {
@@ -185,6 +195,14 @@ fn has_message(incoming: &IncomingEvent, messages: &HashMap<Uuid, FoundMessage>)
 
 fn is_about_notice(incoming: &IncomingEvent, messages: &HashMap<Uuid, FoundMessage>) -> bool {
     incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming, messages)
+}
+
+pub(super) fn plausible_time(event: &DeliveryEvent, now: OffsetDateTime) -> OffsetDateTime {
+    if is_plausible(event.at, now) { event.at } else { now }
+}
+
+pub(super) fn stored_code(event: &DeliveryEvent) -> String {
+    one_line(&event.code, MAX_CODE_CHARS)
 }
 
 fn is_plausible(time: OffsetDateTime, now: OffsetDateTime) -> bool {
@@ -222,7 +240,7 @@ async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Res
 }
 
 /// The columns of a message that are needed to store its events.
-struct FoundMessage {
+pub(super) struct FoundMessage {
     id: Uuid,
     client: String,
     recipients: Vec<String>,
@@ -233,7 +251,7 @@ struct FoundMessage {
 
 /// Looks up the messages of these events. Runs one SQL statement for each day, so that an id is looked up only in its
 /// own partition.
-async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
+pub(super) async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
     let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
     for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
         days.entry(Day::from_id(id)).or_default().push(id);
@@ -271,15 +289,15 @@ async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<H
 }
 
 /// An event with its message and its recipient, as far as they were found.
-struct MatchedEvent<'a> {
-    incoming: &'a IncomingEvent,
-    fingerprint: i64,
-    message: Option<&'a FoundMessage>,
-    recipient_index: Option<usize>,
+pub(super) struct MatchedEvent<'a> {
+    pub(super) incoming: &'a IncomingEvent,
+    pub(super) fingerprint: i64,
+    pub(super) message: Option<&'a FoundMessage>,
+    pub(super) recipient_index: Option<usize>,
 }
 
 impl<'a> MatchedEvent<'a> {
-    fn new(incoming: &'a IncomingEvent, messages: &'a HashMap<Uuid, FoundMessage>) -> Self {
+    pub(super) fn new(incoming: &'a IncomingEvent, messages: &'a HashMap<Uuid, FoundMessage>) -> Self {
         let message = incoming.message_id.and_then(|id| messages.get(&id.as_uuid()));
         let recipient_index = message.and_then(|message| incoming.event.find_recipient(&message.recipients));
         Self { incoming, fingerprint: fingerprint(incoming), message, recipient_index }
@@ -309,7 +327,7 @@ impl<'a> MatchedEvent<'a> {
 }
 
 /// Computes the hash by which events are deduplicated. It is stored, so it must not change between versions.
-fn fingerprint(incoming: &IncomingEvent) -> i64 {
+pub(super) fn fingerprint(incoming: &IncomingEvent) -> i64 {
     let DeliveryEvent { provider, kind, recipient, .. } = &incoming.event;
     let mut hash = sha256::Hasher::default();
     match incoming.message_id {
@@ -360,7 +378,14 @@ struct EventColumns<'a> {
     is_about_other_address: Vec<bool>,
 }
 
-struct StoredCount {
+/// What a transaction has stored. It is counted after the commit.
+#[derive(Default)]
+pub(crate) struct StoredEvents {
+    pub(super) counts: Vec<StoredCount>,
+    pub(super) messages: HashMap<Uuid, FoundMessage>,
+}
+
+pub(super) struct StoredCount {
     provider: String,
     kind: String,
     bounce_reason: Option<String>,
@@ -393,7 +418,7 @@ impl<'a> EventColumns<'a> {
         // An event without a usable message id is stored under the nil UUID.
         self.message_id.push(message_id.map_or(Uuid::nil(), MessageId::as_uuid));
         self.fingerprint.push(matched.fingerprint);
-        self.occurred_at.push(if is_plausible(event.at, now) { event.at } else { now });
+        self.occurred_at.push(plausible_time(event, now));
         self.kind.push(event.kind.as_str());
         self.bounce_reason.push(event.bounce.map(|bounce| bounce.reason.as_str()));
         self.permanent.push(event.bounce.map(|bounce| bounce.permanent));
@@ -403,7 +428,7 @@ impl<'a> EventColumns<'a> {
         self.client.push(matched.message.map(|message| message.client.as_str()));
         self.recipient.push(matched.recipient());
         self.provider.push(event.provider.as_str());
-        self.code.push(one_line(&event.code, MAX_CODE_CHARS));
+        self.code.push(stored_code(event));
         // The detail may quote an address, so it is dropped if the message was erased or removed.
         let keeps_detail = matched.message.is_some_and(|message| !message.is_erased);
         self.detail.push(if keeps_detail { one_line(&event.detail, Verdict::DETAIL_LIMIT) } else { String::new() });

@@ -51,6 +51,7 @@ impl EventRetention {
             };
             after = database.with_retries("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
         }
+        self.log.remove_withheld(cutoff_day.first_id()).await?;
         self.log.remove_status_events(self.kept_for, self.messages.batch).await?;
         self.last_cutoff_day = Some(cutoff_day);
         Ok(())

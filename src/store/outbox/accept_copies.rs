@@ -1,24 +1,29 @@
 //! Stores copies of messages, each with a link to its first message, so that no recipient gets a second copy by
-//! mistake.
+//! mistake. The same transaction cancels the failed messages whose place the copies take.
 //!
-//! Every process takes the same advisory lock before it reads the links and stores copies. Copies use neither the queue
-//! in which incoming emails wait for a group commit, nor the express path. So they do not compete with incoming emails
-//! for either. The lock is needed because two resends can be for overlapping sets of recipients, which no idempotency key
-//! rules out.
+//! Every process takes the same advisory lock before it reads the links, since two resends can be for overlapping sets of
+//! recipients, which no idempotency key rules out. It then locks the messages of each family, and checks that none was
+//! retried, canceled, confirmed or erased since the caller has read it.
+//!
+//! Copies use neither the queue in which incoming emails wait for a group commit, nor the express path. So they do not
+//! compete with incoming emails for either.
 
 use std::collections::HashMap;
 
 use futures_util::future::try_join_all;
-use postrider_email::message::MessageId;
+use postrider_email::{delivery::Event, message::MessageId};
 use postrider_primitives::boxed;
 
 use super::{
     Outbox,
     accept::{NewRow, StoredMessages, insert_unclaimed},
-    content,
+    change, content,
     copy_links::{self, NewCopy},
 };
-use crate::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES_LOCK};
+use crate::{
+    AcceptResult, Change, CopyLinks, Extent, LaneId, Mode, NewMessage, StoreError,
+    database::{BY_INDEX, Tx, transaction::COPIES_LOCK},
+};
 
 /// The result of storing a [`NewCopy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,10 +38,12 @@ pub enum CopyResult {
     KeyReused(MessageId),
     /// Another copy for one of the same recipients prevents this one.
     Conflict(MessageId),
+    /// The first message or one of its copies has changed since the caller read it.
+    Changed,
 }
 
-/// Maps each rejected copy to the earlier copy that it conflicts with.
-type Conflicts = HashMap<MessageId, MessageId>;
+/// The copies that were refused, each with the cause.
+type Conflicts = HashMap<MessageId, CopyResult>;
 
 impl Outbox {
     /// Stores copies of different messages, and returns the result of each, in their order. Runs two statements for
@@ -74,7 +81,7 @@ impl Outbox {
         for row in &rows {
             let id = row.new.message.id;
             results.push(match conflicts.get(&id) {
-                Some(earlier) => CopyResult::Conflict(*earlier),
+                Some(refusal) => *refusal,
                 None if stored.contains_key(&id.as_uuid()) => CopyResult::Stored { id, lane: row.lane },
                 None => self.resolve_copy(row).await?,
             });
@@ -91,27 +98,43 @@ impl Outbox {
         let first_ids: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
         let database =
             self.database.general_pool.for_payload_size(rows.iter().map(|row| row.content.row_bytes()).sum());
-        let lock = format!("select pg_advisory_xact_lock({COPIES_LOCK});");
+        let lock = format!("{BY_INDEX} select pg_advisory_xact_lock({COPIES_LOCK});");
         let mut tx = database.begin(&lock).await?;
         let links = copy_links::read(&mut tx, &first_ids).await?;
+        let members = change::distinct(&change::uuids(&[first_ids, links.relatives()].concat()));
+        change::lock(&mut tx, &members).await?;
+        let mut members = change::read(&mut tx, &members, Extent::History).await?;
 
         let (mut allowed, mut conflicts) = (Vec::new(), Conflicts::new());
         for (copy, row) in copies.iter().zip(rows) {
-            let id = copy.new.message.id;
-            match links.conflict(copy.first, &copy.recipients, &copy.known) {
-                // A link to this same copy is no conflict: an earlier try of this call stored it.
-                Some(other) if other != id => {
-                    conflicts.insert(id, other);
-                }
-                _ => allowed.push(*row),
+            match refusal(copy, &links, &members) {
+                Some(refusal) => drop(conflicts.insert(copy.new.message.id, refusal)),
+                None => allowed.push(*row),
             }
         }
         let stored = insert_unclaimed(&mut tx, &allowed).await?;
         let linked: Vec<&NewCopy> =
             copies.iter().filter(|copy| stored.contains_key(&copy.new.message.id.as_uuid())).collect();
         copy_links::insert(&mut tx, &linked).await?;
-        tx.commit().await?;
+        give_way(&mut tx, &mut members).await?;
+        self.commit(tx, &members, Mode::Write).await?;
+        self.trace_ends(&members);
         Ok((stored, conflicts))
+    }
+
+    /// Cancels those of these failed messages whose place copies have taken. That can come about after the copies were
+    /// made, as when another recipient is confirmed.
+    #[boxed]
+    pub async fn cancel_replaced(&self, ids: &[MessageId]) -> Result<(), StoreError> {
+        let ids = change::distinct(&change::uuids(ids));
+        let transaction = || async {
+            let (mut tx, mut changes) = change::begin(&self.database, &ids, Mode::Write, Extent::History).await?;
+            give_way(&mut tx, &mut changes).await?;
+            self.commit(tx, &changes, Mode::Write).await?;
+            self.trace_ends(&changes);
+            Ok(())
+        };
+        self.database.general_pool.with_retries("cancel", transaction).await
     }
 
     /// Finds out why a copy was not inserted although it conflicts with no link.
@@ -128,4 +151,32 @@ impl Outbox {
             }
         }
     }
+}
+
+/// Why a copy must not be stored, if there is a reason.
+fn refusal(copy: &NewCopy, links: &CopyLinks, members: &[Change]) -> Option<CopyResult> {
+    // An earlier try of this call has stored it.
+    if links.family(copy.first).contains(&copy.new.message.id) {
+        return None;
+    }
+    if let Some(other) = links.conflict(copy.first, &copy.recipients, &copy.known) {
+        return Some(CopyResult::Conflict(other));
+    }
+    let is_erased = change::find(members, copy.first).is_none_or(|first| first.message.is_erased);
+    let has_changed = copy.revisions.iter().any(|(id, seen)| {
+        change::find(members, *id).is_some_and(|member| member.message.history().revision() != *seen)
+    });
+    (is_erased || has_changed).then_some(CopyResult::Changed)
+}
+
+/// Tells the failed ones among these locked messages for whom they have a copy.
+async fn give_way(tx: &mut Tx, members: &mut [Change]) -> sqlx::Result<()> {
+    let failed = copy_links::failed_among(members);
+    let links = copy_links::read(tx, &failed).await?;
+    for id in failed {
+        if let Some(member) = change::position(members, id.as_uuid()).map(|index| &mut members[index]) {
+            member.apply(Event::Copied(&links.copied(id, member.message.history())));
+        }
+    }
+    Ok(())
 }

@@ -2,22 +2,20 @@
 //! The SQL function `copy_family` decides for whom a copy replaces a message.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     iter,
 };
 
-use postrider_email::message::{MessageId, RecipientIndex};
+use postrider_email::{
+    delivery::History,
+    message::{MessageId, RecipientIndex},
+};
 use postrider_primitives::boxed;
 use sqlx::PgExecutor;
 use uuid::Uuid;
 
 use super::Outbox;
-use crate::{
-    NewMessage, StoreError,
-    database::Tx,
-    day::{Day, id_range, ids_since},
-    error::unreadable,
-};
+use crate::{Change, NewMessage, StoreError, database::Tx, error::unreadable};
 
 pub struct NewCopy {
     /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
@@ -30,6 +28,9 @@ pub struct NewCopy {
     pub is_exclusive: bool,
     /// The copies that the caller has taken into account. Any other copy for one of the recipients prevents this one.
     pub known: BTreeSet<MessageId>,
+    /// The [revisions](History::revision) of the first message and its relatives, as the caller has read them. If one has
+    /// changed since, that prevents this copy too.
+    pub revisions: BTreeMap<MessageId, usize>,
 }
 
 /// A copy that replaces a message: one of its own, or a later copy of the same original.
@@ -88,6 +89,11 @@ impl CopyLinks {
     /// Whether a copy takes the place of the message for this recipient.
     pub fn is_sent_again(&self, message: MessageId, recipient: RecipientIndex) -> bool {
         self.of(message).any(|link| link.is_for_any(&[recipient]))
+    }
+
+    /// The recipients for whom a copy takes the place of the message.
+    pub fn copied(&self, message: MessageId, history: History<'_>) -> Vec<RecipientIndex> {
+        history.recipients().filter(|recipient| self.is_sent_again(message, *recipient)).collect()
     }
 
     /// The copies that take the place of the message for this recipient, oldest first.
@@ -164,8 +170,16 @@ impl CopyLink {
     }
 }
 
-/// Runs one SQL statement.
+pub(super) fn failed_among(changes: &[Change]) -> Vec<MessageId> {
+    let failed = changes.iter().filter(|change| change.message.row.status.is_failed());
+    failed.filter_map(|change| MessageId::from_uuid(change.id).ok()).collect()
+}
+
+/// Runs at most one SQL statement.
 pub(super) async fn read<'e>(database: impl PgExecutor<'e>, messages: &[MessageId]) -> sqlx::Result<CopyLinks> {
+    if messages.is_empty() {
+        return Ok(CopyLinks::default());
+    }
     let ids: Vec<Uuid> = messages.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
         r#"
@@ -253,46 +267,5 @@ impl Outbox {
             awaiting.push((id, RecipientIndex(row.recipient_index.unsigned_abs())));
         }
         Ok(awaiting)
-    }
-
-    /// The other failed messages of this one's family that copies replace for all their unsent recipients. Runs one SQL
-    /// statement.
-    #[boxed]
-    pub async fn replaced_relatives(&self, message: MessageId) -> Result<Vec<MessageId>, StoreError> {
-        let statement = || {
-            sqlx::query_scalar!(
-                r#"
-                select family.id as "id!"
-                from copy_family($1) as family
-                where family.id <> $1
-                    and (select failed_at is not null from pending where id = family.id)
-                    and unsent_without_copy(family.id) = '{}'
-                "#,
-                message.as_uuid()
-            )
-            .fetch_all(&self.database.general_pool)
-        };
-        let ids = self.database.general_pool.with_retries("query", statement).await?;
-        Ok(ids.into_iter().filter_map(|id| MessageId::from_uuid(id).ok()).collect())
-    }
-
-    /// Keeps the copies of these distinct messages from recipients who have received the email since the copy was made.
-    /// A copy without another recipient is canceled. Runs one SQL statement, and another one to cancel.
-    pub(crate) async fn cancel_needless_copies(&self, first_ids: &[Uuid]) -> Result<(), StoreError> {
-        if first_ids.is_empty() {
-            return Ok(());
-        }
-        let (min_id, max_id) = ids_since(Day::from_id(id_range(first_ids).0).start(), self.database.clock.now());
-        let statement = || {
-            sqlx::query_file_scalar!("outbox/needless_copies.sql", first_ids, min_id, max_id)
-                .fetch_all(&self.database.general_pool)
-        };
-        let needless = self.database.general_pool.with_retries("cancel", statement).await?;
-        let ids: Vec<MessageId> = needless.into_iter().filter_map(|id| MessageId::from_uuid(id).ok()).collect();
-        if !ids.is_empty() {
-            let count = self.cancel_many(&ids).await?.len();
-            tracing::info!(count, "copies were canceled, because their first emails have arrived");
-        }
-        Ok(())
     }
 }

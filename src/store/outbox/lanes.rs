@@ -11,7 +11,6 @@ use time::OffsetDateTime;
 use super::{
     Outbox,
     dispatch::{Lane, LaneId},
-    restored::NEVER_DUE,
 };
 use crate::{NewMessage, StoreError, database::Runner, error::read_priority};
 
@@ -226,7 +225,10 @@ impl Outbox {
                 paused: row.paused,
                 paused_since: row.paused_since,
             };
-            lanes.push(LaneDue { lane, earliest: row.due_at.filter(|due_at| *due_at < NEVER_DUE) });
+            lanes.push(LaneDue {
+                lane,
+                earliest: row.due_at.filter(|due_at| *due_at < postrider_email::delivery::NEVER_DUE),
+            });
         }
         Ok(lanes)
     }

@@ -1,18 +1,19 @@
 //! The queue of messages: they are accepted, claimed, settled, queried and removed here.
 //!
-//! What happens to a message is decided in `email/delivery/transition.rs`. Its module docs list the rules that are in
-//! SQL.
+//! What happens to a message is decided in `email/delivery/change.rs`, and written by [`change`].
 
 mod accept;
 mod accept_copies;
 mod accept_keys;
 mod aliases;
+pub(crate) mod change;
 mod content;
 mod copy_links;
 mod dispatch;
 mod indexes;
 mod lanes;
 mod manage;
+mod needless_copies;
 mod partitions;
 mod partly_sent;
 pub(crate) mod plan_limits;
@@ -36,6 +37,8 @@ use write_probe::WriteHealth;
 
 pub use accept::{CommitError, NewRow, StoredMessages};
 pub use accept_copies::CopyResult;
+pub(crate) use change::Extent;
+pub use change::{Change, Mode};
 pub use content::{
     MessageRead, Metadata, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
 };
@@ -46,8 +49,6 @@ pub use dispatch::{
     IdempotencyKey, Lane, LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining,
     SettleResult, Settlement,
     block_reasons::{ContentFault, UnblockedLane},
-    confirmed::Confirmation,
-    reported::PartialReports,
     waits::{LANE_WAIT_INTERVAL, Wait},
 };
 pub use lanes::{LaneDue, LaneMode};
@@ -61,17 +62,18 @@ pub use manage::{
     erase::{ERASED_ADDRESS, ErasureMode},
     history::HISTORY_ENDS,
     list::{
-        CountFor, DeliveryFilter, Filter, LastProvider, ListQuery, Listed, Page, PageCursor, Phase, SearchText,
-        Selector, Subjects, Summary,
+        DeliveryFilter, Filter, LastProvider, ListQuery, Listed, Page, PageCursor, Phase, SearchText, Selector,
+        Subjects, Summary,
     },
     page_token_key::PageTokenKey,
-    requeue::{BackoffPosition, EndedBackoffs, RetryOptions},
+    requeue::{BackoffPosition, EndedBackoffs},
+    retry::RetryOptions,
     short_histories::{LONG_HISTORIES_PER_READ, ShortHistories},
 };
 pub use partitions::PartitionStatus;
 pub use partly_sent::PartlySentGroup;
 pub use refuse::{RefusedRequest, SearchFields};
-pub use restored::{Marker, ReleaseCounts, ReleaseOptions};
+pub use restored::{Marker, ReleaseOptions};
 pub use retention::{RetentionBacklog, RetentionJob, RetentionResult, purge::ContentPurge};
 pub use tally::QuotaReservation;
 

@@ -14,7 +14,7 @@ use postrider_chain::{AttemptLog, DemotionPolicy, Proceed};
 use postrider_config::Dispatch;
 use postrider_dispatch::{Recorded, RoundRules, RoundSetup};
 use postrider_email::{
-    delivery::{Attempt, Next, ProviderName, Round},
+    delivery::{Attempt, Event, Next, ProviderName, Round},
     message::RecipientIndex,
 };
 use postrider_shared_health::{DemotionScope, LimitCharge, LimitCount, LimitUsage};
@@ -52,7 +52,10 @@ impl RoundLog {
         let (rules, started_at) = (&self.rules, Instant::now());
         sleep(STATEMENT).await;
         let now = self.records.clock.now();
-        if rules.reports_to_settle(now).is_some_and(|partial| self.slot.stored.lock().settle_reported(partial, now)) {
+        if rules
+            .reports_to_settle(now)
+            .is_some_and(|partial| self.slot.stored.lock().apply(Event::Reported(partial), now))
+        {
             return Ending::Release;
         }
         let earlier = rules.needs_earlier_attempts().then(|| self.slot.stored.lock().earlier_attempts());
@@ -67,12 +70,12 @@ impl RoundLog {
         let round =
             if offer.open.is_empty() { Round::default() } else { rules.chain.clone().oneshot(offer).await.unwrap() };
         self.step().await;
-        let is_reported = rules.to_confirm(&round).is_some_and(|open| self.slot.stored.lock().is_reported(&open));
+        let is_reported = rules.to_confirm(&round).is_some_and(|open| self.slot.stored.lock().state.is_reported(&open));
         Ending::Round(Box::new(Round { is_reported, ..round }))
     }
 
     pub fn recorded(&self) -> Recorded {
-        let cancel_requested = self.slot.stored.lock().row.state.cancel_requested;
+        let cancel_requested = self.slot.stored.lock().row().cancel_requested;
         Recorded { attempts: self.recorded.load(Relaxed), cancel_requested }
     }
 

@@ -12,11 +12,10 @@ use postrider_chain::{BlockState, ChainCapacity, DemotionPolicy};
 use postrider_config::{Dispatch, Events, Retry};
 use postrider_dispatch::{CheckedRecipients, RoundRules};
 use postrider_email::{
-    delivery::{BlockReason, EmailResult, OutcomeClass, RetryPolicy, Status, SuppressionReason},
+    delivery::{BlockReason, Canceler, EmailResult, Event, OutcomeClass, RetryPolicy, Status, SuppressionReason},
     message::{self, ClientId, Clock, Message, MessageId, RecipientIndex},
 };
 use postrider_shared_health::ProviderMode;
-use postrider_store::PartialReports;
 use postrider_test_support::specimen::mailbox;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus as Random};
 use sha2::{Digest, Sha256};
@@ -304,12 +303,12 @@ impl<'a> World<'a> {
     fn update<T>(&mut self, index: usize, change: impl FnOnce(&mut Stored) -> T) -> T {
         let (elapsed, mut stored) = (self.elapsed(), self.outbox[index].stored.lock());
         let result = change(&mut stored);
-        let row = &stored.row;
+        let row = stored.row();
         if let (Some(due_at), _) = self.indexed[index] {
             self.waiting.remove(&(due_at, index));
         }
         self.waiting.extend(row.due_at.map(|due_at| (due_at, index)));
-        self.indexed[index] = (row.due_at, row.block_reason.clone());
+        self.indexed[index] = (row.due_at, stored.block_reason().cloned());
         let end = &mut self.run.fates[index].end;
         if end.is_none_or(|(status, _)| status != row.status) {
             *end = (!row.status.is_queued()).then_some((row.status, elapsed));
@@ -324,8 +323,8 @@ impl<'a> World<'a> {
             let is_blocked = |index: &usize| self.indexed[*index].1.as_ref() == Some(&batch.block_reason);
             let blocked = Vec::from_iter((0..self.outbox.len()).filter(is_blocked).take(batch.count));
             for &index in &blocked {
-                self.update(index, |Stored { row, message, .. }| {
-                    (row.block_reason, row.due_at) = (None, Some(message.accepted_at));
+                self.update(index, |Stored { state, message, .. }| {
+                    (state.row.wait_reason, state.row.due_at) = (None, Some(message.accepted_at));
                 });
             }
             if blocked.len() < batch.count {
@@ -375,8 +374,8 @@ impl<'a> World<'a> {
         self.run.fates[index].claims.push(Claim { at: (now - START).unsigned_abs(), is_idle: false });
         let slot = self.outbox[index].clone();
         let (message, recipients) = {
-            let Stored { message, row, suppressed, .. } = &*slot.stored.lock();
-            (message.clone(), CheckedRecipients::new(row.open.clone(), suppressed.clone(), &[], now))
+            let Stored { message, state, suppressed, .. } = &*slot.stored.lock();
+            (message.clone(), CheckedRecipients::new(state.open(), suppressed.clone(), &[], now))
         };
         let reservation = chain.first_for(message.id).and_then(|first| chain.reserve(&first, message.priority));
         let rules = RoundRules { claimed, message, recipients, chain, retry };
@@ -389,7 +388,7 @@ impl<'a> World<'a> {
         let now = self.now();
         let settlement = match ending {
             Ending::Release => {
-                return self.update(index, |stored| stored.release(now));
+                return self.update(index, |stored| stored.put_back(now));
             }
             Ending::Settlement(settlement) => *settlement,
             Ending::Round(round) => {
@@ -406,12 +405,9 @@ impl<'a> World<'a> {
     fn report(&mut self, Delivery { provider, email, recipient }: &Delivery) {
         let now = self.now();
         if let Some(held) = self.run.held.get_mut(email) {
-            held.reported[usize::from(recipient.0)] |= self.outbox[*email].stored.lock().is_held();
+            held.reported[usize::from(recipient.0)] |= self.outbox[*email].stored.lock().row().is_held();
         }
-        self.update(*email, |stored| {
-            stored.report_delivery(provider, *recipient, now);
-            stored.settle_reported(PartialReports::Ignore, now);
-        });
+        self.update(*email, |stored| stored.report_delivery(provider, *recipient, now));
     }
 
     /// Ends all rounds where they are, and starts a process that knows only what is stored.
@@ -420,12 +416,12 @@ impl<'a> World<'a> {
         self.run.crashes.push(elapsed);
         let mut replaces_accounts = false;
         for index in 0..self.outbox.len() {
-            let row = self.update(index, |stored| stored.row.clone());
+            let row = self.update(index, |stored| stored.row().clone());
             if row.status == Status::InProcess && row.due_at.is_none() {
                 let named = |name| self.process.chain().provider_names().position(|other| *other == name);
                 let provider = row.begun_at.and(row.provider).and_then(named);
                 self.run.fates[index].interruptions.push(Interruption { provider, lease_end: elapsed + lease });
-                self.update(index, |stored| stored.row.due_at = Some(START + elapsed + lease));
+                self.update(index, |stored| stored.state.row.due_at = Some(START + elapsed + lease));
                 replaces_accounts |= self.history.emails[index].crash.is_some_and(|crash| crash.replaces_accounts);
             }
         }
@@ -461,18 +457,22 @@ impl<'a> World<'a> {
         let (now, elapsed) = (self.now(), self.elapsed());
         for index in 0..self.outbox.len() {
             let Some(earlier) = self.backup.get(index).cloned() else {
-                self.update(index, |stored| stored.cancel_as_operator(now));
+                self.update(index, |stored| {
+                    // It has no lease to wait for, since it is gone.
+                    stored.put_back(now);
+                    stored.apply(Event::Canceled(Canceler::Operator), now)
+                });
                 continue;
             };
             // The database has forgotten a cancellation or a suppression. A retry may have caused a duplicate.
-            let is_remembered = earlier.row.state.cancel_requested || !earlier.suppressed.0.is_empty();
+            let is_remembered = earlier.row().cancel_requested || !earlier.suppressed.0.is_empty();
             let is_retry = self.history.emails[index].action.is_some_and(|(action, _)| action == Action::Retry);
             self.run.fates[index].acted_at.take_if(|_| !is_remembered && !is_retry);
             let held = self.update(index, |stored| {
                 *stored = earlier;
-                let has_lost_reply = stored.row.state.unknown_since.is_some();
-                stored.hold(now);
-                stored.is_held().then_some(Held {
+                let has_lost_reply = stored.row().unknown_since.is_some();
+                stored.apply(Event::Restored, now);
+                stored.row().is_held().then_some(Held {
                     since: elapsed,
                     released_at: None,
                     reported: [false; 3],
@@ -485,21 +485,23 @@ impl<'a> World<'a> {
     }
 
     fn review(&mut self, review: Review) {
-        let now = self.now();
+        let (now, longest_wait) = (self.now(), self.retry.longest_wait);
         let calls = Vec::from_iter(self.adapters.iter().flat_map(|adapter| adapter.state.lock().calls.clone()));
         for index in Vec::from_iter(self.run.held.keys().copied()) {
             let is_reached =
                 |one: &RecipientIndex| calls.iter().any(|call| call.email == index && call.reached[usize::from(one.0)]);
             let is_released = self.update(index, |stored| {
-                let reached = stored.row.open.iter().filter(|one| is_reached(one)).count();
-                match review {
-                    _ if !stored.is_held() => {}
-                    Review::Release => return stored.release_held(false, now),
-                    Review::ByLogs if reached == 0 => return stored.release_held(true, now),
-                    Review::ByLogs if reached == stored.row.open.len() => stored.confirm(now),
-                    Review::ByLogs | Review::Cancel => stored.cancel_as_operator(now),
-                }
-                false
+                let open = stored.state.open();
+                let reached = open.iter().filter(|one| is_reached(one)).count();
+                let release = |includes_unknown| Event::Released { includes_unknown, longest_wait };
+                let event = match review {
+                    _ if !stored.row().is_held() => return false,
+                    Review::Release => release(false),
+                    Review::ByLogs if reached == 0 => release(true),
+                    Review::ByLogs if reached == open.len() => Event::Confirmed("it is in the log"),
+                    Review::ByLogs | Review::Cancel => Event::Canceled(Canceler::Operator),
+                };
+                stored.apply(event, now) && matches!(event, Event::Released { .. })
             });
             self.run.held.get_mut(&index).unwrap().released_at = is_released.then_some(self.elapsed());
         }
@@ -512,16 +514,16 @@ impl<'a> World<'a> {
         self.repaired_at = self.process.chain().repaired_at();
         for (_, index) in self.waiting.clone() {
             self.update(index, |stored| {
-                let (is_held, row) = (stored.is_held(), &mut stored.row);
-                let may_be_repaired = match &row.block_reason {
-                    _ if is_held => false,
+                let row = stored.row();
+                let last_class = row.last_attempt.as_ref().map(|last| last.class);
+                let may_be_repaired = match stored.block_reason() {
+                    _ if row.is_held() => false,
                     Some(reason) => !reason.left_out.is_empty(),
-                    None => {
-                        row.state.rounds == 0 && matches!(row.last_class, Some(Throttled | QuotaUsedUp | Misconfigured))
-                    }
+                    None => row.rounds == 0 && matches!(last_class, Some(Throttled | QuotaUsedUp | Misconfigured)),
                 };
+                let row = &mut stored.state.row;
                 if may_be_repaired && row.status != Status::InProcess {
-                    (row.due_at, row.block_reason) = (row.due_at.min(Some(now)), None);
+                    (row.due_at, row.wait_reason) = (row.due_at.min(Some(now)), None);
                 }
             });
         }
@@ -530,16 +532,12 @@ impl<'a> World<'a> {
     fn act(&mut self, index: usize) {
         let (now, retry, (action, _)) = (self.now(), self.retry.clone(), self.history.emails[index].action.unwrap());
         let has_changed = self.update(index, |stored| match action {
-            Action::Cancel => {
-                let is_cancelable = stored.row.is_cancelable();
-                stored.row.cancel(now);
-                is_cancelable
-            }
+            Action::Cancel => stored.apply(Event::Canceled(Canceler::Application), now),
             Action::Retry => stored.retry(&retry, now),
             Action::Suppress => {
                 let (last, _) = stored.message.email.recipients().last().unwrap();
                 stored.suppressed.0.push((last, SuppressionReason::Manual));
-                stored.row.status.is_queued()
+                stored.row().status.is_queued()
             }
         });
         self.run.fates[index].acted_at = has_changed.then_some(self.elapsed());

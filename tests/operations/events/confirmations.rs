@@ -81,7 +81,7 @@ async fn an_email_that_awaits_its_retry_or_cannot_have_been_sent_is_not_confirme
     let waiting = app.send(email_to(ADA)).await;
     app.wait_for(&waiting, Status::RequiredResend).await;
     let refused = postrider(&app, &format!("confirm {waiting}")).await;
-    assert!(refused.code != 0 && refused.err.contains("failed, canceled, expired or held"), "{refused:?}");
+    assert!(refused.code != 0 && refused.err.contains(&format!("{waiting}: it is still to be sent")), "{refused:?}");
     let long_note = postrider(&app, &format!("confirm {waiting} --note {}", "x".repeat(201))).await;
     assert!(long_note.err.contains("note"), "{long_note:?}");
 

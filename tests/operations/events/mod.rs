@@ -2,6 +2,7 @@
 
 mod confirmations;
 mod demotion_check;
+mod doubts;
 mod figures;
 mod history;
 mod lost_replies;

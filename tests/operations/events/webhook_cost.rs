@@ -5,7 +5,7 @@ use std::time::Duration;
 use postrider_config::Pooling;
 use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
 use postrider_email::message::ClientId;
-use postrider_store::WebhookSelection;
+use postrider_store::{Mode, WebhookSelection};
 use postrider_test_support::{
     caller::emails,
     events::reports::{delays, record},
@@ -186,7 +186,7 @@ async fn rows_committed_late_are_found_by_the_next_poll_and_older_ones_by_a_scan
         queue.claim_webhooks(&client, WebhookSelection::Due, 10, Duration::from_hours(1)).await.unwrap().len()
     };
     let cancel = async || {
-        database.outbox.cancel_many(&Draft::default().accept(&database.outbox, 1).await).await.unwrap();
+        database.outbox.cancel_many(&Draft::default().accept(&database.outbox, 1).await, Mode::Write).await.unwrap();
     };
     // Commits a staged event and a retry whose times lie that far before the last poll.
     let commit_late = async |age: &str| {

@@ -171,12 +171,12 @@ async fn an_email_is_sent_again_after_a_canceled_copy_and_a_failed_one() {
     let shop = shop().await;
     let first = refused_invoice(&shop, Further::Bcc).await;
     shop.first.set_refusal(Some(ACCESS_DENIED));
-    for line in [RESEND, "cancel --status failed", RESEND] {
+    for line in [RESEND, "cancel --status failed", &format!("{RESEND} --status canceled,sent")] {
         shop.run(line).await.expect_success();
         shop.wait_until_idle().await;
     }
     shop.first.set_refusal(None);
-    assert_eq!(shop.app.status(&first).await.copies.len(), 2);
+    assert_eq!(shop.app.database.count("copy_link").await, 2);
     Box::pin(resend_once(shop, &first)).await;
 }
 

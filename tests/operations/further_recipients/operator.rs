@@ -158,18 +158,18 @@ pub(super) async fn refused_invoice(shop: &Shop, further: Further) -> String {
 }
 
 #[tokio::test]
-async fn a_second_run_cancels_a_failed_email_that_has_its_copy() {
+async fn a_copy_is_stored_only_together_with_the_cancellation_of_its_failed_email() {
     let shop = shop().await;
     let id = refused_invoice(&shop, Further::Nobody).await;
     shop.app.database.execute("alter table event add constraint no_cancel check (kind <> 'CANCELED')").await;
-    assert_eq!(shop.run("resend --delivery unsent").await.out, "1 will be sent again\n");
-    shop.wait_until_idle().await;
+    assert_ne!(shop.run("resend --delivery unsent").await.code, 0);
     shop.app.database.execute("alter table event drop constraint no_cancel").await;
-    assert!(shop.run("resend --delivery unsent --dry-run").await.err.contains("already have a copy"));
-    assert_eq!(shop.app.status(&id).await.status(), Status::FailedNotRetryable);
+    let status = shop.app.status(&id).await;
+    assert_eq!((status.status(), status.copies.len()), (Status::FailedNotRetryable, 0));
 
     shop.run("resend --delivery unsent").await.expect_success();
     assert_eq!(shop.app.status(&id).await.status(), Status::Canceled);
+    shop.wait_until_idle().await;
     assert_eq!(shop.received_by(&customer(0)), 1);
     shop.app.finish().await;
 }
@@ -226,14 +226,14 @@ async fn a_suppressed_customer_is_not_canceled_for_a_copy_to_the_cc() {
 }
 
 #[tokio::test]
-async fn a_canceled_copy_is_no_remedy() {
+async fn a_copy_that_is_canceled_while_it_waits_is_no_remedy() {
     let shop = shop().await;
-    refused_invoice(&shop, Further::Bcc).await;
-    shop.first.set_refusal(Some(ACCESS_DENIED));
-    for line in ["resend --delivery unsent", "cancel --status failed"] {
-        shop.run(line).await.expect_success();
-        shop.wait_until_idle().await;
-    }
+    let id = refused_invoice(&shop, Further::Bcc).await;
+    shop.first.set_refusal(Some(super::GREYLISTED));
+    shop.run("resend --delivery unsent").await.expect_success();
+    let copy = shop.app.status(&id).await.copies.remove(0);
+    shop.app.wait_for(&copy, Status::RequiredResend).await;
+    shop.run("cancel --status pending").await.expect_success();
     listed(&shop.app, "MESSAGES_FAILED", |problem| problem.summary.contains("partly sent")).await;
     assert!(shop.run("list --delivery unsent --output=json").await.out.contains("PARTLY_SENT"));
     shop.app.finish().await;

@@ -5,6 +5,7 @@ mod bulk;
 mod cli;
 mod console;
 mod displays;
+mod races;
 mod sequences;
 mod submitted;
 mod timing;

@@ -327,12 +327,12 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
         assert_eq!(dry_runs(&service, matching(filter.clone())).await, [1, 1, 1, 0], "{filter:?}");
     }
     for (id, change, expected) in [
-        (&one.again, "accepted_before = true", [2, 3, 6, 3]),
-        (&one.exhausted, "unknown_since = now()", [2, 3, 6, 4]),
-        (&one.refused, "expire_at = now()", [1, 2, 6, 4]),
-        (&one.unknown, "cancel_requested = true", [1, 1, 6, 4]),
+        (&one.again, "event set class = 'ACCEPTED' where message_id", [2, 3, 6, 3]),
+        (&one.exhausted, "event set class = 'OUTCOME_UNKNOWN' where message_id", [1, 3, 6, 4]),
+        (&one.refused, "pending set expire_at = now() where id", [0, 2, 6, 4]),
+        (&one.unknown, "pending set cancel_requested = true where id", [0, 1, 6, 4]),
     ] {
-        service.database.execute(&format!("update pending set {change} where id = '{id}'")).await;
+        service.database.execute(&format!("update {change} = '{id}'")).await;
         assert_eq!(dry_runs(&service, matching(any())).await, expected, "{change}");
         assert_eq!(dry_runs(&service, ids(&one.all().map(|(id, _)| id))).await, expected, "{change}");
     }

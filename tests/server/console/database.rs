@@ -65,7 +65,7 @@ async fn reloading_a_slow_count_takes_no_further_connection() {
     let system = System::start().await;
     system.failed("shop", emails("ada", 1)).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    let (messages, count) = (lock(&system, "message").await, "Counts how many of the messages");
+    let (messages, count) = (lock(&system, "message").await, "Returns the newest messages in a range");
     abandon(&system, visitor.request(Method::GET, "cancel?all=1"), count).await;
     for _ in 0..3 {
         let reload = visitor.request(Method::GET, "cancel?all=1").timeout(Duration::from_millis(300));

@@ -13,7 +13,7 @@ use postrider_email::{
     delivery::{Next, OutcomeClass, Round, Status},
     message::{MessageId, RecipientIndex},
 };
-use postrider_store::{Confirmation, RetryOptions, Settlement};
+use postrider_store::{Mode, RetryOptions, Settlement};
 use postrider_test_support::{
     documents::{blocks, read},
     outbox::{Draft, attempt, claim},
@@ -167,13 +167,13 @@ async fn transitions_by_retry() -> BTreeSet<Transition> {
             include_outcome_unknown: true,
             include_too_old: false,
             longest_wait,
-            dry_run: false,
+            mode: Mode::Write,
             limit: None,
         };
         db.outbox.retry(&ids, options).await.expect("the message is retried");
         transitions.insert((status.as_str(), stored_status(&db, lease.id).await));
         // The next claim must not find this message.
-        db.outbox.cancel_many(&ids).await.expect("the message is canceled");
+        db.outbox.cancel_many(&ids, Mode::Write).await.expect("the message is canceled");
     }
     transitions
 }
@@ -182,7 +182,9 @@ async fn transitions_by_operator() -> BTreeSet<Transition> {
     let db = Database::new().await;
     let expired = Draft::default().accept(&db.outbox, 1).await[0];
     let lease = claim(&db.outbox, 1).await[0].lease;
-    let round = Round { attempts: vec![attempt("primary", &[OutcomeClass::Unavailable])], ..Round::default() };
+    let mut server_error = attempt("primary", &[OutcomeClass::Unavailable]);
+    server_error.outcome.verdicts[0].1.code = "500".to_owned();
+    let round = Round { attempts: vec![server_error], ..Round::default() };
     db.outbox.settle(&[Settlement::new(lease, 1, round, Next::Finished(Status::Expired))]).await.expect("it expires");
     let held = Draft::default().accept(&db.outbox, 2).await;
     db.execute("insert into restore_marker default values").await;
@@ -194,11 +196,10 @@ async fn transitions_by_operator() -> BTreeSet<Transition> {
     {
         for action in actions {
             let before = stored_status(&db, id).await;
-            let confirmation = Confirmation { id, recipients: vec![RecipientIndex(0)] };
             let result = match *action {
                 "CancelEmail" => db.outbox.cancel(&[id], None).await.map(drop),
-                "cancel" => db.outbox.cancel_many(&[id]).await.map(drop),
-                _ => db.outbox.confirm(&[confirmation], "it was sent").await.map(drop),
+                "cancel" => db.outbox.cancel_many(&[id], Mode::Write).await.map(drop),
+                _ => db.outbox.confirm(&[id], "it was sent", Mode::Write).await.map(drop),
             };
             result.expect(action);
             transitions.insert((before, stored_status(&db, id).await));

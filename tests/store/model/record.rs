@@ -1,13 +1,20 @@
 //! What the statements of the outbox do to one message: accept, claim, renew, release, cancel.
 //!
-//! [`outbox_row`] says what becomes of the row. This adds the lease and the history, in values that are cheap enough
-//! to explore every state. [`super::interleavings`] checks that the SQL agrees.
+//! The program's own [`StoredMessage::apply`] and the [`hot_path`] say what becomes of the row. This keeps it, with the
+//! holder of the lease and the history, in values that are cheap enough to explore every state.
+//! [`super::interleavings`] checks that the SQL agrees.
 
-use postrider_email::delivery::{DeliveryState, EndReason, OutcomeClass, ProviderName, Status};
-use postrider_store::HistoryKind;
-use postrider_test_support::outbox_row::{self, Claim};
+use std::time::Duration;
+
+use postrider_email::delivery::{
+    self, Canceler, Event, HistoryKind, LastAttempt, OutcomeClass, ProviderName, Reclaim, Status, StoredMessage,
+};
+use postrider_test_support::hot_path;
 
 use super::values::{Broken, LEASE, Provider, Recipients, Setup, Tick, Try, at, tick};
+
+/// The token of any lease in an expanded row. The model itself knows who holds it.
+pub const TOKEN: i64 = 0;
 
 /// The holder of a lease: the dispatcher of that number, or one that has crashed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -86,7 +93,7 @@ impl Record {
     }
 
     pub fn accept(setup: &Setup, now: Tick) -> Self {
-        let row = outbox_row::Row::new(setup.untried(), Recipients::first(setup.recipients).indices(), at(now));
+        let row = hot_path::accept(&setup.untried(), setup.recipients.into(), at(now));
         let mut record = Self::default();
         record.store(setup, &row, None);
         record
@@ -113,21 +120,23 @@ impl Record {
 
         let keyed = if setup.is_broken(Broken::HoldSentAgain) { &Provider::ALL } else { setup.keyed };
         let idempotent = Vec::from_iter(keyed.iter().map(|provider| provider.name()));
-        let claim =
-            Claim { first: &first.name(), idempotent: &idempotent, max_rounds: setup.max_rounds.map(u32::from) };
+        let claim = Reclaim {
+            token: TOKEN,
+            lease: Duration::ZERO,
+            first_provider: &first.name(),
+            idempotent: &idempotent,
+            max_rounds: setup.max_rounds.map(u32::from),
+            second_wait: None,
+        };
         let mut row = taken.expand(setup);
-        let Err(reason) = row.claim(&claim, at(now)) else {
+        if hot_path::claim(&mut row, claim, at(now)) {
             self.store(setup, &row, Some((token, now + LEASE)));
             return (ClaimReply::Claimed(self.row.expect("it was claimed").claimed()), accounted);
-        };
-        match reason {
-            EndReason::Canceled => self.tell(HistoryKind::Canceled),
-            EndReason::Expired => self.tell(HistoryKind::Expired),
-            EndReason::GaveUp => self.tell(HistoryKind::GaveUp),
-            EndReason::NoRoundLeft => {}
         }
-        if reason == EndReason::Expired && setup.is_broken(Broken::UnknownIsForgottenOnExpiry) {
-            row.status = Status::Expired;
+        let ended_by = row.entries.last().map(|entry| entry.kind).filter(|kind| *kind != HistoryKind::Reclaim);
+        ended_by.into_iter().for_each(|kind| self.tell(kind));
+        if ended_by == Some(HistoryKind::Expired) && setup.is_broken(Broken::UnknownIsForgottenOnExpiry) {
+            row.row.status = Status::Expired;
         }
         self.store(setup, &row, None);
         (ClaimReply::Ended, accounted)
@@ -142,7 +151,7 @@ impl Record {
     /// Releases the message unsent. Returns whether the lease was valid.
     pub fn release(&mut self, setup: &Setup, now: Tick, token: Token) -> bool {
         let Some(mut row) = self.held(token).map(|row| row.expand(setup)) else { return false };
-        row.release(at(now));
+        row.apply(Event::PutBack { token: TOKEN, delay: Duration::ZERO, reason: None }, at(now)).expect("it is held");
         self.store(setup, &row, None);
         true
     }
@@ -152,10 +161,8 @@ impl Record {
     pub fn cancel(&mut self, setup: &Setup, now: Tick) -> Option<Status> {
         if let Some(before) = self.row.filter(|row| row.is_cancelable(setup)) {
             let mut row = before.expand(setup);
-            row.cancel(at(now));
-            if row.status != Status::InProcess {
-                self.tell(HistoryKind::Canceled);
-            }
+            row.apply(Event::Canceled(Canceler::Application), at(now)).expect("it is cancelable");
+            row.entries.iter().for_each(|entry| self.tell(entry.kind));
             self.store(setup, &row, before.lease());
         }
         self.status()
@@ -166,7 +173,8 @@ impl Record {
     }
 
     /// Stores a row with the holder and the end of its lease, or removes a finished one.
-    pub fn store(&mut self, setup: &Setup, row: &outbox_row::Row, lease: Option<(Token, Tick)>) {
+    pub fn store(&mut self, setup: &Setup, message: &StoredMessage, lease: Option<(Token, Tick)>) {
+        let row = &message.row;
         if row.status.is_finished() {
             self.row = None;
             self.finished = (!setup.is_broken(Broken::FinishedWithoutAWord)).then_some(row.status);
@@ -178,15 +186,15 @@ impl Record {
             due_at: lease.map(|(_, end)| end).or(row.due_at.map(tick)),
             token: lease.map(|(token, _)| token),
             begun_at: row.begun_at.map(tick),
-            unknown_since: row.state.unknown_since.map(tick),
-            rounds: u8::try_from(row.state.rounds).expect("few rounds"),
+            unknown_since: row.unknown_since.map(tick),
+            rounds: u8::try_from(row.rounds).expect("few rounds"),
             attempts: u8::try_from(row.attempts).expect("few attempts"),
-            last: provider(&row.last_provider).zip(row.last_class),
+            last: row.last_attempt.as_ref().and_then(|last| Some((provider(&last.provider)?, last.class))),
             provider: provider(&row.provider),
-            try_first: row.state.try_first.is_some(),
-            accepted_before: row.state.accepted_before,
-            cancel_requested: row.state.cancel_requested,
-            open: Recipients::of(&row.open),
+            try_first: row.ask_first,
+            accepted_before: row.accepted_before,
+            cancel_requested: row.cancel_requested,
+            open: Recipients::of(&message.open()),
         });
     }
 
@@ -217,27 +225,32 @@ impl Record {
 
 impl Row {
     /// The row in the program's own types.
-    pub fn expand(&self, setup: &Setup) -> outbox_row::Row {
-        let state = DeliveryState {
-            rounds: self.rounds.into(),
-            accepted_before: self.accepted_before,
-            unknown_since: self.unknown_since.map(at),
-            unknown_provider: self.unknown_at().map(Provider::name),
-            try_first: self.provider.filter(|_| self.try_first).map(Provider::name),
-            untried: self.attempts == 0,
-            cancel_requested: self.cancel_requested,
-            ..setup.untried()
-        };
-        outbox_row::Row {
+    pub fn expand(&self, setup: &Setup) -> StoredMessage {
+        let mut message = hot_path::accept(&setup.untried(), setup.recipients.into(), at(0));
+        let last_attempt = self.last.map(|(provider, class)| LastAttempt {
+            at: at(0),
+            provider: Some(provider.name()),
+            class,
+            code: None,
+            provider_message_id: None,
+        });
+        message.row = delivery::Row {
             status: self.status,
             due_at: self.due_at.map(at),
-            provider: self.provider.map(Provider::name),
+            token: self.token.map(|_| TOKEN),
             begun_at: self.begun_at.map(at),
+            open_recipients: Some(self.open.indices()),
+            accepted_before: self.accepted_before,
+            unknown_since: self.unknown_since.map(at),
+            provider: self.provider.map(Provider::name),
+            ask_first: self.try_first,
+            cancel_requested: self.cancel_requested,
+            rounds: self.rounds.into(),
             attempts: self.attempts.into(),
-            last_provider: self.last.map(|(provider, _)| provider.name()),
-            last_class: self.last.map(|(_, class)| class),
-            ..outbox_row::Row::new(state, self.open.indices(), at(0))
-        }
+            last_attempt,
+            ..message.row
+        };
+        message
     }
 
     /// The holder and the end of its lease.
@@ -246,7 +259,7 @@ impl Row {
     }
 
     pub fn is_cancelable(&self, setup: &Setup) -> bool {
-        self.expand(setup).is_cancelable()
+        !self.cancel_requested && self.expand(setup).apply(Event::Canceled(Canceler::Application), at(0)).is_ok()
     }
 
     /// Whether it must not wait any longer.

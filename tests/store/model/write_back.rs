@@ -1,15 +1,16 @@
 //! What the start of an attempt, a settle and a late outcome do to one message.
 //!
-//! Like [`super::record`], this adds the check of the lease and the history to what `outbox_row` makes of the row.
+//! Like [`super::record`], this adds the check of the lease and the history to what the program makes of the row.
 
 use postrider_email::{
-    delivery::{Attempt, OutcomeClass, Status},
+    delivery::{Attempt, Event, OutcomeClass},
     message::MessageId,
 };
 use postrider_store::{AttemptStart, HistoryKind, Lease, Settlement};
+use postrider_test_support::hot_path;
 
 use super::{
-    record::{Record, Row, Token},
+    record::{Record, Row, TOKEN, Token},
     values::{Broken, Decision, Provider, Recipients, Setup, Tick, Try, at},
 };
 
@@ -62,11 +63,6 @@ impl Outcome<'_> {
             next: self.decision.next(),
         }
     }
-
-    /// Whether the last attempt left no offered recipient unfinished.
-    fn is_closed(&self) -> bool {
-        self.tries.last().is_some_and(|one| one.left(|class| !class.is_final()).is_empty())
-    }
 }
 
 fn counts_as_round(tries: &[Try]) -> bool {
@@ -99,13 +95,13 @@ impl Record {
         };
         let mut row = before.expand(setup);
         let (finished, open, to) = (unrecorded(setup, &before, step.tries), step.open.indices(), step.to.name());
-        if !row.start_attempt(&AttemptStart::new(step.round.into(), &finished, &open, &to), at(now)) {
+        if !hot_path::start_attempt(&mut row, &AttemptStart::new(step.round.into(), &finished, &open, &to), at(now)) {
             self.cut_short(setup, now, token, step);
             return Held::Lost;
         }
         self.record_tries(&before, step.tries, step.round);
         if setup.hold && setup.is_broken(Broken::HoldBegunWithoutRecord) {
-            row.begun_at = None;
+            row.row.begun_at = None;
         }
         self.store(setup, &row, before.lease());
         Held::Held { cancel_requested: before.cancel_requested }
@@ -140,21 +136,17 @@ impl Record {
     fn settle_held(&mut self, setup: &Setup, now: Tick, before: Row, outcome: Outcome<'_>) {
         let mut row = before.expand(setup);
         if setup.is_broken(Broken::SettleOpensWhatWasAccepted) {
-            row.open = Recipients::first(setup.recipients).indices();
+            row.row.open_recipients = None;
         }
-        let lease = Lease { id: MessageId::new_at(at(0)), token: 0 };
+        // A model without the fence takes any row for its own.
+        row.row.token = Some(TOKEN);
+        let lease = Lease { id: MessageId::new_at(at(0)), token: TOKEN };
         let settlement = outcome.settlement(lease, unrecorded(setup, &before, outcome.tries));
-        row.settle(&settlement, outcome.is_closed(), at(now));
+        row.apply(Event::RoundEnded(&settlement), at(now)).expect("it is held");
         self.record_tries(&before, outcome.tries, outcome.round);
-        if row.due_at.is_none() {
-            let is_sent_late =
-                row.status == Status::SuccessSent && outcome.decision != Decision::Finished(Status::SuccessSent);
-            let is_last_word = !settlement.attempts.is_empty() && (outcome.is_closed() || is_sent_late);
-            if let Some(kind) = ended_by(setup, now, &before, row.status, is_last_word) {
-                self.tell(kind);
-            }
-        } else if setup.is_broken(Broken::FailureWithoutDueTime) && row.state.rounds > 0 {
-            row.due_at = Some(at(Tick::MAX));
+        row.entries.iter().filter(|entry| entry.kind != HistoryKind::Attempt).for_each(|entry| self.tell(entry.kind));
+        if row.row.due_at.is_some() && setup.is_broken(Broken::FailureWithoutDueTime) && row.row.rounds > 0 {
+            row.row.due_at = Some(at(Tick::MAX));
         }
         self.store(setup, &row, None);
     }
@@ -182,7 +174,9 @@ impl Record {
         let is_accepted = news > 0 && !accepted.is_empty() && !setup.is_broken(Broken::LateAcceptanceIgnored);
         if let Some(before) = self.row.filter(|_| is_accepted) {
             let mut row = before.expand(setup);
-            row.accept_late(&accepted.indices());
+            let attempts = outcome.tries.iter().map(|one| one.attempt(setup, at(one.started_at))).collect();
+            let lost = Lease { id: MessageId::new_at(at(0)), token: !TOKEN };
+            row.apply(Event::RoundEnded(&outcome.settlement(lost, attempts)), at(0)).expect_err("its lease is lost");
             self.store(setup, &row, before.lease());
         }
         if news == 0 && !is_empty { WriteBack::Done } else { WriteBack::Late }
@@ -210,18 +204,4 @@ fn is_unrecorded(row: &Row, one: &Try) -> bool {
 
 fn unrecorded(setup: &Setup, row: &Row, tries: &[Try]) -> Vec<Attempt> {
     tries.iter().filter(|one| is_unrecorded(row, one)).map(|one| one.attempt(setup, at(one.started_at))).collect()
-}
-
-/// What ended the message, where that was not the last attempt.
-fn ended_by(setup: &Setup, now: Tick, before: &Row, status: Status, is_last_word: bool) -> Option<HistoryKind> {
-    let is_over = matches!(status, Status::FailedOutcomeUnknown | Status::FailedRetriesExhausted);
-    match status {
-        Status::SuccessSent if is_last_word => None,
-        Status::SuccessSent | Status::Canceled => Some(HistoryKind::Canceled),
-        Status::Expired => Some(HistoryKind::Expired),
-        Status::FailedOutcomeUnknown if before.cancel_requested => Some(HistoryKind::Canceled),
-        _ if is_over && setup.is_expired(now) => Some(HistoryKind::Expired),
-        _ if is_over && setup.give_up_at <= now => Some(HistoryKind::GaveUp),
-        _ => None,
-    }
 }

@@ -273,8 +273,9 @@ async fn many_messages_are_canceled_in_one_call_and_each_has_its_result() {
     let ids = [ours[1], theirs, ours[0], nobodys, ours[1], ours[2]];
     let off = Some(Status::Canceled);
     assert_eq!(db.outbox.cancel(&ids[2..3], Some(&client)).await.unwrap(), [off]);
-    assert_eq!(statements.take(), 1, "one statement for all waiting messages");
+    assert_eq!(statements.take(), 5, "begin, lock, read, write, commit");
     assert_eq!(db.outbox.cancel(&ids, Some(&client)).await.unwrap(), [off, None, off, None, off, off]);
+    assert_eq!(statements.take(), 6, "the same for many, and one for their histories");
     assert_eq!(db.outbox.cancel(&[], None).await.unwrap(), []);
     let status = db.outbox.status(&[theirs], None).await.unwrap().remove(0).status;
     assert_eq!(status, Status::NotYetSent, "the message of another client is not canceled");

@@ -146,6 +146,7 @@ fn attempt(provider: &str, classes: &[(u16, OutcomeClass)]) -> HistoryEntry {
 
 fn action(kind: HistoryKind) -> HistoryEntry {
     HistoryEntry {
+        cancel_cause: None,
         kind,
         at: START,
         duration: None,

@@ -8,7 +8,7 @@ use postrider_email::{
     message::EmailAddress,
 };
 use postrider_operations::list::{self, Detail};
-use postrider_store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store};
+use postrider_store::{ContentPurge, ErasureMode, Filter, ListQuery, Mode, Outbox, RetryOptions, Settlement, Store};
 use postrider_test_support::{
     outbox::{Draft, HOUR, attempt, claim, insert, settlement},
     postgres::Database,
@@ -169,11 +169,11 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
         include_outcome_unknown: false,
         include_too_old: false,
         longest_wait: HOUR,
-        dry_run: false,
+        mode: Mode::Write,
         limit: None,
     };
     let retried = outbox.retry(&ids, retry).await.unwrap();
-    assert_eq!(retried.iter().map(|(_, count)| count).sum::<u64>(), 1);
+    assert_eq!(retried.iter().filter(|change| change.is_applied()).count(), 1);
     outbox.database().close().await;
 
     let after = rows_read(&db).await;

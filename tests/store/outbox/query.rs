@@ -80,7 +80,7 @@ async fn the_number_of_statements_does_not_grow_with_the_messages() {
             .collect();
         db.outbox.settle(&settlements).await.unwrap();
         let taken = statements.take();
-        assert!(taken <= 4, "settle of {count}: {taken}, one for successes and a transaction of three for the others");
+        assert!(taken <= 5, "settle of {count}: {taken}, one for successes and a transaction of four for the others");
         assert_eq!(db.outbox.status(&ids, None).await.unwrap().len(), count);
         assert_eq!(statements.take(), 1, "status of {count}");
     }

@@ -9,7 +9,7 @@ use postrider_email::{
     },
     message::MessageId,
 };
-use postrider_store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts};
+use postrider_store::{Mode, ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts};
 use postrider_test_support::{
     caller::until,
     outbox::{DAY, Draft, HOUR, SECOND, attempt, claim, insert, settlement},
@@ -162,12 +162,12 @@ async fn each_change_of_the_backlog_is_recorded_and_holds_until_the_next() {
         include_outcome_unknown: false,
         include_too_old: false,
         longest_wait: DAY,
-        dry_run: false,
+        mode: Mode::Write,
         limit: None,
     };
     db.outbox.retry(&ids, options).await.unwrap();
     record(2).await;
-    db.outbox.cancel_many(&ids).await.unwrap();
+    db.outbox.cancel_many(&ids, Mode::Write).await.unwrap();
     record(1).await;
     // The current interval needs no write.
     Draft::default().accept(&db.outbox, 1).await;

@@ -6,7 +6,7 @@ use postrider_email::{
     message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
 };
 use postrider_store::{
-    EventBody, EventRetention, Member, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
+    EventBody, EventRetention, Member, Mode, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
     WebhookSelection,
 };
 use postrider_test_support::{
@@ -76,10 +76,10 @@ async fn retry(db: &Database, id: MessageId) {
         include_outcome_unknown: true,
         include_too_old: false,
         longest_wait: DAY,
-        dry_run: false,
+        mode: Mode::Write,
         limit: None,
     };
-    assert_eq!(db.outbox.retry(&[id], options).await.unwrap().len(), 1);
+    assert!(db.outbox.retry(&[id], options).await.unwrap()[0].is_applied());
 }
 
 #[tokio::test]
@@ -239,7 +239,7 @@ async fn maintenance_publishes_unread_events_and_removes_old_ones_with_their_web
     let db = Database::new().await;
     let (queue, client, kinds) = (&db.store.webhooks, ClientId::new("shop"), ["CANCELED".to_owned()]);
     queue.webhook_work(&[(&client, &kinds[..])]).await.unwrap();
-    db.outbox.cancel_many(&Draft::default().accept(&db.outbox, 7).await).await.unwrap();
+    db.outbox.cancel_many(&Draft::default().accept(&db.outbox, 7).await, Mode::Write).await.unwrap();
     let maintain = async || {
         let messages = config::Retention { batch: 2, ..Default::default() };
         EventRetention::new(db.store.events.clone(), &config::Events::default(), messages).run_once().await.unwrap();

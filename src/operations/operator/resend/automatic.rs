@@ -149,6 +149,8 @@ impl Operator {
                 }
                 // The bounce arrived before the provider's response to the send was stored. The next run tries again.
                 Ok(Err(ResendSkip::NotAccepted)) if first.status == Status::InProcess => {}
+                // The next run reads what has happened to it.
+                Ok(Err(ResendSkip::Changed)) => {}
                 Ok(Err(skip)) => self.give_up(id, &recipients, &skip.to_string()).await?,
                 Err(Error::DatabaseUnavailable | Error::ContentStoreUnavailable | Error::MemoryFull) => {
                     // Use up the allowance anyway, so that a run does not try every message during an outage.

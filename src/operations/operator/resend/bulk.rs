@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use postrider_config::Settings;
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, ProviderName, Status},
+    delivery::{self, DeliveryEventKind, EmailResult, ProviderName, Status},
     message::{MessageId, Priority},
 };
 use postrider_primitives::boxed;
@@ -15,8 +15,8 @@ use postrider_shared_health::{ProviderMode, ProviderStatus};
 use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, ListQuery, MessageStatus, PageCursor};
 
 use super::{
-    MAX_LISTED_RECIPIENTS, ResendPlan, ResendStep, ResentRecipient, SkippedRecipient,
-    exclusive::{Avoid, Candidate, ResendOptions, SentCopy, is_replaced},
+    MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient,
+    exclusive::{Avoid, Candidate, ResendOptions, SentCopy},
     not_through_suffix,
     report::{LATER_EMAILS_TIMEOUT, LATER_EMAILS_UNKNOWN, is_about_mailbox},
     skip::{Eligible, ResendSkip},
@@ -218,6 +218,9 @@ impl Operator {
         let providers = self.store.cluster.provider_states().await?;
 
         let results = Box::pin(self.send_copies(&candidates, options)).await?;
+        let uncopied = candidates.iter().zip(&results).filter(|(_, result)| result.is_err());
+        let failed =
+            Vec::from_iter(uncopied.map(|(candidate, _)| candidate.first).filter(|first| first.status.is_failed()));
         let mut handled = candidates.iter().zip(results);
         for (row, length) in listed.into_iter().zip(lengths) {
             let mut skips = Vec::new();
@@ -247,13 +250,12 @@ impl Operator {
             }
         }
         if options.eligible != Eligible::Accepted {
-            let failed = candidates.iter().map(|candidate| candidate.first).filter(|first| first.status.is_failed());
-            Box::pin(self.cancel_failed(&Vec::from_iter(failed), request, page)).await?;
+            Box::pin(self.cancel_failed(&failed, request, page)).await?;
         }
         Ok(())
     }
 
-    /// Cancels the failed messages whose copies take their place, also if an interrupted call has sent the copies.
+    /// Cancels the failed messages whose place earlier copies have taken.
     async fn cancel_failed(
         &self,
         messages: &[&MessageStatus],
@@ -262,21 +264,19 @@ impl Operator {
     ) -> Result<(), Error> {
         let ids: Vec<MessageId> = messages.iter().map(|first| first.id).collect();
         let links = self.store.outbox.copy_links(&ids).await?;
-        for first in messages {
-            if !is_replaced(first, &links) {
-                continue;
-            }
-            if request.dry_run {
-                page.warn(NOT_YET_CANCELED);
-                continue;
-            }
-            page.skipped.retain(|skipped| skipped.id != first.id || skipped.step != ResendStep::Cancel);
-            let plan = ResendPlan { warnings: Vec::new(), ..ResendPlan::new(first, None) };
-            for warning in self.cancel_replaced(first.id, plan).await.warnings {
-                page.warn(&format!("{warning} (message {})", first.id));
-            }
+        let gives_way = |first: &&&MessageStatus| {
+            delivery::gives_way(first.status, first.history(), &links.copied(first.id, first.history()))
+        };
+        let replaced = Vec::from_iter(messages.iter().filter(gives_way).map(|first| first.id));
+        if replaced.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        if request.dry_run {
+            page.warn(NOT_YET_CANCELED);
+            return Ok(());
+        }
+        page.skipped.retain(|skipped| !replaced.contains(&skipped.id) || skipped.step != ResendStep::Cancel);
+        Ok(self.store.outbox.cancel_replaced(&replaced).await?)
     }
 }
 
@@ -351,6 +351,7 @@ impl ResendCounts {
             | ResendSkip::Pending
             | ResendSkip::Suppressed
             | ResendSkip::Complained
+            | ResendSkip::Changed
             | ResendSkip::Unreadable
             | ResendSkip::Refused(_) => self.other += 1,
         }

@@ -2,12 +2,13 @@
 //! who has a copy that the caller has not taken into account.
 //!
 //! The recipients are chosen optimistically, without a lock. If another process has sent one of them a copy in the
-//! meantime, the store refuses this copy and the recipients are chosen again.
+//! meantime, the store refuses this copy and the recipients are chosen again. It also refuses the copy of an email that
+//! was retried, canceled, confirmed or erased meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use postrider_email::{
-    delivery::{DeliveryEvent, OutcomeClass, ProviderName, RecipientState},
+    delivery::{DeliveryEvent, ProviderName, Reach, RecipientState},
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
 };
 use postrider_intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_idempotency_key};
@@ -36,6 +37,8 @@ pub(super) struct Candidate<'a> {
     pub skips: BTreeMap<RecipientIndex, ResendSkip>,
     /// The copies that do not rule out another, since the caller has looked at their results.
     pub known: BTreeSet<MessageId>,
+    /// As in [`NewCopy`].
+    pub revisions: BTreeMap<MessageId, usize>,
 }
 
 /// The options that apply to all copies of a call.
@@ -178,8 +181,8 @@ impl Operator {
                     // The empty string gives the copy a random idempotency key, so the key prevents no duplicate.
                     // Instead, the store refuses the copy if a recipient has got another one meanwhile.
                     let new = NewMessage { idempotency: Some(copy_idempotency_key(first, "", None)), ..copy };
-                    let Candidate { recipients, known, .. } = candidate.clone();
-                    copies.push(NewCopy { new, first, recipients, is_exclusive: true, known });
+                    let Candidate { recipients, known, revisions, .. } = candidate.clone();
+                    copies.push(NewCopy { new, first, recipients, is_exclusive: true, known, revisions });
                 }
                 unstored => outcomes.push((first, CopyOutcome::Decided(unstored.map(|copy| candidate.sent_as(&copy))))),
             }
@@ -189,6 +192,7 @@ impl Operator {
         for ((first, sent), result) in unconfirmed.into_iter().zip(store_results) {
             let outcome = match result {
                 Ok(CopyResult::Stored { .. }) => CopyOutcome::Decided(Ok(sent)),
+                Ok(CopyResult::Changed) => CopyOutcome::Decided(Err(ResendSkip::Changed)),
                 Ok(_) => CopyOutcome::Conflict,
                 Err(error) => {
                     CopyOutcome::Decided(Err(refusal_to_skip(Error::from_refused_copy(error, &first.client))?))
@@ -243,7 +247,8 @@ impl Operator {
 
 impl<'a> Candidate<'a> {
     pub(super) fn new(first: &'a MessageStatus, recipients: Vec<RecipientIndex>) -> Self {
-        Self { first, recipients, skips: BTreeMap::new(), known: BTreeSet::new() }
+        let revisions = BTreeMap::from([(first.id, first.history().revision())]);
+        Self { first, recipients, skips: BTreeMap::new(), known: BTreeSet::new(), revisions }
     }
 
     /// Skips the recipients whose provider reports no deliveries. There, an email that has arrived has no event either.
@@ -270,7 +275,7 @@ impl<'a> Candidate<'a> {
     ) -> Result<Vec<RecipientIndex>, ResendSkip> {
         let facts = self.requested_recipients().into_iter().map(|(index, recipient)| RecipientFacts {
             index,
-            is_delivered: status::is_delivered(self.first, index),
+            is_delivered: self.first.history().reach(index) == Reach::Delivered,
             skip_by_result: self.skips.get(&index).cloned(),
             has_copy: links.conflict(self.first.id, &[index], &self.known).is_some(),
             has_complained: recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint),
@@ -320,7 +325,7 @@ impl<'a> Candidate<'a> {
 
 /// A resend cancels a failed message for its unsent recipients. That says nothing about one whose email has bounced.
 fn is_canceled_for(first: &MessageStatus, recipient: &Recipient<'_>) -> bool {
-    status::was_canceled(first) && (status::is_unsent(first, recipient) || !status::was_canceled_after_copy(first))
+    status::was_canceled(first) && (status::is_unsent(first, recipient) || !status::was_canceled_for_copy(first))
 }
 
 /// Checks that a copy for these unsent recipients is no duplicate, and leaves nobody behind in a canceled message.
@@ -339,24 +344,9 @@ fn check_unsent(first: &MessageStatus, recipients: &[RecipientIndex], links: &Co
     Ok(())
 }
 
-/// Whether one of these recipients is in doubt after a server error, or has an attempt with an unknown outcome.
+/// Whether one of these recipients may have the email, although nobody has accepted it for that one.
 pub(super) fn may_have_been_sent(first: &MessageStatus, recipients: &[RecipientIndex]) -> bool {
-    if recipients.iter().any(|index| status::is_open_after_server_error(first, *index)) {
-        return true;
-    }
-    first.events.iter().any(|entry| {
-        let mut verdicts = entry.verdicts.iter().filter(|(index, _)| recipients.contains(index));
-        (entry.verdicts.is_empty() && entry.class == Some(OutcomeClass::OutcomeUnknown))
-            || verdicts.any(|(_, verdict)| verdict.class == OutcomeClass::OutcomeUnknown)
-    })
-}
-
-/// Whether the message has failed, and each recipient whom no provider has accepted has a copy.
-pub(super) fn is_replaced(first: &MessageStatus, links: &CopyLinks) -> bool {
-    let unaccepted = status::unaccepted_indexes(first);
-    first.status.is_failed()
-        && !unaccepted.is_empty()
-        && unaccepted.iter().all(|index| links.is_sent_again(first.id, *index))
+    first.history().unconfirmed().iter().any(|index| recipients.contains(index))
 }
 
 /// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.

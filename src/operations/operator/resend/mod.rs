@@ -15,7 +15,7 @@ mod tries;
 
 use postrider_config::ClientScope;
 use postrider_email::{
-    delivery::{ProviderName, Status, SuppressionEntry},
+    delivery::{ProviderName, SuppressionEntry},
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY_BYTES, is_idempotency_key},
 };
@@ -99,9 +99,7 @@ impl Operator {
         let first_id = self.message(request.id).await?.id;
         let memory = self.reserve_content(&[first_id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
-        // The resend runs in a separate task, so that it finishes even if the caller stops waiting. Otherwise it could
-        // stop after storing the copy and before canceling a failed first message. A retry of that message would then
-        // send the email twice.
+        // The resend runs in a separate task, so that the audit log gets the result even if the caller stops waiting.
         let task = tokio::spawn(async move {
             let _memory = memory;
             Box::pin(operator.resend_once(&actor, &request, newest_seen)).await
@@ -132,7 +130,6 @@ impl Operator {
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
             // Drop the warnings: they are about sending another copy, and this request sends none.
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
-            let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
             return Ok(ResendResult {
                 copy: Some(copy),
                 is_duplicate: true,
@@ -173,6 +170,7 @@ impl Operator {
             recipients: resent.plan.covered_recipients.clone(),
             is_exclusive: false,
             known: links.family(first.id),
+            revisions: copies.revisions(&first),
         };
         self.store_copy(actor, target, &first, copy, resent).await
     }
@@ -292,8 +290,7 @@ impl Operator {
             Ok(stored) => stored,
             Err(error) => return entry.close(Err(error), describe).await,
         };
-        let plan = self.cancel_replaced(first.id, resent.plan).await;
-        let resent = ResendResult { copy: Some(copy), is_duplicate, plan, ..resent };
+        let resent = ResendResult { copy: Some(copy), is_duplicate, ..resent };
         if is_duplicate {
             // The request that has stored the copy has its own audit entry.
             entry.discard().await;
@@ -312,47 +309,13 @@ impl Operator {
             CopyResult::Stored { id, .. } => Ok((id, false)),
             CopyResult::Duplicate(id) => Ok((id, true)),
             CopyResult::KeyReused(id) => Err(ResendRefusal::KeyReused(id).into()),
+            CopyResult::Changed => Err(ResendRefusal::Changed.into()),
             CopyResult::Conflict(newer) => {
                 // After a double click, the newer copy is that of the first click.
                 let own = self.earlier_copy(client, &key).await?;
                 Ok((own.ok_or(ResendRefusal::CopiedMeanwhile(newer))?, true))
             }
         }
-    }
-
-    /// Cancels the other failed messages of the family that copies replace, such as an earlier copy that was refused.
-    async fn cancel_replaced_relatives(&self, first: MessageId) -> Result<(), StoreError> {
-        let replaced = self.store.outbox.replaced_relatives(first).await?;
-        if !replaced.is_empty() {
-            self.store.outbox.cancel_replaced(&replaced).await?;
-        }
-        Ok(())
-    }
-
-    /// Cancels the failed messages whose place the copy takes; the first one if `plan.cancels_first`. The copy is
-    /// already stored, so a failure to cancel only adds a warning.
-    async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
-        if let Err(error) = self.cancel_replaced_relatives(first).await {
-            tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
-            plan.warnings.push("earlier copies that have failed could not be canceled".to_owned());
-        }
-        if !plan.cancels_first {
-            return plan;
-        }
-        let status = self.store.outbox.cancel_replaced(&[first]).await.map(|mut statuses| statuses.pop().flatten());
-        let warning = match status {
-            Ok(Some(Status::Canceled)) => return plan,
-            // Canceling a partly sent message gives it the status `SuccessSent`, so this is a success too.
-            Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
-            Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
-            Err(error) => {
-                tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
-                "the first message could not be canceled, and a retry sends it too"
-            }
-        };
-        plan.cancels_first = false;
-        plan.warnings.push(warning.to_owned());
-        plan
     }
 }
 

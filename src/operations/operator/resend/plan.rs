@@ -1,7 +1,7 @@
 //! Plans a copy from the first message and its earlier copies: who gets it, and what happens to the first message.
 
 use postrider_email::{
-    delivery::{DeliveryEvent, DeliveryEventKind, OutcomeClass, RecipientState, Status},
+    delivery::{self, DeliveryEvent, DeliveryEventKind, OutcomeClass, RecipientState, Status},
     message::{EmailAddress, MessageId, RecipientIndex},
     policy::Violations,
 };
@@ -36,8 +36,6 @@ pub struct ResendPlan {
     /// Whether the first message has failed and the copy takes its place. It is then canceled, so that no retry sends
     /// it too.
     pub cancels_first: bool,
-    /// Whether a provider has accepted the first message for some recipient.
-    pub(crate) is_partly_sent: bool,
     /// Why an earlier copy prevents this one.
     pub(crate) conflict: Option<Conflict>,
     /// Warnings for the operator. Each warning is a sentence without its full stop.
@@ -120,18 +118,15 @@ impl ResendPlan {
         };
         let recipients = if to.is_some() { asked } else { tries.into_iter().map(|tries| tries.address).collect() };
 
-        let replaces_first = status::unaccepted_indexes(first)
-            .iter()
-            .all(|index| covered_recipients.contains(index) || links.is_sent_again(first.id, *index));
+        let copied = [links.copied(first.id, first.history()), covered_recipients.clone()].concat();
         let all = status::recipients(first);
         let mut plan = Self {
             recipients,
-            cancels_first: first.status.is_failed() && replaces_first && !counts_for.is_empty(),
+            cancels_first: delivery::gives_way(first.status, first.history(), &copied),
             covered_recipients,
             counts_for,
             is_to_another_address,
             not_reached: all.iter().filter(|one| !was_reached(one)).map(|one| one.address.clone()).collect(),
-            is_partly_sent: all.iter().any(|recipient| recipient.state == RecipientState::Accepted),
             conflict,
             warnings: Vec::new(),
         };

@@ -10,7 +10,7 @@ use postrider_email::{delivery::ProviderName, message::RecipientIndex};
 pub(super) enum Eligible {
     /// Those that a provider has accepted. No retry goes to them.
     Accepted,
-    /// Also those that got nothing. The caller must cancel a failed first message, so that no retry sends it too.
+    /// Also those that got nothing. The store cancels a failed first message, so that no retry sends it too.
     Unsent,
     /// Like `Unsent`, even if the message was canceled.
     UnsentOrCanceled,
@@ -46,6 +46,8 @@ pub(crate) enum ResendSkip {
     Suppressed,
     #[error("the provider has dropped it, since the recipient has marked an earlier email as spam")]
     Complained,
+    #[error("it was retried, canceled, confirmed or erased meanwhile")]
+    Changed,
     #[error("it cannot be read")]
     Unreadable,
     /// The text of a [`ResendRefusal`](super::ResendRefusal).

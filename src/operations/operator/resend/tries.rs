@@ -43,9 +43,11 @@ pub(super) fn candidates<'a>(
     for (own_index, listed) in (0..).map(RecipientIndex).zip(&row.recipients).filter(|(_, one)| one.is_matching) {
         let copy = copy_to_repeat(listed).and_then(|copy| Some((copies.get(&copy.id)?, copy.recipient)));
         let (first, index) = copy.unwrap_or((message, own_index));
-        let candidate = candidates
-            .entry(first.id)
-            .or_insert_with(|| Candidate { known: row.family.clone(), ..Candidate::new(first, Vec::new()) });
+        let candidate = candidates.entry(first.id).or_insert_with(|| Candidate {
+            known: row.family.clone(),
+            revisions: row.revisions.clone(),
+            ..Candidate::new(first, Vec::new())
+        });
         candidate.recipients.push(index);
         let skip = if listed.is_sent_again && copy.is_none() {
             Some(ResendSkip::AlreadySent)

@@ -1,6 +1,7 @@
 //! The rules of the result, as tables. `summary::tests::message` explains the words for recipients.
 
 use postrider_email::delivery::{ProviderName, Status, Status::*};
+use postrider_intake::RefusalCode;
 use postrider_store::{HistoryEntry, HistoryKind};
 
 use super::{EmailResult::*, *};
@@ -83,6 +84,7 @@ fn copies(words: &str) -> Vec<LaterCopy> {
             recipient: RecipientIndex(0),
             address,
             fate: Fate::Sent,
+            is_closed: false,
         });
         let result = RecipientEmailResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
         LaterCopy { result, corrects_address: name.ends_with('!') }

@@ -43,6 +43,7 @@ fn attempt(word: &str, recipient: RecipientIndex) -> Option<HistoryEntry> {
         _ => (OutcomeClass::Accepted, "250", "queued"),
     };
     Some(HistoryEntry {
+        cancel_cause: None,
         kind: HistoryKind::Attempt,
         at: NOW,
         duration: None,

@@ -12,7 +12,7 @@ use postrider_email::{
 };
 use postrider_operations::{
     list::{ListRow, ListedRecipient},
-    operator::{NotRetryable, Selection},
+    operator::{Selection, SkippedMessage},
 };
 use postrider_primitives::sha256;
 use postrider_proto::{v1 as pb, v1::message_selection};
@@ -32,7 +32,7 @@ use crate::{
     },
 };
 
-pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
+pub(super) fn skipped(message: SkippedMessage) -> pb::SkippedMessage {
     pb::SkippedMessage {
         message_id: message.id.to_string(),
         status: message.status.map_or(pb::Status::Unspecified, to_proto::status).into(),

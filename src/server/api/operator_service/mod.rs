@@ -231,8 +231,10 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::ConfirmMessagesResponse> {
         let (actor, pb::ConfirmMessagesRequest { selection, dry_run, note }) = split_actor(request);
         let request = BulkRequest { dry_run, ..BulkRequest::new(messages::read_selection(selection)?) };
+        let skipped = self.operator().not_confirmable(&request).await.or_status()?;
         let result = self.operator().confirm(&actor, request, &note).await.or_status()?;
-        Ok(Response::new(pb::ConfirmMessagesResponse { count: result.messages }))
+        let skipped = skipped.into_iter().map(messages::skipped).collect();
+        Ok(Response::new(pb::ConfirmMessagesResponse { count: result.messages, skipped }))
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {

@@ -54,6 +54,7 @@ fn status_without_copies(message: MessageStatus, waiting_for: Option<String>) ->
 fn stored_event(kind: HistoryKind, provider: &str, verdicts: &[(u16, OutcomeClass)]) -> HistoryEntry {
     let verdict = |class| Verdict::new(class, OutcomeScope::Recipient, format!("{class:?}"), "said so");
     HistoryEntry {
+        cancel_cause: None,
         kind,
         at: ACCEPTED,
         duration: Some(Duration::from_millis(1_500)),

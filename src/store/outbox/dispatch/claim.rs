@@ -1,35 +1,24 @@
-//! Claims due messages under a lease. A message needs a reclaim instead if its lease has expired, it is past its
-//! deadline, or it was canceled: one statement reads such messages, [`delivery::reclaim`] decides, and another
-//! statement stores the decisions.
-//!
-//! A reclaim is two statements and no transaction. The second changes a row only if it is still the one that the first
-//! has read. If the process dies in between, nothing has changed. A transaction would keep the rows locked for 10 s if
-//! its connection stopped answering.
+//! Claims due messages under a lease. One whose lease has expired, that is past its deadline or was canceled is left to
+//! `reclaim.rs`.
 
 use postrider_email::{
-    delivery::{self, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts, Status},
-    message::{MessageId, TraceContext, UnknownOutcome},
+    delivery::{DeliveryState, Event, ProviderName},
+    message::{MessageId, UnknownOutcome},
 };
 use postrider_monitoring::telemetry;
 use postrider_primitives::boxed;
-use sqlx::types::Json;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    history::{copies_from_json, recipient_indexes, stored_copies},
-    records::{ReclaimRecord, Timestamp},
+    history::{copies_from_json, recipient_indexes, skips_from_json},
     waits::{Wait, stored_wait},
 };
 use crate::{
-    ClaimRequest, ClaimResult, ClaimedMessage, HistoryKind, LaneClaim, LaneId, LaneResult, Lease, Outbox, Remaining,
-    StoreError,
-    day::id_range,
+    Change, ClaimRequest, ClaimResult, ClaimedMessage, Extent, LaneClaim, LaneId, LaneResult, Lease, Mode, Outbox,
+    Remaining, StoreError,
     error::{interval, unreadable},
 };
-
-/// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
-const END_BATCH_SIZE: usize = 1000;
 
 /// A due message, mostly as in `pending`. If a claim finds no message, it returns one row that contains only `now`.
 struct ClaimRow {
@@ -61,49 +50,18 @@ struct ClaimRow {
     obstacle: Option<String>,
     /// When its wait began, unless that was at its acceptance.
     waiting_since: Option<OffsetDateTime>,
-    has_lease_expired: bool,
-    /// The status with which a reclaim has ended it.
-    ended_as: Option<String>,
-    /// Only a reclaim reads the trace context, and only if spans are exported.
-    traceparent: Option<String>,
-    tracestate: Option<String>,
     needs_reclaim: bool,
-    /// Whether the message reached `retry.longest_wait` without a try, and gets a second wait of the same length.
-    waits_again: bool,
-    is_given_up: bool,
-}
-
-/// A message that needs a reclaim.
-struct ReclaimRow {
-    now: OffsetDateTime,
-    lane_ordinal: i64,
-    id: Uuid,
-    /// The row's `xmin`, which changes with every update of the row.
-    version: String,
-    rounds: i32,
-    accepted_before: bool,
-    unknown_since: Option<OffsetDateTime>,
-    cancel_requested: bool,
-    expire_at: Option<OffsetDateTime>,
-    give_up_at: OffsetDateTime,
-    hold: bool,
-    /// When the interrupted attempt began, if there is one.
-    begun_at: Option<OffsetDateTime>,
-    provider: Option<String>,
-    crashes: i32,
-    possible_copies: Option<serde_json::Value>,
-    may_wait_again: bool,
 }
 
 /// The lanes of a request, as array parameters for a statement.
-struct LaneColumns<'a> {
-    id: Vec<i32>,
-    since: Vec<OffsetDateTime>,
+pub(super) struct LaneColumns<'a> {
+    pub(super) id: Vec<i32>,
+    pub(super) since: Vec<OffsetDateTime>,
     provider: Vec<&'a str>,
 }
 
 impl<'a> LaneColumns<'a> {
-    fn new(lanes: &'a [LaneClaim]) -> Self {
+    pub(super) fn new(lanes: &'a [LaneClaim]) -> Self {
         Self {
             id: lanes.iter().map(|lane_claim| lane_claim.lane.as_i32()).collect(),
             since: lanes.iter().map(|lane_claim| lane_claim.since.unwrap_or(OffsetDateTime::UNIX_EPOCH)).collect(),
@@ -115,7 +73,7 @@ impl<'a> LaneColumns<'a> {
 impl Outbox {
     /// Claims and leases due messages, up to the limits of the request.
     ///
-    /// Runs one SQL statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the
+    /// Runs one SQL statement, and several more for lanes in which something has to be reclaimed. Lanes after the one with the
     /// last claimed message were not scanned and are not in the result.
     ///
     /// A database without its own marker has no lane scanned. If it is a restored copy, its messages are held.
@@ -182,201 +140,33 @@ impl Outbox {
         rows.inspect_err(|error| self.unconfirmed.record_if_reply_lost(error, lanes.id, tokens, sent_at, request.lease))
     }
 
-    /// Ends overdue messages in lanes that nothing is claimed from, because they are paused or no provider of their
-    /// chain is available. A message is overdue if it has expired, was canceled, or was tried and has reached its
-    /// longest wait. Claims nothing, and returns how many messages it ended. See [`ClaimRequest::own_tokens`].
-    #[boxed]
-    pub async fn end_overdue(&self, lanes: &[LaneId], own_tokens: &[i64]) -> Result<u64, StoreError> {
-        let lanes = LaneColumns {
-            id: lanes.iter().map(|lane| lane.as_i32()).collect(),
-            since: vec![OffsetDateTime::UNIX_EPOCH; lanes.len()],
-            // Nothing is claimed, so no provider is needed.
-            provider: vec![""; lanes.len()],
-        };
-        let mut ended = 0;
-        loop {
-            let found = self.read_for_reclaim(&lanes, END_BATCH_SIZE, own_tokens, None).await?;
-            ended += self.settle_reclaimed(&found, &lanes, None).await?.len() as u64;
-            if found.len() < END_BATCH_SIZE {
-                return Ok(ended);
-            }
-        }
-    }
-
-    /// Ends messages that must not be sent any more, and claims the others that need a reclaim.
-    async fn reclaim(&self, request: &ClaimRequest) -> Result<Vec<ClaimedMessage>, StoreError> {
-        let lanes = LaneColumns::new(&request.lanes);
-        let found = self.read_for_reclaim(&lanes, request.limit, &request.own_tokens, Some(request)).await?;
-        let rows = self.settle_reclaimed(&found, &lanes, Some(request)).await?;
-        Ok(self.read_claimed(rows, request).await)
-    }
-
-    /// Reads up to `limit` messages that need a reclaim. Without `claim`, reads only those that must be ended. Changes
-    /// nothing.
-    async fn read_for_reclaim(
-        &self,
-        lanes: &LaneColumns<'_>,
-        limit: usize,
-        own_tokens: &[i64],
-        claim: Option<&ClaimRequest>,
-    ) -> Result<Vec<ReclaimRow>, StoreError> {
-        if lanes.id.is_empty() || limit == 0 {
-            return Ok(Vec::new());
-        }
-        let statement = || {
-            sqlx::query_file_as!(
-                ReclaimRow,
-                "outbox/dispatch/reclaim.sql",
-                &lanes.id,
-                &lanes.since,
-                i64::try_from(limit).unwrap_or(i64::MAX),
-                claim.is_none(),
-                claim.is_none_or(|request| request.may_reclaim),
-                self.longest_wait.is_some(),
-                own_tokens
-            )
-        };
-        self.database.general_pool.fetch_all_with_retries("recover", statement).await
-    }
-
-    /// Decides what happens to each message, and stores the decision unless the message has changed since it was read.
-    /// Returns the messages that were updated.
-    async fn settle_reclaimed(
-        &self,
-        found: &[ReclaimRow],
-        lanes: &LaneColumns<'_>,
-        claim: Option<&ClaimRequest>,
-    ) -> Result<Vec<ClaimRow>, StoreError> {
-        if found.is_empty() {
-            return Ok(Vec::new());
-        }
-        // A message that its events settle here has changed, so the statement below leaves it alone.
-        let unknown: Vec<Uuid> =
-            found.iter().filter(|row| row.begun_at.or(row.unknown_since).is_some()).map(|row| row.id).collect();
-        self.try_settle_reported(&unknown).await;
-
-        let lease = claim.map(|request| request.lease).unwrap_or_default();
-        let traced = if telemetry::is_exported() { found.iter().map(|row| row.id).collect() } else { Vec::new() };
-        let (min_traced, max_traced) = id_range(&traced);
-        let statement = || async {
-            let (tokens, sent_at) = (new_tokens(found.len()), self.database.clock.now());
-            let records: Vec<_> = found
-                .iter()
-                .zip(&tokens)
-                .map(|(row, &token)| Json(row.record(&row.decide(claim), token, lanes)))
-                .collect();
-            let rows = sqlx::query_file_as!(
-                ClaimRow,
-                "outbox/dispatch/settle_reclaimed.sql",
-                &records as _,
-                interval(lease),
-                self.longest_wait.map(interval),
-                min_traced,
-                max_traced
-            )
-            .fetch_all(&self.database.general_pool)
-            .await;
-            rows.inspect_err(|error| {
-                self.unconfirmed.record_if_reply_lost(error, lanes.id.clone(), tokens, sent_at, lease)
-            })
-        };
-        let rows = self.database.general_pool.with_retries("recover", statement).await?;
-        self.statistics.record_status_changes(rows.len());
-        let waiting_again = rows.iter().filter(|row| row.waits_again).count();
-        let given_up = rows.iter().filter(|row| row.is_given_up).count();
-        self.overdue.record(waiting_again, given_up);
-        for (wait, context, status) in rows.iter().filter_map(|row| row.ending(lanes)) {
-            self.trace_ended(&wait, &context, status);
-        }
-
-        // Once a message has failed, events also settle single recipients.
-        let ended = rows.iter().filter(|row| row.token.is_none() && row.unknown_since.is_some());
-        let ended: Vec<Uuid> = ended.filter_map(|row| row.id).collect();
-        self.try_settle_reported(&ended).await;
-        Ok(rows)
-    }
-
     /// Converts claimed rows to messages. The claim is already committed, so an unreadable row must not affect the
     /// others: it is marked as failed.
     async fn read_claimed(&self, rows: Vec<ClaimRow>, request: &ClaimRequest) -> Vec<ClaimedMessage> {
         let mut claimed = Vec::new();
-        let (mut ids, mut tokens) = (Vec::new(), Vec::new());
         for row in rows {
             let (Some(id), Some(token)) = (row.id, row.token) else { continue };
             match row.into_claimed(id, token, request) {
                 Ok(message) => claimed.push(message),
-                Err(error) => {
-                    tracing::error!(
-                        message_id = %id, %error,
-                        "claimed message cannot be read; marking it as failed"
-                    );
-                    ids.push(id);
-                    tokens.push(token);
-                }
+                Err(error) => self.fail_unreadable(id, token, &error).await,
             }
-        }
-        if !ids.is_empty()
-            && let Err(error) = self.fail_unreadable(&ids, &tokens).await
-        {
-            tracing::error!(
-                %error,
-                messages = ids.len(),
-                "unreadable messages not marked as failed; they stay until their leases expire"
-            );
         }
         claimed
     }
 
-    async fn fail_unreadable(&self, ids: &[Uuid], tokens: &[i64]) -> Result<(), StoreError> {
-        let statement = || {
-            sqlx::query!(
-                r#"
-                with failed as (
-                    update pending
-                    set
-                        status = 'FAILED_NOT_RETRYABLE',
-                        due_at = null,
-                        failed_at = now(),
-                        token = null,
-                        begun_at = null,
-                        provider = null,
-                        ask_first = false
-                    from unnest($1::uuid[], $2::bigint[]) as lease (id, token)
-                    where pending.id = lease.id
-                        and pending.token = lease.token
-                    returning pending.id, pending.status
-                )
-                insert into tally (day, status, n)
-                select change.day, change.status, sum(change.n)
-                from failed
-                cross join tally_change(failed.id, 'IN_PROCESS', failed.status) as change
-                group by change.day, change.status
-                "#,
-                ids,
-                tokens
-            )
-        };
-        self.database.general_pool.execute_with_retries("claim", statement).await?;
-        self.statistics.record_status_changes(ids.len());
-        Ok(())
+    pub(super) async fn fail_unreadable(&self, id: Uuid, token: i64, error: &StoreError) {
+        tracing::error!(message_id = %id, %error, "claimed message cannot be read; marking it as failed");
+        let fail = |change: &mut Change| change.apply(Event::Unreadable { token });
+        if let Err(error) = Box::pin(self.change_with("claim", &[id], Mode::Write, Extent::Row, fail)).await {
+            tracing::error!(message_id = %id, %error, "unreadable message not marked as failed; it stays until its lease expires");
+        }
     }
 }
 
 /// Generates the lease tokens for one try of a claim. If the reply to a try is lost, its tokens are used to find the
 /// messages that it claimed. So each retry needs fresh tokens.
-fn new_tokens(count: usize) -> Vec<i64> {
+pub(super) fn new_tokens(count: usize) -> Vec<i64> {
     (0..count).map(|_| rand::random()).collect()
-}
-
-/// The kind of the history entry that records why a message ended, if there is one.
-fn ending_event(reason: EndReason) -> Option<&'static str> {
-    match reason {
-        EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
-        EndReason::Expired => Some(HistoryKind::Expired.as_str()),
-        EndReason::GaveUp => Some(HistoryKind::GaveUp.as_str()),
-        // No entry is added, so the history ends with the reclaim (`TAKEOVER`).
-        EndReason::NoRoundLeft => None,
-    }
 }
 
 fn missing_column() -> StoreError {
@@ -389,48 +179,6 @@ fn count_or_zero(count: Option<i32>) -> u32 {
 
 fn unknown_outcome(hold: bool) -> UnknownOutcome {
     if hold { UnknownOutcome::Hold } else { UnknownOutcome::Resend }
-}
-
-impl ReclaimRow {
-    /// Decides what happens to the message. Without `claim` every message ends, so rounds and provider do not matter.
-    fn decide(&self, claim: Option<&ClaimRequest>) -> ReclaimDecision {
-        let state = DeliveryState {
-            rounds: u32::try_from(self.rounds).unwrap_or(0),
-            accepted_before: self.accepted_before,
-            unknown_since: self.unknown_since,
-            possible_copies: copies_from_json(self.possible_copies.as_ref()),
-            cancel_requested: self.cancel_requested,
-            ..DeliveryState::new(self.expire_at, self.give_up_at, unknown_outcome(self.hold))
-        };
-        let idempotent = claim.map(|request| request.idempotent.as_slice()).unwrap_or_default();
-        let facts = ReclaimFacts {
-            interrupted_at: self.begun_at,
-            provider: self.provider.as_deref().map(ProviderName::new),
-            recognizes_key: idempotent.iter().any(|provider| self.provider.as_deref() == Some(provider.as_str())),
-            may_wait_again: self.may_wait_again,
-            crashes: count_or_zero(Some(self.crashes)),
-            max_rounds: claim.and_then(|request| request.max_rounds),
-        };
-        delivery::reclaim(&state, &facts, self.now)
-    }
-
-    fn record<'a>(&'a self, decision: &ReclaimDecision, token: i64, lanes: &LaneColumns<'a>) -> ReclaimRecord<'a> {
-        let lane_index = usize::try_from(self.lane_ordinal - 1).unwrap_or(usize::MAX);
-        ReclaimRecord {
-            id: self.id,
-            version: &self.version,
-            lane_ordinal: self.lane_ordinal,
-            first_provider: lanes.provider.get(lane_index).copied(),
-            status: decision.end.map_or(Status::InProcess, |(_, status)| status).as_str(),
-            ended_by: decision.end.and_then(|(reason, _)| ending_event(reason)),
-            waits_again: decision.waits_again,
-            token,
-            rounds: decision.rounds,
-            crashes: decision.crashes,
-            possible_copies: stored_copies(&decision.possible_copies),
-            unknown_since: decision.unknown_since.map(Timestamp),
-        }
-    }
 }
 
 impl ClaimRow {
@@ -453,26 +201,19 @@ impl ClaimRow {
             until: self.now,
             due_at: self.due_at,
             give_up_at: self.give_up_at?,
-            longest_wait_ms: self.longest_wait_ms,
-            rounds: self.rounds?,
-            has_lease_expired: self.has_lease_expired,
+            longest_wait: stored_wait(self.longest_wait_ms),
+            rounds: count_or_zero(self.rounds),
+            has_lease_expired: false,
             obstacle: self.obstacle.clone(),
-            skipped: self.skipped.clone(),
+            skipped: skips_from_json(self.skipped.clone()).unwrap_or_default(),
         })
-    }
-
-    /// What the trace needs to know about a message that a reclaim has ended.
-    fn ending(&self, lanes: &LaneColumns<'_>) -> Option<(Wait, TraceContext, Status)> {
-        let context = TraceContext { traceparent: self.traceparent.clone()?, tracestate: self.tracestate.clone()? };
-        let status = Status::parse(self.ended_as.as_deref()?)?;
-        Some((self.wait(LaneId::new(*lanes.id.get(self.lane_index())?))?, context, status))
     }
 
     fn into_claimed(self, id: Uuid, token: i64, request: &ClaimRequest) -> Result<ClaimedMessage, StoreError> {
         let lane_claim = request.lanes.get(self.lane_index()).ok_or_else(missing_column)?;
         let wait = self.wait(lane_claim.lane).map(Box::new);
         // Skips that cannot be read are no reason not to send the message.
-        let skipped = super::history::skips_from_json(self.skipped).unwrap_or_default();
+        let skipped = skips_from_json(self.skipped).unwrap_or_default();
         let provider = ProviderName::new(&self.provider.ok_or_else(missing_column)?);
         Ok(ClaimedMessage {
             lease: Lease { id: MessageId::from_uuid(id).map_err(unreadable)?, token },

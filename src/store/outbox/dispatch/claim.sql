@@ -99,10 +99,6 @@ select
     found.longest_wait_ms, found.hold, found.ask_first,
     not found.hold as is_start_recorded,
     found.provider, found.size_bytes, found.skipped, found.obstacle, found.waiting_since,
-    false as "has_lease_expired!",
-    null::text as ended_as, null::text as traceparent, null::text as tracestate,
-    coalesce(found.needs_reclaim, false) as "needs_reclaim!",
-    false as "waits_again!",
-    false as "is_given_up!"
+    coalesce(found.needs_reclaim, false) as "needs_reclaim!"
 from origin
 left join found on true

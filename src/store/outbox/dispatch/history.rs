@@ -2,8 +2,8 @@
 
 use postrider_email::{
     delivery::{
-        Attempt, HealthCause, OutcomeClass, OutcomeScope, PossibleCopies, PossibleCopy, ProviderName, Skip, SkipEnd,
-        SkipReason, Verdict,
+        HealthCause, OutcomeClass, OutcomeScope, PossibleCopies, PossibleCopy, ProviderName, Skip, SkipEnd, SkipReason,
+        Verdict,
     },
     message::RecipientIndex,
 };
@@ -22,13 +22,8 @@ pub(crate) fn read_provider(stored: Option<&str>) -> Option<ProviderName> {
     stored.filter(|name| *name != NO_PROVIDER).map(ProviderName::new)
 }
 
-/// Returns the recipients that were accepted in these attempts.
-pub(crate) fn accepted_recipients(attempts: &[Attempt]) -> impl Iterator<Item = RecipientIndex> {
-    attempts
-        .iter()
-        .flat_map(|attempt| &attempt.outcome.verdicts)
-        .filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted)
-        .map(|(recipient, _)| *recipient)
+pub(crate) fn stored_provider(provider: Option<&ProviderName>) -> &str {
+    provider.map_or(NO_PROVIDER, ProviderName::as_str)
 }
 
 pub(crate) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
@@ -36,13 +31,13 @@ pub(crate) fn recipient_indexes(numbers: &[i16]) -> Vec<RecipientIndex> {
 }
 
 /// Replaces NUL characters in a provider's text, because Postgres does not allow them.
-pub(super) fn replace_nul(text: &str) -> String {
+pub(crate) fn replace_nul(text: &str) -> String {
     text.replace('\0', "\u{fffd}")
 }
 
 /// A stored verdict. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredVerdict {
+pub(crate) struct StoredVerdict {
     recipient: u16,
     class: String,
     scope: String,
@@ -50,7 +45,7 @@ pub(super) struct StoredVerdict {
     detail: String,
 }
 
-pub(super) fn stored_verdicts(verdicts: &[(RecipientIndex, Verdict)]) -> Vec<StoredVerdict> {
+pub(crate) fn stored_verdicts(verdicts: &[(RecipientIndex, Verdict)]) -> Vec<StoredVerdict> {
     verdicts
         .iter()
         .map(|(recipient, verdict)| StoredVerdict {
@@ -110,7 +105,7 @@ pub(crate) fn parse_scope(word: &str) -> Result<OutcomeScope, StoreError> {
 
 /// A provider that was skipped, as it is stored. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredSkip {
+pub(crate) struct StoredSkip {
     provider: String,
     reason: String,
     /// When the provider can be used again, in RFC 3339 format.
@@ -131,7 +126,7 @@ pub(super) struct StoredSkip {
 }
 
 /// The skipped providers as they are stored; `None` if there are none.
-pub(super) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
+pub(crate) fn stored_skips(skipped: &[Skip]) -> Option<Vec<StoredSkip>> {
     if skipped.is_empty() {
         return None;
     }
@@ -175,7 +170,7 @@ pub(crate) fn skips_from_json(json: Option<serde_json::Value>) -> Result<Vec<Ski
 
 /// A possible copy, as it is stored. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredCopy<Time = Timestamp> {
+pub(crate) struct StoredCopy<Time = Timestamp> {
     provider: String,
     /// In RFC 3339 format.
     at: Time,
@@ -186,7 +181,7 @@ pub(super) struct StoredCopy<Time = Timestamp> {
 }
 
 /// The possible copies as they are stored; `None` if there are none.
-pub(super) fn stored_copies(copies: &PossibleCopies) -> Option<Vec<StoredCopy>> {
+pub(crate) fn stored_copies(copies: &PossibleCopies) -> Option<Vec<StoredCopy>> {
     let stored = copies.0.iter().map(|copy| StoredCopy {
         provider: copy.provider.to_string(),
         at: Timestamp(copy.at),
@@ -197,7 +192,7 @@ pub(super) fn stored_copies(copies: &PossibleCopies) -> Option<Vec<StoredCopy>> 
 }
 
 /// Copies that cannot be read are no reason not to send the message, so they are left out.
-pub(super) fn copies_from_json(json: Option<&serde_json::Value>) -> PossibleCopies {
+pub(crate) fn copies_from_json(json: Option<&serde_json::Value>) -> PossibleCopies {
     let stored = json.and_then(|json| Vec::<StoredCopy<String>>::deserialize(json).ok()).unwrap_or_default();
     let copies = stored.into_iter().filter_map(|StoredCopy { provider, at, refused_at, is_unread }| {
         let at = OffsetDateTime::parse(&at, &Rfc3339).ok()?;

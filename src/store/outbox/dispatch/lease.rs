@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, time::Duration};
 
-use postrider_email::delivery::{self, Next, Round};
+use postrider_email::delivery::{self, Event, HistoryEntry, HistoryKind, Next, OutcomeClass, Round};
 use postrider_primitives::boxed;
 use sqlx::types::Json;
 use uuid::Uuid;
@@ -12,7 +12,10 @@ use super::{
     records::AttemptRecord,
     refused_text::{TextFallback, retry_if_refused},
 };
-use crate::{AttemptStart, ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval};
+use crate::{
+    AttemptStart, Change, ContentFault, Extent, Lease, LeaseStatus, Mode, Outbox, Settlement, StoreError,
+    error::interval, outbox::change,
+};
 
 /// The metric label of the statements that record and read the start of an attempt. It keeps its released name.
 const ATTEMPT_START_LABEL: &str = "hand_over";
@@ -52,9 +55,11 @@ impl Outbox {
     ) -> Result<LeaseStatus, StoreError> {
         let AttemptStart { round, finished, open, provider, account_hash, possible_copies } = start;
         let stored_copies = possible_copies.and_then(history::stored_copies).map(Json);
-        let attempts: Vec<_> = finished.iter().map(|attempt| Json(AttemptRecord::new(round, attempt))).collect();
+        let entries =
+            Vec::from_iter(finished.iter().map(|one| HistoryEntry::of_attempt(HistoryKind::Attempt, round, one)));
+        let attempts = Vec::from_iter(entries.iter().map(|entry| Json(AttemptRecord::new(entry))));
         let open_indexes: Vec<i16> = open.iter().map(|recipient| recipient.0.cast_signed()).collect();
-        let accepted = history::accepted_recipients(finished).next().is_some();
+        let accepted = finished.iter().any(|attempt| attempt.has_class(OutcomeClass::Accepted));
         let unknown_since = delivery::unknown_since(finished);
         let (id, token) = (lease.id.as_uuid(), lease.token);
         let query = || {
@@ -76,7 +81,8 @@ impl Outbox {
             if finished.is_empty() {
                 return query().fetch_optional(&self.database.general_pool).await;
             }
-            let mut tx = self.begin_with_message_locks(&[id]).await?;
+            let mut tx = self.database.general_pool.begin("").await?;
+            change::lock_history(&mut tx, id).await?;
             let held = query().fetch_optional(&mut tx).await?;
             tx.commit().await?;
             Ok(held)
@@ -122,7 +128,7 @@ impl Outbox {
     }
 
     /// Releases messages whose sending has not begun. They are due immediately, as before the claim, and no round is
-    /// counted. Returns how many were released; the leases of the others were lost. Runs one SQL statement.
+    /// counted. Returns how many were released; the leases of the others were lost. Runs one transaction.
     #[boxed]
     pub async fn release(&self, leases: &[Lease]) -> Result<u64, StoreError> {
         self.release_after(leases, Duration::ZERO, None).await
@@ -142,14 +148,15 @@ impl Outbox {
         fault: Option<ContentFault>,
     ) -> Result<u64, StoreError> {
         let (ids, tokens) = lease_columns(leases);
-        let fault = fault.map(|fault| fault.as_str());
-        let statement = || {
-            sqlx::query_file_scalar!("outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
-                .fetch_one(&self.database.general_pool)
+        let reason = fault.map(|fault| fault.as_str());
+        let put_back = |change: &mut Change| {
+            let id = change.id;
+            for (_, &token) in ids.iter().zip(&tokens).filter(|(leased, _)| **leased == id) {
+                change.apply(Event::PutBack { token, delay, reason });
+            }
         };
-        let released = self.database.general_pool.with_retries("lease", statement).await?;
-        self.statistics.record_status_changes(leases.len());
-        Ok(u64::try_from(released).unwrap_or(0))
+        let changes = self.change_with("lease", &ids, Mode::Write, Extent::Row, put_back).await?;
+        Ok(changes.iter().filter(|change| change.is_applied()).count() as u64)
     }
 }
 

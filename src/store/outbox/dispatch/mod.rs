@@ -2,11 +2,11 @@
 
 pub(super) mod block_reasons;
 mod claim;
-pub(super) mod confirmed;
 pub(super) mod history;
 mod lease;
 pub(super) mod overdue;
-mod records;
+mod reclaim;
+pub(super) mod records;
 mod refused_text;
 pub(super) mod reported;
 pub(super) mod settle;
@@ -15,15 +15,11 @@ pub(super) mod waits;
 
 use std::{sync::Arc, time::Duration};
 
-pub use postrider_email::delivery::{Lane, LaneId};
+pub use postrider_email::delivery::{HistoryEntry, HistoryKind, Lane, LaneId, Lease, Settlement};
 use postrider_email::{
-    delivery::{
-        self, Attempt, DeliveryState, Next, OutcomeClass, OutcomeScope, PossibleCopies, ProviderName, RecordedEvent,
-        Round, Skip, Status, Verdict,
-    },
+    delivery::{Attempt, DeliveryState, History, PossibleCopies, ProviderName, RecordedEvent, Skip, Status},
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
 };
-use postrider_primitives::named_enum;
 use time::OffsetDateTime;
 
 /// Which messages to claim.
@@ -151,14 +147,6 @@ pub struct NewMessage {
     pub give_up_at: OffsetDateTime,
 }
 
-/// The exclusive right to send one message for a limited time. While it is held, nobody else can settle the message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Lease {
-    pub id: MessageId,
-    /// Identifies the claim. It is random, so that no two claims share it.
-    pub token: i64,
-}
-
 /// Whether a lease is still held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseStatus {
@@ -192,49 +180,6 @@ pub struct AttemptStart<'a> {
 impl<'a> AttemptStart<'a> {
     pub fn new(round: u32, finished: &'a [Attempt], open: &'a [RecipientIndex], provider: &'a ProviderName) -> Self {
         Self { round, finished, open, provider, account_hash: None, possible_copies: None }
-    }
-}
-
-/// The result of a round, to be stored.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Settlement {
-    /// The lease under which the round ran.
-    pub lease: Lease,
-    /// The number of the round, starting at 1.
-    pub round: u32,
-    /// The attempts that are not stored yet.
-    pub attempts: Vec<Attempt>,
-    /// The providers that were skipped since the last attempt, or in a round without one.
-    pub skipped: Vec<Skip>,
-    /// Whether a provider accepted a recipient in any attempt of the round, stored or not.
-    pub accepted: bool,
-    /// The start time of the round's first attempt with an unknown outcome.
-    pub unknown_since: Option<OffsetDateTime>,
-    /// A provider that deferred a recipient in any attempt of the round, and is not set aside.
-    pub deferred_by: Option<ProviderName>,
-    /// Whether the round counts toward the limit of rounds, judged by all its attempts, stored or not.
-    pub round_spent: bool,
-    /// All attempts of the message that may have sent it. If this is empty, the stored ones stay.
-    pub possible_copies: PossibleCopies,
-    /// What happens next.
-    pub next: Next,
-}
-
-impl Settlement {
-    /// Builds the settlement of round `number`, with all its attempts.
-    pub fn new(lease: Lease, number: u32, round: Round, next: Next) -> Self {
-        Self {
-            lease,
-            round: number,
-            accepted: round.has_class(OutcomeClass::Accepted),
-            unknown_since: delivery::unknown_since(&round.attempts),
-            deferred_by: round.deferred_by().cloned(),
-            round_spent: round.counts(),
-            skipped: round.skipped_since_last_attempt().to_vec(),
-            possible_copies: PossibleCopies::default(),
-            attempts: round.attempts,
-            next,
-        }
     }
 }
 
@@ -311,61 +256,9 @@ pub struct MessageStatus {
     pub delivery_events: Vec<RecordedEvent>,
 }
 
-/// An entry in the history of a message.
-#[derive(Clone, Debug, PartialEq)]
-pub struct HistoryEntry {
-    pub kind: HistoryKind,
-    /// When it happened. For an attempt, this is the start time.
-    pub at: OffsetDateTime,
-    /// How long the provider took, for an attempt.
-    pub duration: Option<Duration>,
-    /// For an attempt, the number of its round, starting at 1.
-    pub round: Option<u32>,
-    /// The provider, if one was involved.
-    pub provider: Option<ProviderName>,
-    /// The class of the outcome for the message as a whole.
-    pub class: Option<OutcomeClass>,
-    /// What that outcome applies to, such as one recipient, the message or the whole provider.
-    pub scope: Option<OutcomeScope>,
-    /// The code of that outcome, such as an SMTP reply code.
-    pub code: Option<String>,
-    /// What the provider answered.
-    pub detail: Option<String>,
-    /// The provider's own id of the message.
-    pub provider_message_id: Option<String>,
-    /// The verdict for each recipient that was tried.
-    pub verdicts: Vec<(RecipientIndex, Verdict)>,
-    /// The providers that were skipped before this attempt.
-    pub skipped: Vec<Skip>,
-}
-
-impl HistoryEntry {
-    /// Whether it says that the database was restored, and that its original may have sent the message.
-    pub fn is_restore(&self) -> bool {
-        self.kind == HistoryKind::Reclaim && self.provider.is_none()
-    }
-}
-
-named_enum! {
-    /// The kind of an entry in the history.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-    pub enum HistoryKind {
-        /// A provider was tried.
-        Attempt = "ATTEMPT",
-        /// The message was reclaimed from a dispatcher whose lease had expired, or the database was restored.
-        Reclaim = "TAKEOVER",
-        /// The message was canceled.
-        Canceled = "CANCELED",
-        /// Its `expire_at` passed.
-        Expired = "EXPIRED",
-        /// An operator retried the message, which reset its count of rounds.
-        Retried = "RETRIED",
-        /// An outcome arrived without the lease: from a dispatcher, by a delivery event, or from an operator.
-        LateOutcome = "LATE_OUTCOME",
-        /// The message was given up after `retry.longest_wait`.
-        GaveUp = "GAVE_UP",
-        /// A delivery event. These are stored in a table of their own, and the API adds them to the history.
-        Reported = "REPORTED",
+impl MessageStatus {
+    pub fn history(&self) -> History<'_> {
+        History { entries: &self.events, reports: &self.delivery_events, recipient_count: self.recipients.len() }
     }
 }
 

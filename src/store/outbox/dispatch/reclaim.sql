@@ -1,5 +1,4 @@
--- Reads due messages whose lease has expired, that are past their deadline, or that were canceled. It changes nothing:
--- `delivery::reclaim` decides what happens to each, and `settle_reclaimed.sql` stores the decisions.
+-- Finds due messages whose lease has expired, that are past their deadline, or that were canceled. It changes nothing.
 --
 -- Like `claim.sql`, it finds nothing unless the database has its own marker.
 --
@@ -12,19 +11,10 @@
 --  $6      whether a message that was never tried may wait again after `retry.longest_wait`
 --  $7      the tokens of the caller's own leases, which are left out
 select
-    now() as "now!",
-    input.ordinal as "lane_ordinal!",
-    due.id, due.version as "version!", due.rounds, due.accepted_before, due.unknown_since, due.cancel_requested,
-    due.expire_at, due.give_up_at, due.hold, due.begun_at, due.provider, due.crashes, due.possible_copies,
-    $6 and due.may_wait_again as "may_wait_again!"
+    due.id, input.ordinal as "lane_ordinal!", due.version as "version!", $6 and due.may_wait_again as "may_wait_again!"
 from unnest($1::integer[], $2::timestamptz[]) with ordinality as input (lane, since, ordinal)
 cross join lateral (
-    select
-        pending.id,
-        pending.xmin::text as version,
-        pending.rounds, pending.accepted_before, pending.unknown_since, pending.cancel_requested, pending.expire_at,
-        pending.give_up_at, pending.hold, pending.begun_at, pending.provider, pending.crashes,
-        pending.possible_copies, waiting.may_wait_again
+    select pending.id, pending.xmin::text as version, waiting.may_wait_again
     from pending
     -- A message that no provider was ever asked about waits for as long as it takes, as under a daily limit. One that
     -- was refused without using up a round, or whose content cannot be read, gets one extra wait. A sign-in code

@@ -1,5 +1,5 @@
 -- Stores the results of messages that the first provider accepted for every recipient at the first try. Returns the
--- leases that it settled; `settle.sql` handles all others.
+-- leases that it settled; `delivery/change.rs` decides about all others.
 --
 -- Nearly every email passes here, so it takes arrays, which Postgres reads faster than JSON.
 -- They are in the order of the ids. Locking the rows in that order avoids deadlocks.

@@ -17,7 +17,7 @@ use std::{
 
 use parking_lot::Mutex;
 use postrider_email::{
-    delivery::{SkipEnd, Status},
+    delivery::{Skip, SkipEnd, Status},
     message::{MessageId, TraceContext},
 };
 use postrider_monitoring::telemetry::{MIN_WAIT, MessageTrace};
@@ -26,7 +26,6 @@ use postrider_shared_health::{registry::QueueReason, skip_text};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::history::skips_from_json;
 use crate::{ClaimRequest, ContentFault, LaneId, Outbox, day::id_range};
 
 /// How often [`Outbox::record_lane_wait`] is to be called for each lane.
@@ -70,12 +69,12 @@ pub struct Wait {
     /// `None` if it has failed.
     pub(crate) due_at: Option<OffsetDateTime>,
     pub(crate) give_up_at: OffsetDateTime,
-    pub(crate) longest_wait_ms: Option<i64>,
-    pub(crate) rounds: i32,
+    pub(crate) longest_wait: Option<Duration>,
+    pub(crate) rounds: u32,
     pub(crate) has_lease_expired: bool,
     /// The stored block reason or content fault.
     pub(crate) obstacle: Option<String>,
-    pub(crate) skipped: Option<serde_json::Value>,
+    pub(crate) skipped: Vec<Skip>,
 }
 
 impl Outbox {
@@ -151,7 +150,7 @@ impl Outbox {
         }
         let Some(due_at) = wait.due_at else { return self.write_wait(trace, MANUAL_ACTION, start, wait.until) };
         // The longest wait counts from `send_at`, or from an operator's retry.
-        let wanted_at = wait.give_up_at - stored_wait(wait.longest_wait_ms).or(self.longest_wait).unwrap_or_default();
+        let wanted_at = wait.give_up_at - wait.longest_wait.or(self.longest_wait).unwrap_or_default();
         if let Some(reason) = wait.reason_before_wanted().filter(|_| wanted_at - start > MIN_WAIT) {
             let end = wanted_at.min(due_at).min(wait.until);
             self.write_wait(trace, reason, start, end);
@@ -200,7 +199,7 @@ impl Wait {
             return None;
         }
         // An operator's retry clears these columns.
-        let is_cleared = self.rounds == 0 && self.skipped.is_none() && self.obstacle.is_none();
+        let is_cleared = self.rounds == 0 && self.skipped.is_empty() && self.obstacle.is_none();
         if self.since.is_none() { Some("its scheduled time") } else { is_cleared.then_some(MANUAL_ACTION) }
     }
 
@@ -216,8 +215,8 @@ impl Wait {
             return format!("its content, which could not be read{}", fault.cause_text());
         }
 
-        let skipped = skips_from_json(self.skipped.clone()).unwrap_or_default();
-        let skipped: Vec<String> = skipped.iter().filter(|skip| skip.until != SkipEnd::Never).map(skip_text).collect();
+        let skipped: Vec<String> =
+            self.skipped.iter().filter(|skip| skip.until != SkipEnd::Never).map(skip_text).collect();
         let was_blocked = was_unblocked || self.obstacle.is_some();
         if !skipped.is_empty() && (was_blocked || self.rounds == 0) {
             return skipped.join("; ");
@@ -227,6 +226,6 @@ impl Wait {
 }
 
 /// Reads the column `longest_wait_ms`.
-pub(super) fn stored_wait(longest_wait_ms: Option<i64>) -> Option<Duration> {
+pub(crate) fn stored_wait(longest_wait_ms: Option<i64>) -> Option<Duration> {
     u64::try_from(longest_wait_ms?).ok().map(Duration::from_millis)
 }

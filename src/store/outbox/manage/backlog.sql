@@ -28,7 +28,7 @@ with counted as (
         is_held(pending) as is_restored,
         count(*) as count,
         count(*) filter (where due_at <= now() or last_class is null) as not_in_backoff,
-        -- This count has the conditions of `retry.sql`.
+        -- This count has the conditions of a retry that the row alone shows.
         count(*) filter (
             where failed_at is not null
                 and not cancel_requested

@@ -13,8 +13,7 @@ use crate::{
     database::{BY_INDEX, Tx, transaction},
     day::{Day, id_range},
     outbox::{
-        content,
-        dispatch::settle::lock_messages,
+        change, content,
         partitions::{PartitionState, content_lock_key},
     },
 };
@@ -94,8 +93,8 @@ struct ErasureCandidates {
 }
 
 impl ErasureCandidates {
-    /// Fills `linked`. A linked message that is still to be sent cannot be erased yet. The message in `to_erase` that
-    /// it is linked to is then skipped too, so that a later erasure finds both.
+    /// Fills `linked`. A copy that is still to be sent cannot be erased yet. Its relatives in `to_erase` are then skipped
+    /// too, so that a later erasure finds them all.
     async fn add_linked(&mut self, tx: &mut Tx, address: Option<&AddressPattern>) -> sqlx::Result<()> {
         if self.to_erase.is_empty() {
             return Ok(());
@@ -104,7 +103,8 @@ impl ErasureCandidates {
         let rows = sqlx::query_file!("outbox/manage/erase_linked.sql", &self.to_erase, pattern, ERASED_ADDRESS);
         let rows = rows.fetch_all(tx).await?;
         let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
-        self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
+        self.linked =
+            rows.iter().filter(|row| !row.has_address && !waiting.contains(&row.origin)).map(|row| row.id).collect();
         self.to_erase.retain(|id| !waiting.contains(id));
         self.to_be_sent += waiting.len() as u64;
         Ok(())
@@ -186,11 +186,13 @@ impl Outbox {
         let in_order = Vec::from_iter(candidates.linked.into_iter().chain(candidates.to_erase));
         let days = in_order.chunk_by(|one, other| Day::from_id(*one) == Day::from_id(*other));
         let batches = Vec::from_iter(days.flat_map(|ids| ids.chunks(MAX_ERASED_PER_TRANSACTION)));
+        let planned = BTreeSet::from_iter(in_order.iter().copied());
         for ids in batches {
             let (count, to_be_sent) = match mode {
                 ErasureMode::DryRun => (ids.len() as u64, 0),
                 ErasureMode::Erase => {
-                    self.database.slow_query_pool.with_retries("erase", || self.erase_messages(patterns, ids)).await?
+                    let erase = || self.erase_messages(patterns, ids, &planned);
+                    self.database.slow_query_pool.with_retries("erase", erase).await?
                 }
             };
             erased.count += count;
@@ -269,35 +271,26 @@ impl Outbox {
     }
 
     /// Erases messages of one day. Returns how many it erased, and how many it skipped because they have been queued
-    /// again since they were found.
-    async fn erase_messages(&self, patterns: &ErasurePatterns, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
+    /// again since they were found, or have got a copy that is not among the `planned` messages.
+    async fn erase_messages(
+        &self,
+        patterns: &ErasurePatterns,
+        ids: &[Uuid],
+        planned: &BTreeSet<Uuid>,
+    ) -> sqlx::Result<(u64, u64)> {
         let (min_id, max_id) = id_range(ids);
         let mut tx = self.begin_with_content_locks([Day::from_id(min_id)]).await?;
-        // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
-        lock_messages(&mut tx, ids).await?;
-        // Rows are locked in the order of their ids everywhere, so that there are no deadlocks.
-        let mut sorted = ids.to_vec();
-        sorted.sort_unstable();
-        sqlx::query!(
-            r#"
-            select found.id
-            from unnest($1::uuid[]) as wanted (id)
-            cross join lateral (
-                select pending.id
-                from pending
-                where pending.id = wanted.id
-                limit 1
-                for update
-            ) as found
-            "#,
-            &sorted
-        )
-        .fetch_all(&mut tx)
-        .await?;
+        // A late outcome or a copy is either committed before this, or finds the message erased.
+        change::lock(&mut tx, ids).await?;
+        let linked = sqlx::query_file!("outbox/manage/erase_linked.sql", ids, &patterns.address, ERASED_ADDRESS);
+        let mut linked = linked.fetch_all(&mut tx).await?;
+        linked.retain(|row| row.id > row.origin && !planned.contains(&row.id));
+        let copied = BTreeSet::from_iter(linked.into_iter().map(|row| row.origin));
+        let ids = Vec::from_iter(ids.iter().copied().filter(|id| !copied.contains(id)));
         sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS_LOCK).execute(&mut tx).await?;
         let row = sqlx::query_file!(
             "outbox/manage/erase.sql",
-            &sorted,
+            &ids,
             min_id,
             max_id,
             &patterns.address,
@@ -307,7 +300,7 @@ impl Outbox {
         .fetch_one(&mut tx)
         .await?;
         tx.commit().await?;
-        Ok((u64::try_from(row.erased).unwrap_or(0), u64::try_from(row.to_be_sent).unwrap_or(0)))
+        Ok((u64::try_from(row.erased).unwrap_or(0), row.to_be_sent.unsigned_abs() + copied.len() as u64))
     }
 
     /// Begins a transaction for removing content from messages of these days. Waits while retention is emptying one of

@@ -1,5 +1,5 @@
--- Finds the messages that share their content with the given ones but do not contain the address. It follows the links
--- between messages and their copies recursively, in both directions. Messages with nothing to erase are left out.
+-- Finds the messages that share their content with the given ones. It follows the links between messages and their
+-- copies recursively, in both directions. Messages with nothing to erase are left out.
 --
 --  $1  the messages that are erased
 --  $2  the pattern of the address; null if every address is erased
@@ -25,7 +25,7 @@ with recursive linked (origin, id) as (
     ) as other (id)
 )
 select
-    linked.origin as "origin!", linked.id as "id!",
+    linked.origin as "origin!", linked.id as "id!", stored.has_address as "has_address!",
     exists (
         select
         from pending
@@ -34,14 +34,13 @@ select
     ) as "is_to_be_sent!"
 from linked
 cross join lateral (
-    select
+    select exists (select from unnest(message.recipients || message.sender) as address where address ~ $2) as has_address
     from message
     where message.id = linked.id
         and (
             octet_length(message.content) > 0
             or ($2::text is null and $3::text <> any (message.recipients || message.sender))
         )
-        and not exists (select from unnest(message.recipients || message.sender) as address where address ~ $2)
     limit 1
 ) as stored
 where linked.id <> all ($1)

@@ -12,14 +12,16 @@
 //! `status.sql` reads the end of a history. The rest has a statement of its own, so that a poll of an ordinary message
 //! does not pay for planning it.
 
-use std::time::Duration;
+use std::{collections::HashMap, time::Duration};
 
+use postrider_email::delivery::CancelCause;
+use sqlx::PgExecutor;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
     HistoryEntry, HistoryKind, StoreError,
-    database::Runner,
+    database::{Runner, Tx},
     day::id_range,
     error::unreadable,
     outbox::dispatch::history::{VerdictColumns, parse_class, parse_scope, read_provider, skips_from_json},
@@ -35,11 +37,11 @@ pub(super) const CONDENSED_HISTORY_ENDS: u8 = 3;
 const BY_HASH: &str = "set local enable_seqscan = off; set local enable_sort = off;";
 
 /// An entry of a history, as it is stored.
-pub(super) struct EntryRow {
+pub(crate) struct EntryRow {
     /// Which request the row answers, counted from 1.
     pub(super) request_number: i64,
     pub(super) kind: String,
-    pub(super) at: OffsetDateTime,
+    pub(crate) at: OffsetDateTime,
     pub(super) round: Option<i32>,
     pub(super) provider: Option<String>,
     pub(super) class: Option<String>,
@@ -51,10 +53,11 @@ pub(super) struct EntryRow {
     pub(super) offered: Option<Vec<i16>>,
     pub(super) verdicts: Option<serde_json::Value>,
     pub(super) skipped: Option<serde_json::Value>,
+    pub(super) cancel_cause: Option<String>,
 }
 
 impl EntryRow {
-    pub(super) fn into_entry(self, recipient_count: usize) -> Result<HistoryEntry, StoreError> {
+    pub(crate) fn into_entry(self, recipient_count: usize) -> Result<HistoryEntry, StoreError> {
         let verdicts = VerdictColumns {
             class: self.class.as_deref(),
             scope: self.scope.as_deref(),
@@ -77,22 +80,53 @@ impl EntryRow {
             detail: self.detail,
             provider_message_id: self.provider_message_id,
             skipped: skips_from_json(self.skipped)?,
+            // A later version may know more causes.
+            cancel_cause: self.cancel_cause.map(|cause| CancelCause::parse(&cause).unwrap_or(CancelCause::Closed)),
         })
     }
 }
 
 /// Takes messages, each with the ordinal of an entry. Returns that entry and the needed ones before it, newest first.
 pub(super) async fn older_entries(pool: &Runner, requests: &[(Uuid, i64)], ends: u8) -> sqlx::Result<Vec<EntryRow>> {
+    read_entries(&pool.with_settings(BY_HASH), requests, ends, None).await
+}
+
+/// The needed entries of these messages, oldest first, and all attempts that began at `all_since` or later.
+pub(crate) async fn condensed_entries(
+    tx: &mut Tx,
+    ids: &[Uuid],
+    all_since: Option<OffsetDateTime>,
+) -> sqlx::Result<HashMap<Uuid, Vec<EntryRow>>> {
+    let mut entries: HashMap<Uuid, Vec<EntryRow>> = HashMap::new();
+    if !ids.is_empty() {
+        let requests = Vec::from_iter(ids.iter().map(|id| (*id, i64::MAX)));
+        for row in read_entries(tx, &requests, 0, all_since).await?.into_iter().rev() {
+            let index = usize::try_from(row.request_number - 1).expect("requests are counted from 1");
+            entries.entry(ids[index]).or_default().push(row);
+        }
+    }
+    Ok(entries)
+}
+
+async fn read_entries(
+    database: impl PgExecutor<'_>,
+    requests: &[(Uuid, i64)],
+    ends: u8,
+    all_since: Option<OffsetDateTime>,
+) -> sqlx::Result<Vec<EntryRow>> {
     let (ids, max_ordinals): (Vec<Uuid>, Vec<i64>) = requests.iter().copied().unzip();
     let (min_id, max_id) = id_range(&ids);
-    let statement = sqlx::query_file_as!(
+    let ends = i64::from(ends);
+    sqlx::query_file_as!(
         EntryRow,
         "outbox/manage/older_history.sql",
         &ids,
         &max_ordinals,
         min_id,
         max_id,
-        i64::from(ends)
-    );
-    statement.fetch_all(&pool.with_settings(BY_HASH)).await
+        ends,
+        all_since
+    )
+    .fetch_all(database)
+    .await
 }

@@ -3,12 +3,14 @@
 pub(super) mod acceptance;
 pub(super) mod backlog;
 mod cancel;
+mod confirm;
 pub(super) mod erase;
 pub(super) mod history;
 pub(super) mod list;
 pub(super) mod page_token_key;
 pub(super) mod polls;
 pub(super) mod requeue;
+pub(super) mod retry;
 pub(super) mod short_histories;
 
 use std::{collections::HashMap, sync::Arc};
@@ -29,6 +31,7 @@ use crate::{
     database::Runner,
     day::id_range,
     error::{interval, read_id, read_priority, unreadable},
+    events::read_reports,
     outbox::restored::RESTORED,
 };
 
@@ -101,6 +104,7 @@ struct StatusRow {
     offered: Option<Vec<i16>>,
     verdicts: Option<serde_json::Value>,
     event_skipped: Option<serde_json::Value>,
+    cancel_cause: Option<String>,
     /// The position of the message's last delivery event. Positions number the events in commit order.
     last_position: Option<i64>,
     skipped: Option<serde_json::Value>,
@@ -224,9 +228,10 @@ impl Outbox {
             by_id.entry(snapshot.id.as_uuid()).or_default().push(snapshot);
         }
         let ids: Vec<Uuid> = by_id.keys().copied().collect();
-        for (id, event) in self.events.events_of(&ids, last_position).await? {
+        let pool = &self.database.general_pool;
+        for (id, events) in pool.with_retries("query", || read_reports(pool, &ids, last_position)).await? {
             for snapshot in by_id.get_mut(&id).into_iter().flatten() {
-                snapshot.add(event.clone(), |status, event| status.delivery_events.push(event));
+                snapshot.add(events.iter().cloned().collect(), |status, events| status.delivery_events = events);
             }
         }
         Ok(())
@@ -355,6 +360,7 @@ impl StatusRow {
             offered: self.offered.take(),
             verdicts: self.verdicts.take(),
             skipped: self.event_skipped.take(),
+            cancel_cause: self.cancel_cause.take(),
         })
     }
 }

@@ -4,12 +4,14 @@
 --  $2      for each message, the ordinal of the newest entry to read
 --  $3, $4  the lowest and the highest id
 --  $5      how many entries at the start of a history are all read
+--  $6      the time from which all attempts are read; null: none
 select
     wanted.row_index as "request_number!",
     entry.kind::text as "kind!", entry.at as "at!", entry.round as "round?", entry.provider as "provider?",
     entry.class::text as "class?", entry.scope::text as "scope?", entry.code as "code?", entry.detail as "detail?",
     entry.provider_message_id as "provider_message_id?", entry.duration_us as "duration_us?",
-    entry.offered as "offered?", entry.verdicts as "verdicts?", entry.skipped as "skipped?"
+    entry.offered as "offered?", entry.verdicts as "verdicts?", entry.skipped as "skipped?",
+    entry.cancel_cause as "cancel_cause?"
 from unnest($1::uuid[], $2::bigint[]) with ordinality as wanted (id, max_ordinal, row_index)
 cross join lateral (
     (
@@ -33,6 +35,7 @@ cross join lateral (
         -- Each of these entries is a group of its own. The classes are those of `OutcomeClass::is_final`.
         case
             when kind <> 'ATTEMPT'
+                or at >= $6
                 or class in ('ACCEPTED', 'RECIPIENT_REJECTED', 'MESSAGE_REJECTED')
                 or jsonb_path_query_array(verdicts, '$[*].class') ?| '{ACCEPTED,RECIPIENT_REJECTED,MESSAGE_REJECTED}'
                 then ordinal
@@ -47,7 +50,7 @@ cross join lateral (
 ) as needed
 cross join lateral (
     select kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered, verdicts,
-        skipped
+        skipped, cancel_cause
     from event
     where event.message_id = wanted.id
         and event.message_id >= $3

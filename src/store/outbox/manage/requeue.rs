@@ -1,10 +1,10 @@
-//! Retries failed messages, ends the backoff of waiting ones, and moves orphaned messages to the default chain. A
-//! message is orphaned if no sending process has its chain in its settings.
+//! Ends the backoff of waiting messages, and moves orphaned messages to the default chain. A message is orphaned if no
+//! sending process has its chain in its settings.
 
 use std::{num::NonZeroUsize, time::Duration};
 
 use postrider_config::DEFAULT_CHAIN;
-use postrider_email::message::{ClientId, MIN_CLOCK_STEP, MessageId, Priority};
+use postrider_email::message::{ClientId, MIN_CLOCK_STEP, Priority};
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -141,49 +141,7 @@ pub struct EndedBackoffs {
     pub next: Option<BackoffPosition>,
 }
 
-/// How to retry failed messages.
-#[derive(Clone, Copy, Debug)]
-pub struct RetryOptions {
-    /// Whether to include messages of unknown outcome, which may then arrive twice.
-    pub include_outcome_unknown: bool,
-    /// Whether to include a sensitive email whose longest wait is over. Only a retry by its ID does.
-    pub include_too_old: bool,
-    /// The maximum total wait of the messages, counted from this retry.
-    pub longest_wait: Duration,
-    /// Whether to only count them.
-    pub dry_run: bool,
-    /// The maximum number of messages to retry.
-    pub limit: Option<u64>,
-}
-
 impl Outbox {
-    /// Requeues the failed messages among `ids` with a fresh count of rounds, and returns how many there were in each
-    /// lane. Runs one SQL statement. If it is retried after a lost reply, it counts only the messages that the first
-    /// try did not requeue.
-    #[boxed]
-    pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, StoreError> {
-        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let RetryOptions { include_outcome_unknown, include_too_old, longest_wait, dry_run, limit } = retry;
-        let limit = limit.and_then(|limit| i64::try_from(limit).ok());
-        let statement = || async {
-            let longest_wait = interval(longest_wait);
-            sqlx::query_file!(
-                "outbox/manage/retry.sql",
-                &uuids,
-                include_outcome_unknown,
-                longest_wait,
-                dry_run,
-                limit,
-                include_too_old
-            )
-            .fetch_all(&self.database.general_pool)
-            .await
-        };
-        let rows = self.database.general_pool.with_retries("retry", statement).await?;
-        self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });
-        Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), u64::try_from(row.count).unwrap_or(0))).collect())
-    }
-
     /// Ends the waits that began while the database's clock was ahead, and returns the number of messages among them,
     /// which is at most 5,000. Runs one SQL statement.
     #[boxed]

@@ -73,11 +73,10 @@ select
     history.scope::text as "scope?",
     history.code as "code?", history.detail as "detail?", history.provider_message_id as "provider_message_id?",
     history.duration_us as "duration_us?", history.offered as "offered?", history.verdicts as "verdicts?",
-    history.skipped as "event_skipped?",
+    history.skipped as "event_skipped?", history.cancel_cause as "cancel_cause?",
     reported.position as "last_position?",
     pending.skipped as "skipped?",
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?",
-    -- The conditions are those of `retry.sql`.
     (pending.failed_at is not null and (pending.cancel_requested or pending.expire_at <= now())) is true
         as "forbids_retry!"
 from unnest($1::uuid[], $2::text[], $5::text[]) with ordinality as wanted (id, client, known_version, row_index)
@@ -142,7 +141,7 @@ left join lateral (
     select
         row_number() over (order by ordinal desc) as row_index,
         ordinal, kind, at, round, provider, class, scope, code, detail, provider_message_id, duration_us, offered,
-        verdicts, skipped
+        verdicts, skipped, cancel_cause
     from event
     where event.message_id = wanted.id
         and event.message_id >= $3

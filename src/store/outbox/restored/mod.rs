@@ -8,21 +8,24 @@
 //! Claims and reclaims find nothing unless the marker is this database's own. Only a migration writes the first one, so
 //! a database without a marker is a dump that is still being loaded.
 //!
-//! A held message waits like a blocked one: it has the obstacle `RESTORED`, and is not due before it expires. The SQL
-//! function `record_restore` gives it an unknown outcome, so the rules for a lost reply apply to it.
+//! `delivery/change.rs` says what holding and releasing do to a message.
 
-use postrider_email::message::MessageId;
+use postrider_email::{delivery::Event, message::MessageId};
 use postrider_primitives::boxed;
-use time::{OffsetDateTime, macros::datetime};
+use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{Outbox, PartialReports, StoreError, database::Tx, error::interval};
+use crate::{
+    Change, Extent, Mode, Outbox, StoreError,
+    database::{BY_INDEX, Tx},
+    outbox::change,
+};
+
+/// How many messages are read and held at a time.
+const HOLD_BATCH_SIZE: i64 = 2_000;
 
 /// The value of `pending.obstacle` for a held message.
 pub(super) const RESTORED: &str = "RESTORED";
-
-/// The due time of a held message without `expire_at`. Only a failed message can have none.
-pub(super) const NEVER_DUE: OffsetDateTime = datetime!(3000-01-01 0:00 UTC);
 
 /// What the marker says about the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,18 +44,7 @@ pub enum Marker {
 pub struct ReleaseOptions {
     /// Whether to include messages with `HOLD` that may have been sent, and may then arrive twice.
     pub include_outcome_unknown: bool,
-    /// Whether to only count them.
-    pub dry_run: bool,
-}
-
-/// What a release has done with the held messages among those that it was given.
-#[derive(Clone, Copy, Debug)]
-pub struct ReleaseCounts {
-    pub released: u64,
-    /// Those with `HOLD` that may have been sent.
-    pub still_held: u64,
-    /// The sensitive ones whose longest wait is over. They fail.
-    pub too_old: u64,
+    pub mode: Mode,
 }
 
 impl Outbox {
@@ -63,12 +55,11 @@ impl Outbox {
         if self.marker().await? == Marker::Foreign { self.hold().await } else { Ok(()) }
     }
 
-    /// The same, and returns whether it was restored. Fails while the marker is missing, since nobody can tell then whether
-    /// a message may have been sent.
-    pub(super) async fn hold_before_change(&self) -> Result<bool, StoreError> {
+    /// The same, but fails while the marker is missing, since nobody can tell then whether a message may have been sent.
+    pub(super) async fn hold_before_change(&self) -> Result<(), StoreError> {
         match self.marker().await? {
-            Marker::Own { .. } => Ok(false),
-            Marker::Foreign => self.hold().await.map(|()| true),
+            Marker::Own { .. } => Ok(()),
+            Marker::Foreign => self.hold().await,
             Marker::Missing => Err(StoreError::Unavailable("the database has no restore marker".into())),
         }
     }
@@ -83,27 +74,13 @@ impl Outbox {
         Ok(())
     }
 
-    /// Lets the held messages among `ids` be sent. One that a provider has reported ends as sent instead. Runs two SQL
-    /// statements. A retry after a lost reply counts only the messages that the first try did not release.
+    /// Lets the held messages among `ids` be sent, and returns those that exist. Runs one transaction for every few
+    /// hundred. After a lost reply, the messages of the first try count as not held.
     #[boxed]
-    pub async fn release_held(&self, ids: &[MessageId], options: ReleaseOptions) -> Result<ReleaseCounts, StoreError> {
-        let ReleaseOptions { include_outcome_unknown, dry_run } = options;
-        let ids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        if !dry_run {
-            // A report that came before the hold found no unknown outcome to settle.
-            self.settle_reported(&ids, PartialReports::Ignore).await?;
-        }
-        let pool = &self.database.general_pool;
-        let statement = || {
-            let longest_wait = interval(self.longest_wait.unwrap_or_default());
-            sqlx::query_file!("outbox/restored/release.sql", &ids, longest_wait, include_outcome_unknown, dry_run)
-        };
-        let row = pool.fetch_one_with_retries("restored", statement).await?;
-        Ok(ReleaseCounts {
-            released: row.released.unsigned_abs(),
-            still_held: row.still_held.unsigned_abs(),
-            too_old: row.too_old.unsigned_abs(),
-        })
+    pub async fn release_held(&self, ids: &[MessageId], options: ReleaseOptions) -> Result<Vec<Change>, StoreError> {
+        let longest_wait = self.longest_wait.unwrap_or_default();
+        let event = Event::Released { includes_unknown: options.include_outcome_unknown, longest_wait };
+        self.change("restored", &change::uuids(ids), options.mode, |change: &mut Change| change.apply(event)).await
     }
 
     /// Runs one SQL statement.
@@ -121,8 +98,8 @@ impl Outbox {
     }
 
     /// Returns how many messages it has held; `None` if another process was first.
-    async fn try_hold(&self) -> sqlx::Result<Option<i64>> {
-        let mut tx = self.database.slow_query_pool.begin("").await?;
+    async fn try_hold(&self) -> sqlx::Result<Option<usize>> {
+        let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
         // A parallel `pg_restore` may still be loading the messages when the marker is there. Processes that start
         // together also wait here for the first. If they went on, they would hold what it has accepted.
         sqlx::query!("lock table pending in exclusive mode").execute(&mut tx).await?;
@@ -134,13 +111,33 @@ impl Outbox {
             tx.commit().await?;
             return Ok(None);
         }
-        let held = sqlx::query_file_scalar!("outbox/restored/hold.sql", NEVER_DUE).fetch_one(&mut tx).await?;
+        sqlx::query_file!("outbox/restored/drop_automatic_copies.sql").execute(&mut tx).await?;
         // A dump sets its sequences last, so the entries could get numbers that the histories have already.
         sqlx::query!("select advance_event_sequences()").fetch_one(&mut tx).await?;
-        sqlx::query!("select record_restore()").execute(&mut tx).await?;
+        let held = hold_queued(&mut tx).await?;
         write_marker(&mut tx).await?;
         tx.commit().await?;
         Ok(Some(held))
+    }
+}
+
+/// Returns how many messages it has added to the held ones. The caller has locked the table.
+async fn hold_queued(tx: &mut Tx) -> sqlx::Result<usize> {
+    let mut held = 0;
+    let mut after = Uuid::nil();
+    loop {
+        let next = sqlx::query_scalar!(
+            "select id from pending where id > $1 and failed_at is null order by id limit $2",
+            after,
+            HOLD_BATCH_SIZE
+        );
+        let ids = next.fetch_all(&mut *tx).await?;
+        let Some(last) = ids.last() else { return Ok(held) };
+        after = *last;
+        let mut changes = change::read(tx, &ids, Extent::History).await?;
+        changes.iter_mut().for_each(|change| change.apply(Event::Restored));
+        held += changes.iter().filter(|change| change.is_applied() && !change.before.is_held()).count();
+        change::write(&mut *tx, &changes).await?;
     }
 }
 

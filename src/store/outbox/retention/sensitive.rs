@@ -10,7 +10,7 @@ use crate::{
     Outbox, StoreError,
     day::{Day, id_range},
     error::interval,
-    outbox::{content, dispatch::settle::lock_messages},
+    outbox::{change, content},
 };
 
 /// The maximum number of messages in one transaction, which takes a lock for each.
@@ -52,7 +52,7 @@ impl Outbox {
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();
         let mut tx = self.begin_with_content_locks(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
-        lock_messages(&mut tx, ids).await?;
+        change::lock(&mut tx, ids).await?;
         let rows =
             sqlx::query_file!("outbox/retention/sensitive_take.sql", ids, min_id, max_id).fetch_all(&mut tx).await?;
 

@@ -1,5 +1,5 @@
 -- Finds the oldest sensitive messages that still have their body but can never be sent again. They are finished, or
--- they have failed and `manage/retry.sql` skips them. Both states are permanent.
+-- they have failed and a retry skips them. Both states are permanent.
 --
 --  $1  the maximum number of messages
 --  $2  the size of content after which no further message is returned

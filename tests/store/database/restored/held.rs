@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_proto::v1::{ProblemSeverity, Status};
-use postrider_store::ResendingClients;
+use postrider_store::{Mode, ResendingClients};
 use postrider_test_support::{
     caller::{email_to, emails, until},
     outbox::claim,
@@ -201,9 +201,9 @@ async fn the_remedy_for_a_marker_that_stays_missing_holds_the_emails() {
     let problem = listed(&process, "RESTORE_MARKER_MISSING", |_| true).await;
     let outbox = site.database(ORIGINAL).await.outbox;
     let canceled = [ids[1].parse().unwrap()];
-    outbox.cancel_many(&canceled).await.expect_err("nobody can tell whether it was sent");
+    outbox.cancel_many(&canceled, Mode::Write).await.expect_err("nobody can tell whether it was sent");
     site.execute(ORIGINAL, problem.next_step.split('`').nth(1).unwrap()).await;
-    assert_eq!(outbox.cancel_many(&canceled).await.unwrap(), [true]);
+    assert_eq!(outbox.cancel_many(&canceled, Mode::Write).await.unwrap(), [true]);
     assert_holds(&process, &ids[..1], "later@example.org").await;
     process.finish().await;
 }

@@ -118,6 +118,28 @@ async fn a_report_from_any_provider_ends_the_hold_for_its_recipient_and_names_th
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn an_email_that_had_bounced_before_the_dump_is_neither_confirmed_nor_released() {
+    let site = Site::new().await;
+    let addresses = ["confirmed@example.org", "released@example.org"];
+    let ids = site.queue(ORIGINAL, addresses.map(email_to)).await;
+    let bounces = ids.iter().zip(addresses).map(|(id, address)| event(id.parse().unwrap(), "relay", Bounced, address));
+    record(&site.database(ORIGINAL).await, bounces.collect()).await;
+    site.restore(ORIGINAL, "restored").await;
+    let process = site.serve("restored").await;
+
+    let skipped = command(&process, &format!("postrider confirm {}", ids[0])).await;
+    assert!(skipped.code != 0 && skipped.err.contains(&format!("{}: ", ids[0])), "{skipped:?}");
+    assert!(skipped.err.contains("reported"), "{skipped:?}");
+    assert_eq!(command(&process, "postrider release").await.out, "0 released\n");
+    for status in process.wait_for_all(&ids, Status::SuccessSent).await {
+        assert_eq!(status.result(), EmailResult::NotArrived);
+    }
+    assert_eq!(site.gateway.inbox().count(), 0);
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn an_old_sign_in_code_is_sent_only_by_a_retry_of_its_id() {
     let site = Site::new().await;
     let code = |address| SendEmailRequest { sensitive: true, ..email_to(address) };

@@ -1,37 +1,16 @@
-//! Turns a filter into the parameters of statements, and counts the unfinished messages that match it.
+//! Turns a filter into the parameters of statements.
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, OutcomeClass},
+    delivery::{DeliveryEventKind, EmailResult},
     filter::{DeliveryFilter, Filter, LastProvider, Scheduled},
-    message::{ClientId, MessageId},
 };
-use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    Outbox, StoreError,
     address_pattern::{AddressPattern, domain_pattern},
-    error::read_id,
     outbox::dispatch::history::NO_PROVIDER,
 };
-
-/// How many of the messages that match a filter would be canceled or retried.
-#[derive(Debug)]
-pub struct MatchCounts {
-    pub messages: u64,
-    /// For a cancellation, how many of them may have been sent.
-    pub maybe_sent: u64,
-    /// For a retry, the further messages about which only their histories can decide.
-    pub undecided: Vec<MessageId>,
-}
-
-/// The action for which messages are counted.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum CountFor {
-    Cancel,
-    Retry,
-}
 
 pub(super) fn stored_provider(provider: &LastProvider) -> &str {
     match provider {
@@ -98,45 +77,6 @@ pub(super) fn id_range(filter: &Filter) -> (Uuid, Uuid) {
         // An id has only whole milliseconds, so the millisecond of the time itself must be included.
         filter.accepted_before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
     )
-}
-
-impl Outbox {
-    /// Counts the messages that match a filter, which must name statuses that the action takes, and must be
-    /// [countable](Filter::is_countable). Runs one SQL statement.
-    #[boxed]
-    pub async fn count_matching(&self, filter: &Filter, action: CountFor) -> Result<MatchCounts, StoreError> {
-        let statuses = status_names(filter).unwrap_or_default();
-        let (min_id, below) = id_range(filter);
-        let statement = || {
-            sqlx::query_file!(
-                "outbox/manage/list/count_matching.sql",
-                min_id,
-                below,
-                &statuses,
-                filter.client.as_ref().map(ClientId::as_str),
-                filter.correlation_id.as_deref(),
-                filter.document_type.as_deref(),
-                filter.tag.as_deref(),
-                recipient_pattern(filter),
-                filter.accepted_after,
-                filter.accepted_before,
-                filter.provider.as_ref().map(stored_provider),
-                filter.last_outcome.map(OutcomeClass::as_str),
-                lane_id(filter),
-                filter.recipient_domain.as_deref(),
-                sender_pattern(filter),
-                is_scheduled(filter),
-                action == CountFor::Retry,
-                filter.is_held
-            )
-        };
-        let row = self.database.slow_query_pool.fetch_one_with_retries("count_matching", statement).await?;
-        Ok(MatchCounts {
-            messages: row.messages.unsigned_abs(),
-            maybe_sent: row.maybe_sent.unsigned_abs(),
-            undecided: row.undecided.into_iter().map(read_id).collect::<Result<_, _>>()?,
-        })
-    }
 }
 
 /// Returns the lowest possible id for `time` plus `later_ms`. The first 48 bits of a UUIDv7 are its time in

@@ -28,7 +28,6 @@ use uuid::Uuid;
 
 pub use self::{
     cursor::{PageCursor, Phase},
-    filter::CountFor,
     page::{Listed, Page},
     search::SearchText,
     summaries::{Subjects, Summary},

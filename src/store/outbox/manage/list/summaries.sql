@@ -45,7 +45,9 @@ with wanted as not materialized (
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
 history as not materialized (
     select
-        message_id, ordinal, at, provider, provider_message_id, class, offered, verdicts,
+        message_id, ordinal, provider, provider_message_id, class, offered, verdicts,
+        -- A confirmation has the time of the attempt that it stands for.
+        coalesce(last_attempt_at, at) as at,
         (class = 'ACCEPTED' or verdicts @> '[{"class": "ACCEPTED"}]') is true as has_accepted
     from event
     where message_id between $2 and $3
@@ -251,7 +253,7 @@ where (statuses is null or state.status = any (statuses::status[]))
         else true
     end
     and case is_canceled
-        when true then state.status in ('CANCELED', 'SUCCESS_SENT') and not is_accepted_for_all
+        when true then has_relatives or state.status in ('CANCELED', 'SUCCESS_SENT') and not is_accepted_for_all
         when false then state.status <> 'CANCELED' or has_relatives
         else true
     end
