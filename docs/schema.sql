@@ -2216,6 +2216,7 @@ CREATE TABLE postrider.withheld_bounce (
     message_id uuid NOT NULL,
     fingerprint bigint NOT NULL,
     occurred_at timestamp with time zone NOT NULL,
+    received_at timestamp with time zone DEFAULT now() NOT NULL,
     permanent boolean,
     is_about_other_address boolean NOT NULL,
     recipient_index smallint,

@@ -8,6 +8,7 @@ create table withheld_bounce (
     message_id uuid not null,
     fingerprint bigint not null,
     occurred_at timestamptz not null,
+    received_at timestamptz not null default now(),
     permanent boolean,
     is_about_other_address boolean not null,
     recipient_index smallint,

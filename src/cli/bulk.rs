@@ -15,8 +15,9 @@ use super::{
     CommandError, ExitStatus, any_client,
     confirmation::Confirmation,
     connection::{ConnectionOptions, EmailClient, OperatorClient},
-    filter::{FilterArgs, SelectedMessages, id_selection, subject_counts_table},
+    filter::{FilterArgs, note_uncompared, subject_counts_table},
     output::{self, Format},
+    selection::{BATCH_SIZE, Changed, Selected, SelectedMessages, id_selection},
     status::{get_status_by_key, key_error},
     status_output,
     values::status_name,
@@ -39,24 +40,31 @@ pub(super) struct BulkOptions {
 }
 
 impl BulkOptions {
-    /// Passes each batch of the selected messages to `call`, and returns the total of its counts. `describe` is as for
-    /// [`run_batches`]. In a dry run for people, shows the subjects that a filter selects, on standard error.
+    /// Passes each batch of the selected messages to `call`, with whether it is a dry run, and returns the total of its
+    /// counts. `describe` is as for [`run_batches`]. In a dry run for people, shows the subjects of the messages that a
+    /// filter would change, on standard error.
     pub(super) async fn apply(
         &self,
         mut selected: SelectedMessages,
         client: &mut OperatorClient,
         describe: fn(u64) -> String,
-        mut call: impl AsyncFnMut(&mut OperatorClient, v1::MessageSelection) -> Result<u64, CommandError>,
+        mut call: impl AsyncFnMut(&mut OperatorClient, v1::MessageSelection, bool) -> Result<Changed, CommandError>,
     ) -> Result<u64, CommandError> {
         let mut subjects = SubjectCounts::default();
         let batches = run_batches(self.dry_run, describe, async || {
-            let Some(batch) = selected.next_batch(&self.service, client, &mut subjects).await? else { return Ok(None) };
-            call(client, batch).await.map(Some)
+            let Some(batch) = selected.next_batch(&self.service, client).await? else { return Ok(None) };
+            let changed = call(client, Selected::selection(&batch), self.dry_run).await?;
+            changed.add_subjects(batch, &mut subjects);
+            Ok(Some(changed.count))
         });
         let count = batches.await?;
-        if self.dry_run && !self.format.is_json() {
-            output::prompt(&subject_counts_table("MATCHING", &subjects))?;
+        for batch in selected.skipped.chunks(BATCH_SIZE) {
+            call(client, Selected::selection(batch), true).await?;
         }
+        if self.dry_run && !self.format.is_json() {
+            output::prompt(&subject_counts_table("MESSAGES", &subjects))?;
+        }
+        note_uncompared(selected.uncompared_subjects)?;
         Ok(count)
     }
 
@@ -100,9 +108,10 @@ impl Cancel {
         if let Some(key) = &self.idempotency_key {
             return Box::pin(self.cancel_by_key(key)).await;
         }
-        match selected {
-            SelectedMessages::Ids(ids) if !self.options.dry_run => self.cancel_each(&ids).await,
-            selected => self.cancel_all(selected).await,
+        if self.message_ids.is_empty() || self.options.dry_run {
+            self.cancel_all(selected).await
+        } else {
+            self.cancel_each(&self.message_ids).await
         }
     }
 
@@ -112,7 +121,7 @@ impl Cancel {
         let mut client = service.connect().await?;
         if self.options.dry_run {
             let id = get_status_by_key(service, &mut client, key).await?.message_id;
-            return self.cancel_all(SelectedMessages::Ids(vec![id])).await;
+            return self.cancel_all(SelectedMessages::ids(&[id])).await;
         }
         let mut operator = service.connect_as_operator().await?;
         let request = service.request(CancelEmailRequest { idempotency_key: key.to_owned(), ..Default::default() });
@@ -277,10 +286,10 @@ impl Cancel {
     /// scheduled messages by mistake.
     async fn check_scheduled(
         &self,
-        selected: &SelectedMessages,
+        selected: &mut SelectedMessages,
         client: &mut OperatorClient,
     ) -> Result<(), CommandError> {
-        let SelectedMessages::Matching { filter, .. } = selected else { return Ok(()) };
+        let Some(filter) = selected.filter() else { return Ok(()) };
         let untried = v1::Status::NotYetSent.into();
         if filter.accepted_before.is_some() && (filter.statuses.is_empty() || filter.statuses.contains(&untried)) {
             let filter = v1::MessageFilter { statuses: vec![untried], ..v1::MessageFilter::clone(filter) };
@@ -291,23 +300,24 @@ impl Cancel {
         Ok(())
     }
 
-    async fn cancel_all(&self, selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
+    async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.filter.connect(&self.options.service).await?;
-        self.check_scheduled(&selected, &mut client).await?;
-        let mut selected = selected.after_awaiting_copies(&self.options.filter.read()?);
+        self.check_scheduled(&mut selected, &mut client).await?;
+        let mut selected = selected.preceded_by_awaiting_copies(&self.options.filter.read()?);
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
-                Ok(client.cancel_messages(self.options.service.request(request)).await?.into_inner().count)
+                let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
+                Ok(Changed { count: answer.count, ids: answer.message_ids })
             };
             selected = selected.confirm("Cancel", &self.options.service, &mut client, count).await?;
         }
         let mut may_have_been_sent = 0;
-        let cancel = async |client: &mut OperatorClient, selection| {
-            let request = CancelMessagesRequest { selection: Some(selection), dry_run: self.options.dry_run };
+        let cancel = async |client: &mut OperatorClient, selection, dry_run| {
+            let request = CancelMessagesRequest { selection: Some(selection), dry_run };
             let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
             may_have_been_sent += answer.may_have_been_sent;
-            Ok(answer.count)
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
         let count = self.options.apply(selected, &mut client, canceled_text, cancel).await?;
 

@@ -6,8 +6,12 @@ use postrider_proto::v1::{ConfirmMessagesRequest, ConfirmMessagesResponse, Messa
 use serde_json::json;
 
 use super::{
-    CommandError, ExitStatus, bulk::BulkOptions, connection::OperatorClient, filter::SelectedMessages, output,
+    CommandError, ExitStatus,
+    bulk::BulkOptions,
+    connection::OperatorClient,
+    output,
     retry::skipped_json,
+    selection::{Changed, SelectedMessages},
 };
 
 /// Record that messages with an unknown outcome were sent.
@@ -40,16 +44,18 @@ impl Confirm {
         let mut selected = SelectedMessages::read(&self.options, &self.message_ids, self.all, is_confirmed_by_filter)?;
         let mut client = self.options.filter.connect(service).await?;
         if self.options.needs_confirmation() {
-            let count =
-                async |client: &mut OperatorClient, selection| Ok(self.call(client, selection, true).await?.count);
+            let count = async |client: &mut OperatorClient, selection| {
+                let answer = self.call(client, selection, true).await?;
+                Ok(Changed { count: answer.count, ids: answer.message_ids })
+            };
             selected = selected.confirm("Confirm", service, &mut client, count).await?;
         }
         let mut skipped = Vec::new();
-        let confirm = async |client: &mut OperatorClient, selection| {
-            let answer = self.call(client, selection, *dry_run).await?;
+        let confirm = async |client: &mut OperatorClient, selection, dry_run| {
+            let answer = self.call(client, selection, dry_run).await?;
             // A filter is applied by IDs too, and may match many messages that nobody has asked about.
             skipped.extend(answer.skipped.into_iter().filter(|_| !self.message_ids.is_empty()));
-            Ok(answer.count)
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
         let count = self.options.apply(selected, &mut client, |count| format!("{count} confirmed"), confirm).await?;
         let result = if *dry_run { "would be confirmed" } else { "confirmed" };

@@ -13,8 +13,9 @@ use super::{
     bulk::{BulkOptions, run_batches},
     confirmation,
     connection::OperatorClient,
-    filter::{SelectedMessages, id_selection},
+    filter::note_uncompared,
     output,
+    selection::{SelectedMessages, id_selection},
 };
 
 /// How many messages one call examines, so that no call takes long in a large outbox.
@@ -98,6 +99,7 @@ impl Erase {
 
     async fn confirm(&self, target: &Target, client: &mut OperatorClient) -> Result<(), CommandError> {
         let found = self.erase(target, client, Pass::Count).await?;
+        note_uncompared(found.uncompared_subjects)?;
         let warning = sender_warning(found.as_sender).map(|warning| warning + "\n").unwrap_or_default();
         let details = self.subjects(target, client).await? + &warning;
         let messages = counted(found.count, "message", "messages") + &and_refused(found.refused_emails);
@@ -113,7 +115,8 @@ impl Erase {
     /// A table of the subjects that a filter selects; empty without a filter.
     async fn subjects(&self, target: &Target, client: &mut OperatorClient) -> Result<String, CommandError> {
         let Target::Matching(filter) = target else { return Ok(String::new()) };
-        let selected = SelectedMessages::matching(MessageFilter::clone(filter), Vec::new());
+        let selected =
+            SelectedMessages::default().preceded_by(MessageFilter::clone(filter), |status| !status.is_queued());
         selected.subjects_table(&self.options.service, client).await
     }
 
@@ -139,6 +142,7 @@ impl Erase {
             };
             let page = client.erase_messages(self.options.service.request(request)).await?.into_inner();
             totals.as_sender += page.as_sender;
+            totals.uncompared_subjects += page.uncompared_subjects;
             totals.refused_emails += page.refused_emails;
             totals.still_on_their_way += page.still_on_their_way;
             next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
@@ -160,6 +164,7 @@ impl Erase {
             "dry_run": dry_run,
         });
         self.options.format.print_line(&json, &format!("{summary}{}\n", and_refused(refused_emails)))?;
+        note_uncompared(totals.uncompared_subjects)?;
         if let Some(warning) = sender_warning(as_sender) {
             output::print_note(&warning)?;
         }

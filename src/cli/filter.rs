@@ -1,39 +1,32 @@
-//! The options that select messages, and the splitting of a selection into batches of one call each.
+//! The options that select messages.
 
-use std::{
-    collections::BTreeMap,
-    sync::atomic::{AtomicBool, Ordering},
-};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
 use postrider_email::{
     delivery::Status,
     filter::{self, choose},
 };
-use postrider_monitoring::{telemetry::version, wording::SubjectCounts};
+use postrider_monitoring::{
+    telemetry::version,
+    wording::{SubjectCounts, uncompared_subjects},
+};
 use postrider_operations::status::{EmailResult, Fate};
-use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
-    self, DecidingMessage, DeliveryFilter, EventCause, GetOverviewRequest, ListMessagesRequest, ListMessagesResponse,
-    MessageFilter, MessageIds, MessageSelection, MessageSummary, OutcomeClass, ScheduledFilter,
-    message_selection::Selection,
+    self, DeliveryFilter, EventCause, GetOverviewRequest, ListMessagesResponse, MessageFilter, OutcomeClass,
+    ScheduledFilter,
 };
-use postrider_server::contract::{
-    from_proto::{awaiting_copy, has_condition, is_by_result},
-    to_proto,
-};
+use postrider_server::contract::to_proto;
 use prost_types::Timestamp;
 use time::OffsetDateTime;
 use tonic::Code;
 
 use super::{
     CommandError,
-    bulk::BulkOptions,
-    confirmation,
     connection::{ConnectionOptions, OperatorClient},
     output::{self, table},
     table::fit_lines,
-    values::{enum_name, time_text},
+    values::enum_name,
 };
 
 /// Message filters. A message has to match all that are given.
@@ -106,6 +99,9 @@ pub(super) struct FilterArgs {
     /// Those that are held because the database was restored.
     #[arg(long)]
     held: bool,
+    /// Only the copies that a resend has made.
+    #[arg(long)]
+    copies: bool,
     /// Whose last attempt ended with this class, such as MISCONFIGURED.
     #[arg(long, value_name = "CLASS")]
     outcome: Option<String>,
@@ -129,7 +125,7 @@ impl FilterArgs {
         let mut client = service.connect_as_operator().await?;
         if filter != MessageFilter::default() {
             // A condition that the previous release lacks needs this one.
-            let needed = if filter.held { version::NUMBER } else { version::PREVIOUS };
+            let needed = if filter.copies { version::NUMBER } else { version::PREVIOUS };
             require_version(needed, service, &mut client).await?;
         }
         Ok(client)
@@ -174,6 +170,7 @@ impl FilterArgs {
             cause: cause.into(),
             scheduled: scheduled.into(),
             held: self.held,
+            copies: self.copies,
         })
     }
 }
@@ -222,6 +219,11 @@ pub(super) fn print_hint(page: &ListMessagesResponse) -> Result<(), CommandError
     Ok(())
 }
 
+/// Says how many messages a filter by subject could not compare, if any.
+pub(super) fn note_uncompared(count: u64) -> Result<(), CommandError> {
+    uncompared_subjects(count).map_or(Ok(()), |text| output::print_note(&text))
+}
+
 /// `counted` is the heading of the counts.
 pub(super) fn subject_counts_table(counted: &'static str, counts: &SubjectCounts) -> String {
     let rows = Vec::from_iter(counts.rows().into_iter().map(|[count, subject]| [count, subject.replace('\n', " ")]));
@@ -262,228 +264,6 @@ pub(super) fn parse_time(option: &str, text: &str) -> Result<Timestamp, CommandE
     let time = time.map_err(|cause| CommandError::Usage(format!("{option}: {text:?} {cause}")))?;
     // `--since 1970-01-01T00:00:00Z` is a way to select everything, but the API refuses that time as an empty one.
     Ok(if time == OffsetDateTime::UNIX_EPOCH { Timestamp { seconds: 0, nanos: 1 } } else { to_proto::timestamp(time) })
-}
-
-pub(super) fn id_selection(message_ids: Vec<String>) -> MessageSelection {
-    MessageSelection { selection: Some(Selection::Ids(MessageIds { message_ids })) }
-}
-
-/// The maximum number of messages per call, which keeps each call short.
-const BATCH_SIZE: usize = 1_000;
-
-/// The selected messages that a command has not processed yet.
-#[derive(Clone)]
-pub(super) enum SelectedMessages {
-    Ids(Vec<String>),
-    /// All messages that match `filter`, starting at the page `page_token`.
-    Matching {
-        filter: Box<MessageFilter>,
-        /// The statuses that the action takes; empty for all.
-        eligible: Vec<i32>,
-        page_token: String,
-        /// The messages of the last page that did not fit into its batch.
-        rest: Vec<String>,
-        /// What is selected after these.
-        then: Box<Self>,
-    },
-    Nothing,
-}
-
-/// A row of a list, and the messages that the action takes for it.
-struct SelectedRow {
-    client: String,
-    subject: String,
-    ids: Vec<String>,
-}
-
-impl SelectedRow {
-    fn new(row: MessageSummary, eligible: &[i32]) -> Option<Self> {
-        let own = DecidingMessage { message_id: row.message_id, status: row.status };
-        let mut messages = if row.deciding_messages.is_empty() { vec![own] } else { row.deciding_messages };
-        messages.retain(|message| eligible.is_empty() || eligible.contains(&message.status));
-        let ids = Vec::from_iter(messages.into_iter().map(|message| message.message_id));
-        (!ids.is_empty()).then_some(Self { client: row.client, subject: row.subject, ids })
-    }
-}
-
-impl SelectedMessages {
-    /// Selects the messages with these IDs. Without IDs, selects those that match the filter and whose status
-    /// `is_eligible`. Fails without IDs, a filter or `--all`, so that no command changes every message by mistake.
-    pub(super) fn read(
-        options: &BulkOptions,
-        ids: &[String],
-        all: bool,
-        is_eligible: fn(Status) -> bool,
-    ) -> Result<Self, CommandError> {
-        if ids.is_empty() {
-            options.filter.check_mistakes(&options.service)?;
-        }
-        let mut filter = options.filter.read()?;
-        if !ids.is_empty() {
-            if all || filter != MessageFilter::default() {
-                return Err(CommandError::usage("use either message IDs or filter options, not both"));
-            }
-            return Ok(Self::Ids(ids.to_vec()));
-        }
-        if !all && !has_condition(&filter) {
-            return Err(CommandError::usage("select messages by their IDs, by filter options, or with --all"));
-        }
-
-        let eligible = Status::ALL.into_iter().filter(|status| is_eligible(*status));
-        let eligible: Vec<i32> = eligible.map(|status| to_proto::status(status).into()).collect();
-        if !is_by_result(&filter) {
-            let is_wanted = |status: &&i32| filter.statuses.is_empty() || filter.statuses.contains(status);
-            filter.statuses = eligible.iter().filter(is_wanted).copied().collect();
-            if filter.statuses.is_empty() {
-                return Ok(Self::Nothing);
-            }
-        }
-        Ok(Self::matching(filter, eligible))
-    }
-
-    /// All messages that match `filter` and have one of the `eligible` statuses; any status if that is empty.
-    pub(super) fn matching(filter: MessageFilter, eligible: Vec<i32>) -> Self {
-        Self::Nothing.after(filter, eligible)
-    }
-
-    /// Puts the emails of a filter first whose automatic copy is still to be made.
-    pub(super) fn after_awaiting_copies(self, filter: &MessageFilter) -> Self {
-        match awaiting_copy(filter) {
-            Some(awaiting) if !matches!(self, Self::Ids(_)) => {
-                self.after(awaiting, vec![v1::Status::SuccessSent.into()])
-            }
-            _ => self,
-        }
-    }
-
-    fn after(self, filter: MessageFilter, eligible: Vec<i32>) -> Self {
-        Self::Matching {
-            filter: filter.into(),
-            eligible,
-            page_token: String::new(),
-            rest: Vec::new(),
-            then: self.into(),
-        }
-    }
-
-    /// A table of the most frequent subjects. It is empty if nothing matches.
-    pub(super) async fn subjects_table(
-        mut self,
-        service: &ConnectionOptions,
-        client: &mut OperatorClient,
-    ) -> Result<String, CommandError> {
-        let mut counts = SubjectCounts::default();
-        while let Some(page) = self.next_page(service, client).await? {
-            counts.add(page.into_iter().map(|row| row.subject));
-            if matches!(self, Self::Matching { .. }) && counts.stop_at_limit() {
-                break;
-            }
-        }
-        output::clear_progress();
-        Ok(subject_counts_table("MATCHING", &counts))
-    }
-
-    /// Shows the subjects, and how many messages of each client would change, and asks for confirmation. `verb` starts
-    /// the question, as in "Cancel 3 messages?". `count` counts the affected messages with a dry run. Returns the IDs
-    /// that were counted, so that messages that arrive later are not changed.
-    pub(super) async fn confirm(
-        mut self,
-        verb: &str,
-        service: &ConnectionOptions,
-        client: &mut OperatorClient,
-        count: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<u64, CommandError>,
-    ) -> Result<Self, CommandError> {
-        if !matches!(self, Self::Matching { .. }) {
-            return Ok(self);
-        }
-        let subjects = self.clone().subjects_table(service, client).await?;
-        let mut counts = BTreeMap::<String, u64>::new();
-        let mut confirmed = Vec::new();
-        while let Some(page) = self.next_page(service, client).await? {
-            let mut by_client = BTreeMap::<String, Vec<String>>::new();
-            for row in page {
-                by_client.entry(row.client).or_default().extend(row.ids);
-            }
-            for (name, ids) in &by_client {
-                for ids in ids.chunks(BATCH_SIZE) {
-                    let found = count(client, id_selection(ids.to_vec())).await?;
-                    if found > 0 {
-                        *counts.entry(name.clone()).or_default() += found;
-                        confirmed.extend_from_slice(ids);
-                    }
-                }
-            }
-            output::show_progress(&format!("{} counted …", counts.values().sum::<u64>()));
-        }
-        output::clear_progress();
-        if counts.is_empty() {
-            return Ok(Self::Nothing);
-        }
-        let question = format!("{verb} {}?", counted(counts.values().sum(), "message", "messages"));
-        let rows = counts.into_iter().map(|(name, count)| [name, count.to_string()]);
-        confirmation::ask(service, &(subjects + "\n" + &table(["CLIENT", "MESSAGES"], rows)), &question)?;
-        Ok(Self::Ids(confirmed))
-    }
-
-    /// The messages for the next call; `None` at the end. Adds those that a filter has selected to `subjects`.
-    pub(super) async fn next_batch(
-        &mut self,
-        service: &ConnectionOptions,
-        client: &mut OperatorClient,
-        subjects: &mut SubjectCounts,
-    ) -> Result<Option<MessageSelection>, CommandError> {
-        if let Self::Ids(ids) | Self::Matching { rest: ids, .. } = self
-            && !ids.is_empty()
-        {
-            let batch = ids.drain(..ids.len().min(BATCH_SIZE)).collect();
-            return Ok(Some(id_selection(batch)));
-        }
-        let Some(page) = self.next_page(service, client).await? else { return Ok(None) };
-        if !subjects.is_partial() {
-            subjects.add(page.iter().map(|row| row.subject.clone()));
-            if matches!(self, Self::Matching { .. }) {
-                subjects.stop_at_limit();
-            }
-        }
-        let mut batch = Vec::from_iter(page.into_iter().flat_map(|row| row.ids));
-        let further = batch.split_off(batch.len().min(BATCH_SIZE));
-        match self {
-            Self::Matching { rest, .. } => *rest = further,
-            _ => *self = Self::Ids(further),
-        }
-        Ok(Some(id_selection(batch)))
-    }
-
-    /// The next messages that match the filter; `None` at the end.
-    async fn next_page(
-        &mut self,
-        service: &ConnectionOptions,
-        client: &mut OperatorClient,
-    ) -> Result<Option<Vec<SelectedRow>>, CommandError> {
-        while let Self::Matching { filter, eligible, page_token, then, .. } = self {
-            let page_size = i32::try_from(BATCH_SIZE).unwrap_or(i32::MAX);
-            let filter = Some(MessageFilter::clone(filter));
-            let request =
-                ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
-            let page = client.list_messages(service.request(request)).await?.into_inner();
-            if matches!(**then, Self::Nothing) {
-                print_hint(&page)?;
-            }
-            *page_token = page.next_page_token;
-            let rows = Vec::from_iter(page.messages.into_iter().filter_map(|row| SelectedRow::new(row, eligible)));
-            if page_token.is_empty() {
-                *self = std::mem::replace(then, Self::Nothing);
-            }
-            // A page may be empty although more pages follow, so go on to the next one.
-            if !rows.is_empty() {
-                return Ok(Some(rows));
-            }
-            if page.searched_back_to.is_some() {
-                output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));
-            }
-        }
-        Ok(None)
-    }
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ mod release;
 mod resend;
 mod resend_matching;
 mod retry;
+mod selection;
 mod send;
 mod serve;
 mod show;

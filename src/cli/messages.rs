@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
-use postrider_monitoring::wording::{SEARCHED_FIELDS, hidden_codes, list_horizon, sent_again};
+use postrider_monitoring::wording::{HIDDEN_SUBJECTS, SEARCHED_FIELDS, list_horizon, sent_again};
 use postrider_proto::v1::{ExportMessagesRequest, ListMessagesRequest, MessageFilter, MessageSummary, RecipientFate};
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     duration, export,
-    filter::{FilterArgs, not_blank, print_hint},
+    filter::{FilterArgs, not_blank, note_uncompared, print_hint},
     output::{self, Format, FormatArg, SUBJECT_WIDTH, cell, one_line, recipients_cell},
     refused_emails::RefusedList,
     status_output::{delivery_json, result_name, unfinished_status},
@@ -139,6 +139,7 @@ impl List {
         let mut table = Table::fitted(HEADERS, BY_IMPORTANCE).with_second_line(&["ACCEPTED", "TO", "SUBJECT"]);
         let mut remaining = self.limit();
         let mut shows_progress = false;
+        let mut uncompared = 0;
         let mut found: Vec<MessageSummary> = Vec::new();
         let started_at = Instant::now();
 
@@ -151,6 +152,7 @@ impl List {
             }
             let page = page?.into_inner();
             print_hint(&page)?;
+            uncompared += page.uncompared_subjects;
             remaining = remaining.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
@@ -171,6 +173,9 @@ impl List {
             }
             if is_last && let Some(kept) = page.retention.filter(|_| is_filtered(&request)) {
                 output::print_note(&list_horizon(kept.try_into().unwrap_or_default()))?;
+            }
+            if is_last || remaining == 0 {
+                note_uncompared(uncompared)?;
             }
             if is_last || is_pipe_closed {
                 return Ok(ExitStatus::Done);
@@ -201,9 +206,7 @@ impl List {
     fn note_empty_search(&self, since: Option<prost_types::Timestamp>) -> Result<(), CommandError> {
         let Some(text) = &self.search else { return Ok(()) };
         output::print_note(&format!("found nothing for \"{text}\" in {SEARCHED_FIELDS}"))?;
-        if let Some(note) = hidden_codes(text) {
-            output::print_note(note)?;
-        }
+        output::print_note(HIDDEN_SUBJECTS)?;
         if since.is_some() {
             output::print_note(&format!("searched the stored messages back to {}", time_text(since)))?;
         }

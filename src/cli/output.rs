@@ -205,7 +205,7 @@ const NOT_HTTP2: &str =
 
 /// The advice that is shown if a copy is refused because its recipient is on the suppression list.
 pub(super) const SUPPRESSED_ADVICE: &str =
-    "choose another recipient with --to ADDRESS, or, with the scope operate, add --remove-suppression";
+    "correct the address with --to ADDRESS --in-place-of WRONG, or, with the scope operate, add --remove-suppression";
 
 /// Advice for an error, by its reason in `google.rpc.ErrorInfo`.
 const ADVICE: [(&str, &str); 6] = [

@@ -11,8 +11,9 @@ use super::{
     CommandError, ExitStatus,
     bulk::BulkOptions,
     connection::OperatorClient,
-    filter::{SelectedMessages, require_version},
+    filter::require_version,
     output,
+    selection::{Changed, SelectedMessages},
 };
 
 /// Send the emails that are held because the database was restored.
@@ -41,33 +42,30 @@ pub(super) struct Release {
 
 impl Release {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let BulkOptions { service, dry_run, .. } = &self.options;
+        let service = &self.options.service;
         let all = self.all || self.message_ids.is_empty();
         let mut selected = SelectedMessages::read(&self.options, &self.message_ids, all, Status::is_queued)?;
-        if let SelectedMessages::Matching { filter, .. } = &mut selected {
+        if let Some(filter) = selected.filter() {
             filter.held = true;
         }
         let mut client = service.connect_as_operator().await?;
-        // The previous release would release every held email.
-        require_version(version::NUMBER, service, &mut client).await?;
+        // An older release than the previous one would release every held email.
+        let needed = if self.options.filter.read()?.copies { version::NUMBER } else { version::PREVIOUS };
+        require_version(needed, service, &mut client).await?;
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 let answer = self.call(client, selection, true).await?;
-                Ok(answer.count.unsigned_abs() + answer.too_old)
+                Ok(Changed { count: answer.count.unsigned_abs(), ids: answer.message_ids })
             };
-            // Without a question, the call below still says why emails stay held.
-            let confirmed = selected.clone().confirm("Release", service, &mut client, count).await?;
-            if !matches!(confirmed, SelectedMessages::Nothing) {
-                selected = confirmed;
-            }
+            selected = selected.confirm("Release", service, &mut client, count).await?;
         }
         let mut still_held = 0;
         let mut too_old = 0;
-        let release = async |client: &mut OperatorClient, selection| {
-            let answer = self.call(client, selection, *dry_run).await?;
+        let release = async |client: &mut OperatorClient, selection, dry_run| {
+            let answer = self.call(client, selection, dry_run).await?;
             still_held += answer.still_held;
             too_old += answer.too_old;
-            Ok(answer.count.unsigned_abs())
+            Ok(Changed { count: answer.count.unsigned_abs(), ids: answer.message_ids })
         };
         let count = self.options.apply(selected, &mut client, |count| format!("{count} released"), release).await?;
         self.print(count, still_held, too_old)?;

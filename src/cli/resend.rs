@@ -39,7 +39,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 #[command(after_help = "\
 Examples:
   postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --dry-run
-  postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --to ada@example.org
+  postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --to ada@example.org --in-place-of adda@example.org
   postrider resend --delivery not-arrived --subject invoice --since 1d
   postrider resend --provider primary --delivery none --since 3h --dry-run")]
 pub(super) struct Resend {
@@ -47,7 +47,8 @@ pub(super) struct Resend {
     message_id: Option<String>,
     /// Send it to this address alone.
     ///
-    /// Nobody in To, Cc or Bcc gets a copy. Unless it is a recipient of the message, this needs the scope operate.
+    /// Nobody in To, Cc or Bcc gets a copy. Unless it is a recipient of the message, this needs the scope operate, and
+    /// either --in-place-of or --extra.
     #[arg(long, value_name = "ADDRESS", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     to: Option<String>,
     /// The recipient whose address --to corrects.

@@ -7,8 +7,13 @@ use postrider_proto::v1::{MessageSelection, RetryMessagesRequest, RetryMessagesR
 use serde_json::{Value, json};
 
 use super::{
-    CommandError, ExitStatus, bulk::BulkOptions, connection::OperatorClient, filter::SelectedMessages, output,
-    status_output, values::status_name,
+    CommandError, ExitStatus,
+    bulk::BulkOptions,
+    connection::OperatorClient,
+    output,
+    selection::{Changed, SelectedMessages},
+    status_output,
+    values::status_name,
 };
 
 /// Retry failed messages.
@@ -42,17 +47,19 @@ impl Retry {
             SelectedMessages::read(&self.options, &self.message_ids, self.all, delivery::Status::is_failed)?;
         let mut client = self.options.filter.connect(&self.options.service).await?;
         if self.options.needs_confirmation() {
-            let count =
-                async |client: &mut OperatorClient, selection| Ok(self.call(client, selection, true).await?.count);
+            let count = async |client: &mut OperatorClient, selection| {
+                let answer = self.call(client, selection, true).await?;
+                Ok(Changed { count: answer.count, ids: answer.message_ids })
+            };
             selected = selected.confirm("Retry", &self.options.service, &mut client, count).await?;
         }
         let mut skipped: Vec<SkippedMessage> = Vec::new();
         let mut may_have_arrived = 0;
-        let retry = async |client: &mut OperatorClient, selection| {
-            let answer = self.call(client, selection, self.options.dry_run).await?;
+        let retry = async |client: &mut OperatorClient, selection, dry_run| {
+            let answer = self.call(client, selection, dry_run).await?;
             skipped.extend(answer.skipped);
             may_have_arrived += answer.may_have_arrived;
-            Ok(answer.count)
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
         let count =
             self.options.apply(selected, &mut client, |count| format!("{count} will be retried"), retry).await?;

@@ -1,22 +1,18 @@
-//! Decodes text files in the encodings that editors and spreadsheet programs use. Also finds typographic characters,
-//! such as curly quotes, that word processors put into TOML and JSON.
+//! Decodes text files. Also finds typographic characters, such as curly quotes, that word processors put into TOML and
+//! JSON.
 
 use std::{fs, io, path::Path};
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::UTF_8;
 
 /// The bytes are not text in a supported encoding.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodingError {
-    /// The text is neither UTF-8 nor UTF-16. The number is the line of the first invalid byte.
-    #[error("line {0} has characters that are not UTF-8; save the file as UTF-8")]
-    NotUtf8(usize),
-    /// It begins as UTF-16, but the rest is invalid.
-    #[error("it begins as UTF-16, but the rest is invalid; save the file as UTF-8")]
-    DamagedUtf16,
-    /// UTF-32, which few programs support.
-    #[error("it is in UTF-32; save the file as UTF-8")]
-    Utf32,
+    /// The number is the line of the first invalid byte.
+    #[error("line {0} has characters that are not {1}; save the file as UTF-8")]
+    Invalid(usize, &'static str),
+    #[error("it has null characters, like UTF-32 or UTF-16 without a byte-order mark; save the file as UTF-8")]
+    Null,
 }
 
 /// Reads a text file; see [`decode_text`]. An unsupported encoding is an error of the kind `InvalidData`.
@@ -24,25 +20,17 @@ pub(crate) fn read_text(file: &Path) -> io::Result<String> {
     decode_text(&fs::read(file)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// Decodes UTF-8 with or without a byte-order mark, and UTF-16 of either byte order. Removes the mark, and replaces a
-/// single CR, the line break of old Macs, by LF.
+/// Decodes UTF-8, or the UTF-16 that a byte-order mark names. Removes the mark.
 pub fn decode_text(bytes: &[u8]) -> Result<String, EncodingError> {
-    let without_mark = match bytes {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(EncodingError::Utf32),
-        // The files that we read begin with an ASCII character, which in UTF-16 has one zero byte.
-        [1..=0xff, 0, ..] => UTF_16LE,
-        [0, 1..=0xff, ..] => UTF_16BE,
-        _ => UTF_8,
-    };
-    let (text, encoding, is_malformed) = without_mark.decode(bytes);
-    if is_malformed {
-        let line = memchr::memchr_iter(b'\n', &bytes[..Encoding::utf8_valid_up_to(bytes)]).count() + 1;
-        return Err(if encoding == UTF_8 { EncodingError::NotUtf8(line) } else { EncodingError::DamagedUtf16 });
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    if text.contains('\0') {
+        return Err(EncodingError::Null);
     }
-    // A file that was converted with its mark has two.
-    let text = text.trim_start_matches('\u{feff}');
-    let has_lone_cr = text.split('\r').skip(1).any(|rest| !rest.starts_with('\n'));
-    Ok(if has_lone_cr { text.replace("\r\n", "\n").replace('\r', "\n") } else { text.to_owned() })
+    if is_malformed {
+        let line = text.chars().take_while(|c| *c != char::REPLACEMENT_CHARACTER).filter(|c| *c == '\n').count() + 1;
+        return Err(EncodingError::Invalid(line, encoding.name()));
+    }
+    Ok(text.into_owned())
 }
 
 /// Explains a syntax error at `error_offset` (in bytes) if a word processor caused it. The explanation names the curly
@@ -137,10 +125,6 @@ mod tests {
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
             [b"\xff\xfe", &little[..]].concat(),
             [b"\xfe\xff", &big[..]].concat(),
-            [b"\xff\xfe\xff\xfe", &little[..]].concat(),
-            little,
-            big,
-            text.replace('\n', "\r").into_bytes(),
         ] {
             assert_eq!(decode_text(&saved).as_deref(), Ok(text), "{}", saved.escape_ascii());
         }
@@ -152,10 +136,11 @@ mod tests {
     #[test]
     fn an_unsupported_encoding_is_refused_with_the_line() {
         for (saved, expected) in [
-            (&b"a = 1\nb = \"K\xf6ln\"\n"[..], EncodingError::NotUtf8(2)),
-            (b"\xff\xfea\0b", EncodingError::DamagedUtf16),
-            (b"\xff\xfe\x00\xd8a\0", EncodingError::DamagedUtf16),
-            (b"\xff\xfe\0\0a\0\0\0", EncodingError::Utf32),
+            (&b"a = 1\nb = \"K\xf6ln\"\n"[..], EncodingError::Invalid(2, "UTF-8")),
+            (b"\xff\xfea\0b", EncodingError::Invalid(1, "UTF-16LE")),
+            (b"\xff\xfe\n\0\x00\xd8a\0", EncodingError::Invalid(2, "UTF-16LE")),
+            (b"a\0b\0", EncodingError::Null),
+            (b"\xff\xfe\0\0a\0\0\0", EncodingError::Null),
         ] {
             assert_eq!(decode_text(saved), Err(expected), "{}", saved.escape_ascii());
         }

@@ -447,7 +447,7 @@ impl RequestParser {
     /// sign-in code, which an OK would drop. A client's blanket mark also covers its invoices, whose retries must succeed.
     fn needs_body(&self, request: &EmailRequest) -> bool {
         let has_phrase =
-            || request.email.as_ref().is_some_and(|email| self.policy.sensitive.has_phrase(&email.subject));
+            || request.email.as_ref().is_some_and(|email| self.policy.sensitive.phrase_in(&email.subject).is_some());
         request.is_from_send_email && (request.sensitive || has_phrase())
     }
 
@@ -508,6 +508,7 @@ impl RequestParser {
             sensitive,
             marked_by: marked_by.map(str::to_owned),
             blanket_mark,
+            phrase: self.policy.sensitive.phrase_in(&email.subject).map(str::to_owned),
             tracking_opt_outs: request.tracking_opt_outs,
             scheduled_for,
             expire_at,

@@ -14,7 +14,7 @@ use std::{
 use parking_lot::Mutex;
 use postrider_config::Reloadable;
 use postrider_email::{
-    message::{ClientId, may_hold_address},
+    message::{ClientId, SubjectPrivacy, may_hold_address},
     policy::request::is_correlation_id,
 };
 use postrider_monitoring::{problem::Problem, telemetry};
@@ -207,7 +207,12 @@ fn store(outbox: &Outbox, rules: &IntakeRules, call: RefusedCall<'_>, emails: Ve
     let Some(client) = call.client else { return };
     let policy = rules.policies.for_client(client);
     for mut email in emails {
-        email.is_sensitive |= policy.sensitive.setting_for(&email.subject).is_some();
+        email.phrase = policy.sensitive.phrase_in(&email.subject).map(str::to_owned);
+        if email.phrase.is_some() {
+            email.privacy = SubjectPrivacy::Hidden;
+        } else if policy.sensitive.blanket_mark(&email.subject).is_some() {
+            email.privacy = email.privacy.max(SubjectPrivacy::Masked);
+        }
         outbox.refused_emails().add(NewRefusal {
             client: client.clone(),
             protocol: call.protocol.as_str(),

@@ -11,17 +11,15 @@ use postrider_email::{
 use postrider_primitives::plural;
 use time::OffsetDateTime;
 
-pub use subjects::SubjectCounts;
+pub use subjects::{SubjectCounts, uncompared_subjects};
 
 /// The fields that a search covers, as told to the user when nothing is found.
 pub const SEARCHED_FIELDS: &str = "subjects, senders, recipients, attachments' file names, \
     metadata, tags, document types, keys and IDs";
 
-/// What else to tell the user when a search for this text finds nothing.
-pub fn hidden_codes(search: &str) -> Option<&'static str> {
-    let note = "codes that are shown as **** in the subjects of sensitive emails are hidden from a search too";
-    search.contains(char::is_numeric).then_some(note)
-}
+/// What else to tell the user when a search finds nothing.
+pub const HIDDEN_SUBJECTS: &str =
+    "subjects that are shown as (hidden), and words shown as ****, are hidden from a search too";
 
 /// The name of this process's host.
 pub fn host() -> String {

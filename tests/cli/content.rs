@@ -81,10 +81,6 @@ async fn an_email_in_any_charset_keeps_its_text() {
     assert_eq!((&mail["subject"], &mail["text"]), (&json!("Grüße"), &json!("При вет")));
     assert_eq!(mail["headers"], json!([{ "name": "Auto-Submitted", "value": "auto-generated" }]));
     assert_eq!(files(&mail), [("März.pdf".to_owned(), "application/pdf".to_owned(), b"%PDF-1.4".to_vec())]);
-
-    program.workspace.write("mail.eml", "From: a@b.example\nTo: c@d.example\nSubject: =?x-klingon?Q?a?=\n\na\n");
-    let output = refusal(&program, &["--eml", "mail.eml"]).await;
-    assert!(output.contains("the header Subject cannot be read as \"x-klingon\""), "{output}");
     program.stop().await;
 }
 

@@ -8,6 +8,7 @@ mod export;
 mod fates;
 mod not_arrived;
 mod operator;
+mod previews;
 mod providers;
 mod results;
 mod server_errors;

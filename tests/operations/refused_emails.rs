@@ -235,6 +235,23 @@ async fn one_refusal_is_a_problem_until_its_email_is_accepted() {
     system.service.finish().await;
 }
 
+#[tokio::test]
+async fn a_refused_email_with_a_hidden_subject_is_accepted_only_as_another_such_email() {
+    const SENSITIVE: &str = "X-Postrider-Sensitive: true\r\n";
+    let system = System::start().await;
+    let mut smtp = system.smtp().await;
+    for (count, (address, header, is_retry)) in
+        (1..).zip([("ada@example.org", "", false), ("bob@example.org", SENSITIVE, true)])
+    {
+        smtp.try_send(FROM, &[address], mime("first", "Ticket", &format!("{SENSITIVE}{BAD_HEADER}"))).await;
+        system.stored(count).await;
+        let id = smtp.send(FROM, &[address], mime("second", "Ticket", header)).await;
+        assert_eq!(system.find(address).await["accepted_as"], json!(is_retry.then_some(id)));
+    }
+    assert_eq!(system.list(&["--subject", "hidden"]).await, [Value::Null; 0]);
+    system.service.finish().await;
+}
+
 /// A valid request. All have the same idempotency key.
 fn with_one_key(address: &str, subject: &str, text: &str) -> SendEmailRequest {
     let mut request = SendEmailRequest { idempotency_key: "invoice".into(), ..email_to(address) };
@@ -295,7 +312,7 @@ async fn a_retry_with_other_content_is_listed_as_accepted_earlier_and_is_no_prob
         let key = refusal["idempotency_key"].as_str().unwrap();
         assert_eq!(refusal["accepted_as"], owners[key].as_str().expect(key), "{refusal}");
     }
-    assert_eq!(system.list(&["--search", "sensitive"]).await[0]["subject"], "Invoice ****");
+    assert_eq!(system.list(&["--search", "sensitive"]).await[0]["subject"], "(hidden)");
     assert!(system.run(&["list", "--refused"]).await.expect_success().contains("earlier, as "));
     system.console().await.get("refused").await.assert(200, "Accepted earlier");
 

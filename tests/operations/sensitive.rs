@@ -263,12 +263,12 @@ async fn a_code_in_the_subject_reaches_only_the_recipient() {
     assert!(relay.inbox().all().iter().any(|mail| mail.subject == "482913 is your code"));
 
     let visitor = Visitor::signed_in(&app, "k3y").await;
-    for (id, shown) in [(&code, "**** is your code"), (&mixed, "Sign in with ****"), (&invoice, "Invoice 771122")] {
+    for (id, shown) in [(&code, "(hidden)"), (&mixed, "(hidden)"), (&invoice, "Invoice 771122")] {
         assert_eq!(get_message(&app, id).await.request.unwrap().email.unwrap().subject, shown);
         assert!(command(&app, &["list", "--output=json"]).await.expect_success().contains(shown));
         visitor.get(&format!("message?id={id}")).await.assert(200, shown);
     }
-    for (text, count) in [("482913", 0), ("4829", 0), ("K7X", 0), ("your code", 1), ("771122", 1)] {
+    for (text, count) in [("482913", 0), ("4829", 0), ("K7X", 0), ("your code", 0), ("hidden", 0), ("771122", 1)] {
         let found = command(&app, &["list", "--output=json", "--search", text]).await;
         assert_eq!(found.expect_success().lines().count(), count, "{text}");
     }

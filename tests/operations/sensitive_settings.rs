@@ -184,7 +184,7 @@ async fn the_api_of_resend_takes_the_mark_as_a_header() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_refused_email_is_stored_without_its_code_and_its_retry_is_recognized() {
+async fn a_refused_email_is_stored_without_its_subject_and_is_not_taken_for_a_later_one() {
     let (database, setup, _relay) = prepare().await;
     let setup = setup.set("clients.shop.sensitive_subjects", ["sign-in"]);
     let app = TestApp::start_on(database, &setup.set("policy.sender_domains", ["example.com"])).await;
@@ -211,16 +211,14 @@ async fn a_refused_email_is_stored_without_its_code_and_its_retry_is_recognized(
     let emails = list["emails"].as_array().unwrap();
     let mut subjects: Vec<&str> = emails.iter().map(|email| email["subject"].as_str().unwrap()).collect();
     subjects.sort_unstable();
-    assert_eq!(subjects, ["Call ****", "Invalid ****", "Invoice 771122", "Mail ****", "Sign-in ****"]);
-    for email in emails {
-        assert_eq!(email["acceptedAs"] == retry["messageId"], email["subject"] == "Sign-in ****", "{email}");
-    }
+    assert_eq!(subjects, ["(hidden)", "(hidden)", "(hidden)", "(hidden: sign-in)", "Invoice 771122"]);
+    assert!(emails.iter().all(|email| email["acceptedAs"] != retry["messageId"]), "{list}");
     wait_until_sent_and_removed(&app, 1).await;
     app.finish().await;
 }
 
 #[tokio::test]
-async fn the_setting_for_all_emails_hides_digits_for_a_day_and_every_other_mark_for_good() {
+async fn the_setting_for_all_emails_masks_words_for_a_day_and_every_other_mark_hides_the_subject_for_good() {
     let (database, setup, _relay) = prepare().await;
     let setup = setup.set("clients.shop.sensitive", true).set("clients.shop.sensitive_subjects", ["sign-in"]);
     let app = TestApp::start_on(database, &setup).await;
@@ -230,8 +228,12 @@ async fn the_setting_for_all_emails_hides_digits_for_a_day_and_every_other_mark_
     wait_until_sent_and_removed(&app, 3).await;
     for (hours, is_shown) in [(23, false), (2, true)] {
         app.database.execute(&format!("update message set accepted_at = accepted_at - interval '{hours} h'")).await;
-        for (id, word) in [(&invoice, "Invoice"), (&by_phrase, "Sign-in"), (&by_header, "Code")] {
-            let subject = format!("{word} {}", if is_shown && *id == invoice { "4711" } else { "****" });
+        let of_invoice = if is_shown { "Invoice 4711" } else { "Invoice ****" };
+        for (id, word, subject) in [
+            (&invoice, "Invoice", of_invoice),
+            (&by_phrase, "Sign-in", "(hidden: sign-in)"),
+            (&by_header, "Code", "(hidden)"),
+        ] {
             let message = post(&app, "postrider.v1.OperatorService/GetMessage", &json!({"messageId": id})).await;
             assert_eq!(message["request"]["email"]["subject"], subject);
             let search = format!("{word} 4711");

@@ -95,7 +95,7 @@ async function operate(operators, { sent, waiting, failed }) {
   const { counts } = await operators.GetOverview({});
   assert.equal(counts.find((row) => row.status === "STATUS_SUCCESS_SENT").count, 1);
 
-  const planned = await operators.ResendMessage({ message_id: sent, to: "a@example.com", dry_run: true });
+  const planned = await operators.ResendMessage({ message_id: sent, to: "a@example.com", extra: true, dry_run: true });
   assert.deepEqual(planned.recipients, ["a@example.com"]);
   assert.equal((await operators.ResendMessages({ filter: { client: "shop" }, dry_run: true })).other_skipped, 2);
 

@@ -98,7 +98,8 @@ def operate(operators, sent, waiting, failed):
     counts = operators.GetOverview(operator.GetOverviewRequest()).counts
     equal({words.Status.Name(row.status): row.count for row in counts}["STATUS_SUCCESS_SENT"], 1)
 
-    planned = operators.ResendMessage(operator.ResendMessageRequest(message_id=sent, to="a@example.com", dry_run=True))
+    extra = operator.ResendMessageRequest(message_id=sent, to="a@example.com", extra=True, dry_run=True)
+    planned = operators.ResendMessage(extra)
     equal(list(planned.recipients), ["a@example.com"])
     of_shop = operator.MessageFilter(client="shop")
     equal(operators.ResendMessages(operator.ResendMessagesRequest(filter=of_shop, dry_run=True)).other_skipped, 2)

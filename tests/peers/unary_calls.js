@@ -60,7 +60,7 @@ async function manageMessages(call, { sent, waiting, failed }) {
   const { counts } = await call("GetOverview", {});
   assert.equal(counts.find((row) => row.status === "STATUS_SUCCESS_SENT").count, "1");
 
-  const planned = await call("ResendMessage", { messageId: sent, to: "a@example.com", dryRun: true });
+  const planned = await call("ResendMessage", { messageId: sent, to: "a@example.com", extra: true, dryRun: true });
   assert.deepEqual(planned.recipients, ["a@example.com"]);
   const counted = await call("ResendMessages", { filter: { statuses: ["STATUS_FAILED_NOT_RETRYABLE"] }, dryRun: true });
   assert.equal(counted.otherSkipped, "1");

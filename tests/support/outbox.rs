@@ -138,6 +138,7 @@ impl Draft {
             not_through: None,
             marked_by: None,
             blanket_mark: None,
+            phrase: None,
             tracking_opt_outs: [].into(),
             email,
         };

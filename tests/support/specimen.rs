@@ -42,6 +42,7 @@ pub fn message() -> Message {
         not_through: None,
         marked_by: None,
         blanket_mark: None,
+        phrase: None,
         tracking_opt_outs: [].into(),
         email: Email {
             from: mailbox(Some("Магазин \"Ёж\""), "billing@shop.example"),

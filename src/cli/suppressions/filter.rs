@@ -66,7 +66,7 @@ impl EntryFilter {
         let [created_after, created_before] = parse_period([("--since", &self.since), ("--before", &self.before)])?;
         let [added_after, added_before] =
             parse_period([("--added-since", &self.added_since), ("--added-before", &self.added_before)])?;
-        let imported = self.imported_from.as_deref().map(read_file).transpose()?;
+        let imported = self.imported_from.as_deref().map(read_file).transpose()?.map(|file| import_id(&file, None));
         Ok(v1::SuppressionFilter {
             address: String::new(),
             domain: self.domain.clone().unwrap_or_default(),
@@ -77,7 +77,7 @@ impl EntryFilter {
             added_after,
             added_before,
             // An import's ID is a hash of the imported file, so it can be computed from the file again.
-            import_id: imported.as_deref().map(import_id).or_else(|| self.import_id.clone()).unwrap_or_default(),
+            import_id: imported.or_else(|| self.import_id.clone()).unwrap_or_default(),
         })
     }
 

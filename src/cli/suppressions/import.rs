@@ -29,7 +29,15 @@ pub(super) struct ImportFile {
     /// Suppress the addresses for this client only.
     #[arg(long, value_name = "NAME", value_parser = client_name)]
     pub(super) for_client: Option<String>,
-    /// The reason for rows that state none.
+    /// Take only the rows with this value, whatever else they say.
+    ///
+    /// Repeat it to allow several values of a column, or to require values in several columns.
+    #[arg(long = "where", value_name = "COLUMN=VALUE", requires = "reason")]
+    conditions: Vec<String>,
+    /// Take every row, whatever it says.
+    #[arg(long, requires = "reason", conflicts_with = "conditions")]
+    all_rows: bool,
+    /// The reason of the rows that you take.
     #[arg(long, value_enum, ignore_case = true)]
     reason: Option<ReasonArg>,
     /// How to read dates such as 01/02/2026.
@@ -112,10 +120,11 @@ impl ImportFile {
                 DateOrderArg::DayFirst => DateOrder::DayFirst,
                 DateOrderArg::MonthFirst => DateOrder::MonthFirst,
             }),
+            chosen: (self.all_rows || !self.conditions.is_empty()).then(|| self.conditions.clone()),
         };
         let name = self.file.display();
         let bytes = read_file(&self.file)?;
-        let import = Import::<Entries>::read(&bytes, options, OffsetDateTime::now_utc())
+        let import = Import::<Entries>::read(&bytes, &options, OffsetDateTime::now_utc())
             .map_err(|cause| CommandError::Usage(format!("{name}: {cause}")))?;
         output::print_note(&format!("{name}: read as {}", import.format))?;
         for error in &import.row_errors {
@@ -132,12 +141,12 @@ impl ImportFile {
                 "{name}: has entries of other clients than --for-client {for_client}"
             )));
         }
-        if import.skipped > 0 {
-            let cause = "subscribers, deliveries, soft bounces, unsubscribes from only some emails, or replies that \
-                         do not say that the address is unknown";
+        if import.skipped > 0 && options.chosen.is_none() {
+            let cause = "soft bounces, blocks, unsubscribes from only some emails, or replies that do not say that the \
+                         address is unknown";
             output::print_note(&format!("{name}: {} skipped: {cause}", counted(import.skipped, "row", "rows")))?;
         }
-        Ok((import, import_id(&bytes)))
+        Ok((import, import_id(&bytes, options.chosen.as_deref())))
     }
 }
 

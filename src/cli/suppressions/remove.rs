@@ -207,7 +207,7 @@ async fn read_entries(
     let name = file.display();
     let bytes = read_file(file)?;
     let entries = named_entries(&bytes).map_err(|cause| CommandError::Usage(format!("{name}: {cause}")))?;
-    let id = import_id(&bytes);
+    let id = import_id(&bytes, None);
     if is_imported(id.clone(), service, client).await? {
         return Err(CommandError::Usage(format!(
             "{name} was imported, and --file would also remove entries from before that\n  \

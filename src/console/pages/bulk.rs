@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Html, html};
-use postrider_email::{delivery::Status, filter::Scheduled, message::MessageId};
-use postrider_operations::operator::{BulkCounts, BulkRequest, Selection, is_confirmed_by_filter};
+use postrider_email::{filter::Scheduled, message::MessageId};
+use postrider_operations::operator::{BulkCounts, BulkRequest, Selection};
 use postrider_primitives::named_enum;
 use postrider_store::Filter;
 use time::OffsetDateTime;
@@ -222,7 +222,7 @@ impl Plan {
         confirmed_before: Option<u64>,
         notice: Html,
     ) -> Result<Page, PageError> {
-        let subjects = if counts.messages > 0 { self.subjects(context).await? } else { Html::default() };
+        let preview = self.preview(context, &counts).await?;
         let scheduled = self.scheduled_notice(context).await?;
         let verb = self.action.as_str();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
@@ -253,8 +253,9 @@ impl Plan {
                     p { "You selected " (format::count(ids.len() as u64, "message")) "." }
                 }
             }
-            (subjects)
-            (self.consequences(counts))
+            (preview)
+            (filter::uncompared_notice(counts.uncompared_subjects))
+            (self.consequences(&counts))
             (scheduled)
             @if counts.messages == 0 {
                 div.buttons { a.button href=(self.back) { "Go back" } }
@@ -267,21 +268,15 @@ impl Plan {
         Ok(Page::dialog(&title, body))
     }
 
-    /// The subjects that a filter selects, or the first of the selected messages.
-    async fn subjects(&self, context: &PageContext) -> Result<Html, PageError> {
-        let filter = match &self.selection {
-            Selection::Filter(filter) => Filter::clone(filter),
-            Selection::Ids(ids) if context.may(Access::Inspect) => return first_messages(context, ids).await,
-            Selection::Ids(_) => return Ok(Html::default()),
-        };
-        let is_eligible: fn(Status) -> bool = match self.action {
-            BulkAction::Cancel => |status| !status.is_finished(),
-            BulkAction::Confirm => is_confirmed_by_filter,
-            BulkAction::Release => Status::is_queued,
-            BulkAction::Retry if self.parameters.has("include_unknown") => Status::is_failed,
-            BulkAction::Retry => |status| status.is_failed() && status != Status::FailedOutcomeUnknown,
-        };
-        filter::subjects(context, filter, is_eligible).await
+    /// The messages that the action would change: their subjects for a filter, or else the first of them.
+    async fn preview(&self, context: &PageContext, counts: &BulkCounts) -> Result<Html, PageError> {
+        match &self.selection {
+            _ if counts.messages == 0 || !context.may(Access::Inspect) => Ok(Html::default()),
+            Selection::Filter(_) => {
+                Ok(filter::subjects_table("Messages", &context.operator().count_subjects(counts).await?))
+            }
+            Selection::Ids(_) => first_messages(context, &Vec::from_iter(counts.changed.iter().rev().copied())).await,
+        }
     }
 
     /// Says how many scheduled messages a cancellation includes or leaves out, with a link that changes that.
@@ -323,7 +318,7 @@ impl Plan {
         Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
     }
 
-    fn consequences(&self, counts: BulkCounts) -> Html {
+    fn consequences(&self, counts: &BulkCounts) -> Html {
         html! {
             @match self.action {
                 BulkAction::Cancel => {
@@ -369,7 +364,7 @@ impl Plan {
 
     /// Says whether messages that may have arrived are included, with a link that changes that. `which` describes them,
     /// and `risk` what follows if they are.
-    fn unknown_notice(&self, counts: BulkCounts, which: &str, risk: &str) -> Html {
+    fn unknown_notice(&self, counts: &BulkCounts, which: &str, risk: &str) -> Html {
         let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
         let page = self.action.as_str();
         html! {

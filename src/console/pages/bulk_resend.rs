@@ -108,12 +108,10 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     let choice = resend::provider_choice(context, default).await?;
     let mut emails = resend_report::tables(context, &plan).await?;
     let names_all = (1..MAX_LISTED_RECIPIENTS).contains(&plan.resent.len());
-    if plan.next.is_some() {
-        let subjects = filter::subjects(context, selection.filter.clone(), |_| true).await?;
-        emails = html! { (subjects) (emails) };
-    } else if !names_all {
+    if plan.next.is_some() || !names_all {
         let mut counts = SubjectCounts::default();
         counts.add(plan.subjects.iter().cloned());
+        counts.is_partial = plan.next.is_some();
         emails = html! { (filter::subjects_table("Copies", &counts)) (emails) };
     }
     Ok(selection.confirmation_page(context, &plan, choice, emails).into())

@@ -3,11 +3,10 @@
 use maud::{Html, html};
 pub(crate) use postrider_email::filter::{FAILED, ONLY, QUEUED};
 use postrider_email::{
-    delivery::Status,
     filter::{CONDITIONS, Condition, EXCLUDED, Privacy, ValueKind, parse_time},
     message::may_hold_address,
 };
-use postrider_monitoring::wording::SubjectCounts;
+use postrider_monitoring::wording::{self, SubjectCounts};
 use postrider_primitives::rfc3339;
 use postrider_store::{Filter, Lane, ListQuery, SearchText};
 use time::OffsetDateTime;
@@ -232,16 +231,9 @@ pub(crate) fn describe(parameters: &Parameters, lane: Option<&Lane>, now: Offset
     }
 }
 
-/// A table of the most frequent subjects of the messages that match; empty for a user who may not see them.
-pub(crate) async fn subjects(
-    context: &PageContext,
-    filter: Filter,
-    is_eligible: fn(Status) -> bool,
-) -> Result<Html, PageError> {
-    if !context.may(Access::Inspect) {
-        return Ok(Html::default());
-    }
-    Ok(subjects_table("Matching", &context.operator().count_subjects(filter, is_eligible).await?))
+/// Says how many messages a filter by subject could not compare, if any.
+pub(crate) fn uncompared_notice(count: u64) -> Html {
+    html! { @if let Some(text) = wording::uncompared_subjects(count) { p.notice.warning { (format::capitalized(&text)) "." } } }
 }
 
 /// `counted` is the heading of the counts.

@@ -41,6 +41,7 @@ pub(crate) struct MessageList {
     searched_back_to: Option<OffsetDateTime>,
     /// For a finished search: the start of the period that it covered.
     searched_since: Option<OffsetDateTime>,
+    pub(crate) uncompared_subjects: u64,
 }
 
 impl MessageList {
@@ -54,6 +55,7 @@ impl MessageList {
             search: query.search.clone(),
             searched_back_to: None,
             searched_since: None,
+            uncompared_subjects: 0,
         };
         loop {
             let page_size = PAGE_SIZE - list.messages.len();
@@ -62,6 +64,7 @@ impl MessageList {
             list.next = part.next;
             list.searched_back_to = part.searched_back_to;
             list.searched_since = part.searched_since;
+            list.uncompared_subjects += part.uncompared_subjects;
             has_exact_matches |= part.has_exact_matches;
             // A search returns its exact matches first, and sets `searched_back_to` only after the last of them. If
             // there were exact matches, stop as soon as all of them are found. The user can continue the search for
@@ -165,7 +168,7 @@ impl MessageList {
                 "Searched " (SEARCHED_FIELDS)
                 @if let Some(since) = self.searched_since { ", back to " (format::time(since)) }
                 ". Bodies are not searched, nor the metadata and file names of sensitive emails."
-                @if let Some(note) = wording::hidden_codes(search.as_str()) { " " (format::capitalized(note)) "." }
+                " " (format::capitalized(wording::HIDDEN_SUBJECTS)) "."
             }
         }
     }

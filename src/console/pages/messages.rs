@@ -141,6 +141,7 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
             p.notice.warning { (format::capitalized(&warning)) "." }
         }
         @if let Some(hint) = hint { p.notice.neutral { (format::capitalized(&hint)) "." } }
+        (filter::uncompared_notice(list.uncompared_subjects))
         (sender_link(&query, parameters))
         (suppression)
         (left_out)

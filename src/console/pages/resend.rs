@@ -38,8 +38,12 @@ const NOBODY: &str = "nobody";
 /// The label of the field `not_through`, which names a provider that the copy must avoid.
 const NOT_THROUGH_LABEL: &str = "Do not send through";
 
-const LABELS: [(&str, &str); 3] =
-    [("recipient", "Send to"), ("to", "Another address"), ("not_through", NOT_THROUGH_LABEL)];
+const LABELS: [(&str, &str); 4] = [
+    ("recipient", "Send to"),
+    ("to", "Another address"),
+    ("counts_for", "For whom the copy counts"),
+    ("not_through", NOT_THROUGH_LABEL),
+];
 
 /// The data that the resend form shows.
 struct ResendForm<'a> {
@@ -179,7 +183,7 @@ fn dry_run_request(context: &PageContext, id: MessageId, to: Option<EmailAddress
     ResendRequest {
         id,
         to,
-        in_place_of: InPlaceOf::Obvious,
+        in_place_of: InPlaceOf::Unstated,
         not_through: None,
         idempotency_key: String::new(),
         remove_suppression: false,
@@ -232,13 +236,9 @@ fn other_address(parameters: &Parameters) -> Result<Option<EmailAddress>, operat
 
 fn in_place_of(parameters: &Parameters) -> Result<InPlaceOf, operator::Error> {
     Ok(match parameters.get("counts_for") {
-        _ if !parameters.has("to") => InPlaceOf::Obvious,
+        _ if !parameters.has("to") => InPlaceOf::Unstated,
         NOBODY => InPlaceOf::Nobody,
-        "" if parameters.get("recipient") == ALL_RECIPIENTS => {
-            let cause = "must be the one recipient whose address is corrected, unless the copy counts for nobody";
-            return Err(operator::Error::Invalid(Violations::one("recipient", cause)));
-        }
-        "" => selected_recipient(parameters)?.map_or(InPlaceOf::Obvious, InPlaceOf::Recipient),
+        "" => return Err(operator::Error::Invalid(Violations::one("counts_for", "needs a choice"))),
         address => InPlaceOf::Recipient(input::address("counts_for", address)?),
     })
 }
@@ -363,24 +363,18 @@ impl ResendForm<'_> {
     }
 
     fn counts_for(&self) -> Html {
-        let parameters = self.context.parameters();
-        let (value, text) = match &self.first.recipients[..] {
-            [only] => (only.as_str(), only.as_str()),
-            _ => ("", "The recipient who is selected above"),
-        };
-        let is_extra = if parameters.has("to") {
-            parameters.get("counts_for") == NOBODY
-        } else {
-            ResendPlan::awaits_retry(&self.first)
-        };
+        let chosen = self.context.parameters().get("counts_for");
         html! {
             div.field {
                 label for="counts_for" { "A copy to another address counts for" }
                 select id="counts_for" name="counts_for" {
-                    option value=(value) { (text) }
-                    option value=(NOBODY) selected[is_extra] { "Nobody: it is an extra copy" }
+                    option value="" { "Choose, if you enter an address" }
+                    @for address in self.first.recipients.iter().map(EmailAddress::as_str) {
+                        option value=(address) selected[address == chosen] { (address) ", whose address it corrects" }
+                    }
+                    option value=(NOBODY) selected[chosen == NOBODY] { "Nobody: it is an extra copy" }
                 }
-                small { "That person leaves the list “Not arrived”. For a copy to yourself, choose nobody." }
+                small { "The copy decides that person's result. For a copy to yourself or a third party, choose nobody." }
             }
         }
     }

@@ -7,6 +7,9 @@
 //! It asks [`History::reach`](super::History::reach) whether a recipient has the email. When and where the next round
 //! goes is decided in [`transition`](super::transition), and arrives here as a [`Settlement`].
 //!
+//! The row keeps two conclusions from a lost reply: `unknown_since`, and the status `FAILED_OUTCOME_UNKNOWN`. They stay
+//! even if the reply turns up late and is a refusal, so they can only make a message wait for an operator.
+//!
 //! An ordinary email does not pass here. Accepting, claiming, renewing, recording an attempt and settling a success at
 //! the first try are statements of their own.
 
@@ -16,7 +19,7 @@ use time::{OffsetDateTime, macros::datetime};
 
 use super::{
     CancelCause, EndReason, History, HistoryEntry, HistoryKind, LastAttempt, Next, OutcomeClass, OutcomeScope,
-    ProviderName, Reach, ReclaimFacts, Settlement, Status, StoredMessage, Verdict, WaitReason, reclaim,
+    ProviderName, ReclaimFacts, Settlement, Status, StoredMessage, Verdict, WaitReason, reclaim,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
@@ -131,8 +134,10 @@ pub enum Unchanged {
 }
 
 impl StoredMessage {
-    /// Changes the message as the event demands. Fails if the event does not apply. A confirmation and a release first
-    /// apply the reports, which may have changed the message even then.
+    /// Changes the message as the event demands. Fails if the event does not apply.
+    ///
+    /// The message may have changed even then, so the caller always writes the difference. A round whose lease is lost
+    /// adds late outcomes. A reclaim, a confirmation and a release first apply the reports.
     pub fn apply(&mut self, event: Event<'_>, now: OffsetDateTime) -> Result<(), Unchanged> {
         match event {
             Event::RoundEnded(settlement) => self.end_round(settlement, now),
@@ -152,7 +157,8 @@ impl StoredMessage {
     }
 
     /// A cancellation ends all further attempts. It never makes an email count as unsent that somebody may have: the
-    /// history keeps a lost reply, so the result stays `UNKNOWN`, and a report or a confirmation can still follow.
+    /// history keeps a lost reply, so the result stays `UNKNOWN`. A later report changes that result. A confirmation also
+    /// changes the status, to `SUCCESS_SENT`.
     ///
     /// | the message | canceled by its application | by an operator |
     /// | --- | --- | --- |
@@ -653,8 +659,7 @@ pub fn confirmable(status: Status, is_held: bool, history: History<'_>) -> Resul
     if status.is_queued() && !is_held {
         return Err(Unchanged::Queued);
     }
-    let mut recipients = history.unconfirmed();
-    recipients.retain(|recipient| matches!(history.reach(*recipient), Reach::Maybe(_)));
+    let recipients = history.unconfirmed();
     if recipients.is_empty() { Err(Unchanged::NoDoubt) } else { Ok(recipients) }
 }
 

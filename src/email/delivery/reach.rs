@@ -139,18 +139,26 @@ impl<'a> History<'a> {
         providers
     }
 
-    /// What to do with a bounce or a delay that a provider reports for a recipient.
-    pub fn report_use(self, report: &DeliveryEvent, recipient: RecipientIndex) -> ReportUse {
+    /// What to do with a bounce or a delay that a provider reports for a recipient, or that was withheld since a time.
+    pub fn report_use(
+        self,
+        report: &DeliveryEvent,
+        recipient: RecipientIndex,
+        withheld_since: Option<OffsetDateTime>,
+    ) -> ReportUse {
         use OutcomeClass::{Accepted, OutcomeUnknown, RecipientRejected};
         let provider = &report.provider;
         let answers = Vec::from_iter(self.at(provider).filter_map(|entry| entry.class_for(recipient)));
         // No other provider is asked about a rejected address, so its bounce is true, and may suppress the address.
         let may_be_true = |class: &OutcomeClass| matches!(class, Accepted | OutcomeUnknown | RecipientRejected);
-        if answers.is_empty() || answers.iter().any(may_be_true) {
+        if withheld_since.is_none() && (answers.is_empty() || answers.iter().any(may_be_true)) {
             return ReportUse::Record;
         }
         let has_server_error = self.at(provider).any(|entry| is_server_error(entry, recipient));
+        // A later attempt may be the one that the operator has confirmed.
+        let is_outdated = withheld_since.is_some_and(|since| self.at(provider).any(|entry| since < entry.at));
         match report.kind {
+            _ if is_outdated && !denies_address(report) => ReportUse::Withhold,
             _ if has_server_error && self.is_confirmed(recipient) => ReportUse::Record,
             DeliveryEventKind::Bounced if has_server_error => ReportUse::Withhold,
             _ => ReportUse::Drop,
@@ -229,11 +237,8 @@ impl<'a> History<'a> {
         let is_rejection = |entry: &HistoryEntry| {
             entry.provider.is_some() && entry.class_for(recipient) == Some(OutcomeClass::RecipientRejected)
         };
-        let denies_address = |report: &RecordedEvent| {
-            report.is_permanent_bounce()
-                && report.event.bounce.is_some_and(|bounce| bounce.reason == BounceReason::NoSuchAddress)
-        };
-        latest.is_some_and(is_rejection) || self.bounces(recipient).any(denies_address)
+        let is_denial = |report: &RecordedEvent| !report.is_about_other_address && denies_address(&report.event);
+        latest.is_some_and(is_rejection) || self.bounces(recipient).any(is_denial)
     }
 
     /// Whether a bounce or a delay can be about this attempt. Providers also report the emails that they have refused,
@@ -258,7 +263,9 @@ impl<'a> History<'a> {
     /// Whether a dispatcher that had lost its lease has stored after all that the provider did not take the email.
     fn is_refused_late(self, lost: &HistoryEntry, recipient: RecipientIndex) -> bool {
         let is_refusal = |class| !matches!(class, OutcomeClass::Accepted | OutcomeClass::OutcomeUnknown);
-        let mut late = self.entries.iter().filter(|entry| entry.kind == HistoryKind::LateOutcome);
+        // A retry counts the rounds from the beginning, so an earlier entry can have the same number.
+        let later = self.entries.iter().skip_while(|entry| !std::ptr::eq(*entry, lost));
+        let mut late = later.filter(|entry| entry.kind == HistoryKind::LateOutcome);
         lost.kind == HistoryKind::Reclaim
             && late.any(|entry| {
                 (entry.round, &entry.provider) == (lost.round, &lost.provider)
@@ -295,6 +302,11 @@ impl<'a> History<'a> {
         let mut unnamed = self.reports.iter().filter(|report| report.recipient_index.is_none());
         self.recipient_count > 1 && unnamed.any(|report| report.event.kind == DeliveryEventKind::Bounced)
     }
+}
+
+/// Whether it is a permanent bounce which says that the address does not exist.
+fn denies_address(report: &DeliveryEvent) -> bool {
+    report.bounce.is_some_and(|bounce| bounce.permanent && bounce.reason == BounceReason::NoSuchAddress)
 }
 
 fn is_lost(entry: &HistoryEntry, recipient: RecipientIndex) -> bool {

@@ -96,10 +96,11 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
             continue;
         }
         let content = part.content().ok()?;
-        let charset = bodies::charset_of(&part.headers, &content);
-        let text = charset::decode(&content, charset.as_deref()).unwrap_or_else(|_| {
-            repairs.insert(Repair::Charset);
-            charset::decode_lossy(&content, charset.as_deref())
+        let charset = bodies::charset_of(&part.headers, &content).unwrap_or_default();
+        let text = charset::declared(&content, &charset).unwrap_or_else(|| {
+            let text = charset::detect(&content);
+            repairs.extend((text.as_bytes() != &content[..]).then_some(Repair::Charset));
+            text.into_owned()
         });
         drop(content);
         let body = if part.headers.essence.ends_with("html") { Body::Html(text) } else { Body::Text(text) };

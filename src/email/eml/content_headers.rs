@@ -4,10 +4,7 @@
 use mail_parser::{Encoding, HeaderForm};
 use percent_encoding::percent_decode;
 
-use super::{
-    fields::HeaderSection,
-    headers::{self, Decoder},
-};
+use super::{fields::HeaderSection, headers};
 use crate::message::{EMAIL_TYPE, MediaType};
 
 /// The maximum size of a `Content-` header's value, in bytes.
@@ -65,11 +62,7 @@ pub(super) struct ContentHeaders {
 
 impl ContentHeaders {
     /// Parses the headers of a part. `default_type` is the media type to assume if it has no Content-Type.
-    pub(super) fn read(
-        section: &HeaderSection<'_>,
-        default_type: &str,
-        decoder: &Decoder<'_>,
-    ) -> Result<Self, HeaderError> {
+    pub(super) fn read(section: &HeaderSection<'_>, default_type: &str) -> Result<Self, HeaderError> {
         let declared = unambiguous_value(section, "Content-Type", is_same_type)?;
         let disposition = unambiguous_value(section, "Content-Disposition", |_, _| false)?;
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
@@ -79,8 +72,8 @@ impl ContentHeaders {
             return Err(HeaderError::UnsupportedEncoding);
         }
 
-        let parameters = read_parameters(declared, decoder);
-        let disposition_parameters = read_parameters(disposition, decoder);
+        let parameters = read_parameters(declared);
+        let disposition_parameters = read_parameters(disposition);
         let declared_names = [
             find(&disposition_parameters, "filename"),
             find(&parameters, "name"),
@@ -91,8 +84,8 @@ impl ContentHeaders {
         let mut filenames: Vec<String> = declared_names.into_iter().flatten().map(str::to_owned).collect();
         // Some mail clients also decode the encoded words in a percent-encoded name.
         let with_words = declared_names.into_iter().flatten().filter(|name| name.contains("=?"));
-        filenames.extend(with_words.map(|name| decoder.text(name.as_bytes())));
-        filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
+        filenames.extend(with_words.map(|name| headers::text(name.as_bytes())));
+        filenames.extend([possible_names(disposition)?, possible_names(declared)?].concat());
         filenames.retain(|name| !name.is_empty());
 
         let has_boundary = essence.starts_with("multipart/") && contains(declared, "boundary");
@@ -112,8 +105,8 @@ impl ContentHeaders {
             is_inline: first_word(disposition) == "inline" || section.all("Content-ID").next().is_some(),
             filenames,
             parameters,
-            content_id: url_value(section, "Content-ID", decoder),
-            location: url_value(section, "Content-Location", decoder),
+            content_id: url_value(section, "Content-ID"),
+            location: url_value(section, "Content-Location"),
             essence,
         })
     }
@@ -228,12 +221,12 @@ fn boundary(declared: &[u8]) -> Result<String, String> {
 
 /// The type and the boundary of a multipart as a lenient mail client reads them. The boundary may be folded, encoded or
 /// split into sections (RFC 2231).
-pub(super) fn lenient_multipart(declared: &[u8], decoder: &Decoder<'_>) -> Option<(String, String)> {
+pub(super) fn lenient_multipart(declared: &[u8]) -> Option<(String, String)> {
     let essence = essence(declared).ok().filter(|essence| essence.starts_with("multipart/"))?;
     // The semicolon after the type may be missing.
     let parameters = declared.get(essence.len()..)?.iter().filter(|byte| !b"\r\n".contains(byte));
     let unfolded: Vec<u8> = b"multipart/mixed;".iter().chain(parameters).copied().collect();
-    let boundary = find(&read_parameters(&unfolded, decoder), "boundary")?.trim_end().to_owned();
+    let boundary = find(&read_parameters(&unfolded), "boundary")?.trim_end().to_owned();
     is_unambiguous_boundary(&boundary).then_some((essence, boundary))
 }
 
@@ -259,8 +252,8 @@ fn is_unambiguous_boundary(boundary: &str) -> bool {
 }
 
 /// The decoded parameters of a Content-Type or a Content-Disposition, with their names in lower case.
-fn read_parameters(value: &[u8], decoder: &Decoder<'_>) -> Vec<(String, String)> {
-    let decoded = decoder.parameters(value) + "\r\n";
+fn read_parameters(value: &[u8]) -> Vec<(String, String)> {
+    let decoded = headers::parameters(value) + "\r\n";
     let parsed = HeaderForm::ContentType.parse(decoded.as_bytes());
     let Some(header) = parsed.value().as_content_type() else { return Vec::new() };
     header.attributes().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
@@ -272,7 +265,7 @@ fn find<'a>(parameters: &'a [(String, String)], name: &str) -> Option<&'a str> {
 
 /// Every file name that follows `name=` or `name*=` in a header. That includes a duplicate parameter, the plain
 /// fallback beside an RFC 2231 parameter, and a parameter after a missing semicolon.
-fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, String> {
+fn possible_names(value: &[u8]) -> Result<Vec<String>, String> {
     const AMBIGUOUS: &str = "has a file name that can be read in several ways";
     if !headers::has_unambiguous_sections(&String::from_utf8_lossy(value)) {
         return Err(AMBIGUOUS.to_owned());
@@ -296,16 +289,16 @@ fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, St
         for terminators in terminator_sets {
             let name = rest.split(|byte| terminators.contains(byte)).next().unwrap_or_default();
             let name: Vec<u8> = if is_encoded { percent_decode(name).collect() } else { name.to_vec() };
-            names.push(decoder.text(&name));
+            names.push(headers::text(&name));
         }
     }
     Ok(names)
 }
 
 /// The decoded value of a header with an ID or a URL, without its angle brackets.
-fn url_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
+fn url_value(section: &HeaderSection<'_>, name: &str) -> Option<String> {
     let raw = section.first(name).filter(|raw| raw.len() <= MAX_VALUE_BYTES)?;
-    let url = decoder.url(raw);
+    let url = headers::url(raw);
     let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
     Some(bracketed.unwrap_or(&url).to_owned())
 }

@@ -9,9 +9,10 @@ use mail_parser::DateTime;
 
 use super::{
     addresses::entries,
+    charset,
     content::{self, DecodedContent},
     fields::{Field, HeaderSection, NonHeaderLine},
-    headers::Decoder,
+    headers,
     mime_email::{MAX_SUBJECT_BYTES, REPAIR_HEADER, reply_to, subject},
     structure::{Part, Reader, SMIME},
 };
@@ -57,37 +58,31 @@ fn read(
     part_error: fn(&[Part]) -> Option<ConversionError>,
 ) -> Result<Email, ConversionError> {
     let result = catch_unwind(AssertUnwindSafe(|| {
-        let decoder = Decoder::new(&original.mime);
-        let mut parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
+        let mut parts = Reader::new().read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
         if let Some(error) = part_error(&parts) {
             return Err(error);
         }
         content::show_named_alternatives(&mut parts);
-        as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable)
+        as_fields(email, original, &parts).ok_or(ConversionError::Unreadable)
     }));
     result.unwrap_or(Err(ConversionError::Unreadable))
 }
 
-fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
+fn as_fields(email: &Email, original: &Original, parts: &[Part]) -> Option<Email> {
     let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
     let mut repairs = Repairs::new();
     let DecodedContent { text, html, files } = content::read(parts, &mut repairs)?;
     let mut content_ids = HashSet::new();
     let attachments = files.into_iter().map(|file| attachment(file, &mut content_ids, &mut repairs)).collect();
-    let headers = headers(&section, decoder, &mut repairs);
+    let headers = headers(&section, &mut repairs);
     // The subject and the mailboxes were already read at intake. Find out which repairs were made to them then.
     let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
-        || subject(&section, decoder).chars().count() > MAX_SUBJECT_CHARS;
-    let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
-    let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
-    let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
-    let has_replacement = texts.flat_map(|text| text.chars()).any(|c| c == char::REPLACEMENT_CHARACTER);
+        || subject(&section).chars().count() > MAX_SUBJECT_CHARS;
     let has_invalid_reply_to = section.all("Reply-To").flat_map(entries).any(|entry| entry.address().is_none());
 
     let candidates = [
-        (Repair::Charset, has_replacement),
         (Repair::SubjectCut, is_subject_cut),
-        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section, decoder).nth(email.reply_to.len()).is_some()),
+        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section).nth(email.reply_to.len()).is_some()),
         (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
         (Repair::Report, parts.iter().any(|part| part.headers.essence == "multipart/report")),
     ];
@@ -97,7 +92,7 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
         html: non_empty(html),
         attachments,
         headers,
-        origin: origin(&section, original, decoder, repairs),
+        origin: origin(&section, original, repairs),
         ..email.clone()
     })
 }
@@ -157,25 +152,25 @@ fn is_smime_body(part: &Part) -> bool {
 }
 
 /// Decodes the custom headers, and returns those that `SendEmail` would accept. Records a repair if any is left out.
-fn headers(section: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+fn headers(section: &HeaderSection<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
     let custom = section.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIR_HEADER));
     // The Sender of an original need not be a valid mailbox.
     let custom = custom.filter(|field| !field.is("Sender"));
     let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
-    let headers = within_limits(custom.iter().filter_map(|field| header(field, decoder)).collect());
+    let headers = within_limits(custom.iter().filter_map(|field| header(field)).collect());
     if headers.len() < custom.len() {
         repairs.insert(Repair::HeaderLeftOut);
     }
     headers
 }
 
-fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
+fn header(field: &Field<'_>) -> Option<EmailHeader> {
     if field.value.len() > MAX_ENCODED_BYTES {
         return None;
     }
-    let raw = decoder.utf8(field.value);
+    let raw = charset::detect(field.value);
     let is_text = HeaderKind::for_name(field.name) == HeaderKind::Text || raw.contains("=?");
-    let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(raw.trim()) };
+    let value = if is_text { on_one_line(&headers::text(field.value)) } else { unfold(raw.trim()) };
     policy::accepted_header(field.name, &value)
 }
 
@@ -198,18 +193,18 @@ fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
     headers.into_iter().map(|(_, header)| header).collect()
 }
 
-fn origin(section: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
-    let message_id = printable_value(section, "Message-ID", decoder).and_then(|value| normalize_message_id(&value));
-    let date = printable_value(section, "Date", decoder).filter(|date| is_valid_date(date));
+fn origin(section: &HeaderSection<'_>, original: &Original, repairs: Repairs) -> Origin {
+    let message_id = printable_value(section, "Message-ID").and_then(|value| normalize_message_id(&value));
+    let date = printable_value(section, "Date").filter(|date| is_valid_date(date));
     Origin::Converted(Box::new(Converted { message_id, date, mail_from: original.mail_from.clone(), repairs }))
 }
 
 /// The decoded value of a header, if it is short and in printable ASCII.
-fn printable_value(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Option<String> {
+fn printable_value(section: &HeaderSection<'_>, name: &str) -> Option<String> {
     // The raw value may be four times as long as the limit, because encoded words shrink when they are decoded. The
     // exact limit is checked after decoding.
     let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN_BYTES)?;
-    let value = decoder.text(raw);
+    let value = headers::text(raw);
     let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     (value.len() <= MAX_TOKEN_BYTES && is_printable).then_some(value)
 }

@@ -11,12 +11,11 @@ use mail_parser::Encoding;
 use super::{
     MALFORMED,
     addresses::{Entry, entries, repair_list, with_punctuation_encoded},
-    bodies, charset,
+    charset,
     content::{self, DecodedContent},
     content_headers::is_body_type,
     fields::{HeaderSection, NonHeaderLine, TOO_MANY, with_crlf},
-    header_end,
-    headers::Decoder,
+    header_end, headers,
     part_repair::repair_parts,
     source::{self, Source},
     structure::{Part, PartError, Reader},
@@ -35,10 +34,6 @@ use crate::{
 /// that email was once delivered.
 const PRESERVED_HEADERS: [&str; 6] =
     ["In-Reply-To", "References", "List-Unsubscribe", "List-Unsubscribe-Post", "List-Id", "Auto-Submitted"];
-
-/// The other headers that are read.
-const READ_HEADERS: [&str; 8] =
-    ["From", "To", "Cc", "Bcc", "Reply-To", "Subject", "Content-Type", "Content-Disposition"];
 
 /// What an .eml file contains.
 pub struct EmlFile {
@@ -66,11 +61,10 @@ pub fn read(file: Vec<u8>) -> Result<EmlFile, EmlError> {
 pub fn read_delivered(mime: &[u8]) -> Option<Draft> {
     let read = || {
         let email = Bytes::from(with_crlf(mime).into_owned());
-        let decoder = Decoder::new(&email);
         // The second reader accepts some of what is refused in a file, such as a boundary within a line.
-        let mut parts = read_parts(&email, None, &decoder).or_else(|_| Reader::new(&decoder).read(&email)).ok()?;
+        let mut parts = read_parts(&email, None).or_else(|_| Reader::new().read(&email)).ok()?;
         show_named_text(&mut parts);
-        draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts, &decoder)
+        draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts)
     };
     panic::catch_unwind(read).ok()?
 }
@@ -89,23 +83,22 @@ fn parse(source: &Source) -> Result<EmlFile, String> {
     let saved = matches!(data, Cow::Owned(_)).then_some(source.bytes.as_slice());
     let (headers, body) = source::split_headers(&data)?;
     let email = Bytes::from([&headers, b"\r\n".as_slice(), body].concat());
-    let decoder = Decoder::new(&email);
-    let mut parts = read_parts(&email, saved, &decoder)?;
+    let mut parts = read_parts(&email, saved)?;
     show_named_text(&mut parts);
-    let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source, &decoder)).collect::<Result<_, _>>()?;
+    let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source)).collect::<Result<_, _>>()?;
     let section = HeaderSection::read(&email, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
-    let draft = draft(&section, &parts, &decoder).ok_or(MALFORMED)?;
-    Ok(EmlFile { draft, warnings: address_warnings(&section, &decoder) })
+    let draft = draft(&section, &parts).ok_or(MALFORMED)?;
+    Ok(EmlFile { draft, warnings: address_warnings(&section) })
 }
 
 /// Returns `None` if a file cannot be decoded.
-fn draft(section: &HeaderSection<'_>, parts: &[Part], decoder: &Decoder<'_>) -> Option<Draft> {
+fn draft(section: &HeaderSection<'_>, parts: &[Part]) -> Option<Draft> {
     let DecodedContent { text, html, files } = content::read(parts, &mut Repairs::new())?;
-    let mailboxes = |name| mailboxes(section, name, decoder);
+    let mailboxes = |name| mailboxes(section, name);
     let headers = PRESERVED_HEADERS.into_iter().filter_map(|name| {
         let value = section.first(name)?;
-        let raw = decoder.utf8(value);
-        let value = if raw.contains("=?") { decoder.text(value) } else { unfold(raw.trim()) };
+        let raw = charset::detect(value);
+        let value = if raw.contains("=?") { headers::text(value) } else { unfold(raw.trim()) };
         Some(DraftHeader { name: name.to_owned(), value })
     });
     Some(Draft {
@@ -114,7 +107,7 @@ fn draft(section: &HeaderSection<'_>, parts: &[Part], decoder: &Decoder<'_>) -> 
         cc: mailboxes("Cc"),
         bcc: mailboxes("Bcc"),
         reply_to: mailboxes("Reply-To"),
-        subject: on_one_line(&decoder.text(section.first("Subject").unwrap_or_default())),
+        subject: on_one_line(&headers::text(section.first("Subject").unwrap_or_default())),
         // Emails from scanners contain only attachments, but the service and most providers require a text.
         text: if text.is_empty() && html.is_empty() { "\n".to_owned() } else { text },
         attachments: files,
@@ -126,15 +119,15 @@ fn draft(section: &HeaderSection<'_>, parts: &[Part], decoder: &Decoder<'_>) -> 
 
 /// `saved` is the email before its line ends were converted, if they were. The parts are repaired only if they cannot
 /// be read otherwise, or if that conversion may have changed a file.
-fn read_parts(email: &Bytes, saved: Option<&[u8]>, decoder: &Decoder<'_>) -> Result<Vec<Part>, String> {
-    let mut parts = Reader::new(decoder).read_to_rebuild(email);
+fn read_parts(email: &Bytes, saved: Option<&[u8]>) -> Result<Vec<Part>, String> {
+    let mut parts = Reader::new().read_to_rebuild(email);
     let needs_repair = match &parts {
         Ok(parts) => saved.is_some() && parts.iter().any(|part| is_unencoded(part) && part.is_file()),
         Err(PartError::Malformed(_)) => true,
         Err(PartError::UnreadableContent(_)) => false,
     };
     if needs_repair && let Some((repaired, _)) = repair_parts(email, saved, Requirement::Conversion) {
-        parts = Reader::new(decoder).read_to_rebuild(&repaired);
+        parts = Reader::new().read_to_rebuild(&repaired);
     }
     parts.map_err(Violation::from).map_err(|violation| format!("{} {}", violation.field, violation.description))
 }
@@ -152,14 +145,9 @@ fn is_unencoded(part: &Part) -> bool {
     part.headers.encoding == Encoding::None
 }
 
-/// Returns the part without its transfer encoding. Fails unless its headers and its text can be decoded exactly.
-fn decoded(mut part: Part, source: &Source, decoder: &Decoder<'_>) -> Result<Part, String> {
+/// Returns the part without its transfer encoding.
+fn decoded(mut part: Part, source: &Source) -> Result<Part, String> {
     let section = HeaderSection::read(&part.text, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
-    for field in &section.fields {
-        if READ_HEADERS.iter().chain(&PRESERVED_HEADERS).any(|name| field.is(name)) {
-            decoder.check(field)?;
-        }
-    }
     match part.role {
         None => return Ok(part),
         // A signature would be invalid in the rebuilt email.
@@ -177,21 +165,18 @@ fn decoded(mut part: Part, source: &Source, decoder: &Decoder<'_>) -> Result<Par
     }
     let (_, body) = source::split_headers(&part.text)?;
     let content = decode(body, part.headers.encoding).ok_or("a part with the encoding base64 contains other text")?;
-    if part.role == Some(PartRole::Body) && !part.is_alternative_format() {
-        charset::decode(&content, bodies::charset_of(&part.headers, &content).as_deref())?;
-    }
     Ok(part.with_content(content.into()))
 }
 
 /// The entries that are meant as addresses. The service says what is wrong with an invalid one.
-fn mailboxes(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Vec<DraftMailbox> {
+fn mailboxes(section: &HeaderSection<'_>, name: &str) -> Vec<DraftMailbox> {
     let mut mailboxes = Vec::new();
-    for list in address_lists(section, name, decoder) {
-        let list = repair_list(name, &list, decoder).unwrap_or(list);
-        for entry in entries(&list).filter(|entry| is_meant_as_address(entry, decoder)) {
+    for list in address_lists(section, name) {
+        let list = repair_list(name, &list).unwrap_or(list);
+        for entry in entries(&list).filter(is_meant_as_address) {
             let entry = if name == "From" && mailboxes.is_empty() { entry.with_whole_name(&list) } else { entry };
-            let address = decoder.text(&entry.written_address());
-            mailboxes.push(DraftMailbox { address, name: entry.name(decoder).unwrap_or_default() });
+            let address = headers::text(&entry.written_address());
+            mailboxes.push(DraftMailbox { address, name: entry.name().unwrap_or_default() });
         }
     }
     mailboxes
@@ -199,11 +184,11 @@ fn mailboxes(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> 
 
 /// Names each text in the address headers that may be a mistyped recipient. The file is not refused for it, since it may
 /// also be part of a name, or a placeholder that an option of the command replaces.
-fn address_warnings(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Vec<String> {
+fn address_warnings(section: &HeaderSection<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     for name in ["To", "Cc", "Bcc", "Reply-To"] {
-        for list in address_lists(section, name, decoder) {
-            for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry, decoder)) {
+        for list in address_lists(section, name) {
+            for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry)) {
                 warnings.push(format!("{text:?} in {name} is not read as an address"));
             }
         }
@@ -212,12 +197,12 @@ fn address_warnings(section: &HeaderSection<'_>, decoder: &Decoder<'_>) -> Vec<S
 }
 
 /// The text of an entry without an address, or what a missing comma has put after its address or into its name.
-fn unused_text(entry: &Entry, decoder: &Decoder<'_>) -> Option<String> {
-    if !is_meant_as_address(entry, decoder) {
-        return non_empty(decoder.text(&entry.text_outside_brackets()));
+fn unused_text(entry: &Entry) -> Option<String> {
+    if !is_meant_as_address(entry) {
+        return non_empty(headers::text(&entry.text_outside_brackets()));
     }
     if let Some(text) = entry.trailing_text() {
-        return Some(decoder.text(text));
+        return Some(headers::text(text));
     }
     let own = entry.address()?;
     entry.addresses_in_name().find(|other| other.key() != own.key()).map(|other| other.as_str().to_owned())
@@ -225,12 +210,12 @@ fn unused_text(entry: &Entry, decoder: &Decoder<'_>) -> Option<String> {
 
 /// The values of the headers of this name, in UTF-8. Some charsets write letters with the bytes of a parenthesis or a
 /// quotation mark, so a list is decoded before it is split.
-fn address_lists(section: &HeaderSection<'_>, name: &str, decoder: &Decoder<'_>) -> Vec<Vec<u8>> {
-    section.all(name).map(|list| decoder.with_words_kept(list).into_bytes()).collect()
+fn address_lists(section: &HeaderSection<'_>, name: &str) -> Vec<Vec<u8>> {
+    section.all(name).map(|list| headers::with_words_kept(list).into_bytes()).collect()
 }
 
-fn is_meant_as_address(entry: &Entry, decoder: &Decoder<'_>) -> bool {
-    let address = decoder.text(&entry.written_address());
+fn is_meant_as_address(entry: &Entry) -> bool {
+    let address = headers::text(&entry.written_address());
     entry.has_at() || address.contains('@') || (entry.is_bracketed() && !address.is_empty())
 }
 

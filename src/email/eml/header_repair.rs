@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use super::{
     addresses::{ADDRESS_LIST_HEADERS, entries},
     fields::{Field, HeaderSection, NonHeaderLine},
-    headers::Decoder,
+    headers,
     part_repair::repair_parts,
     requirement::{MAX_LINE_BYTES, requirement},
     structure::Reader,
@@ -36,8 +36,7 @@ pub fn repair_headers(
     if !is_supported && requirement(section.rest, 0) > supported {
         return None;
     }
-    let decoder = Decoder::new(&original.mime);
-    let mut writer = HeaderWriter { email, decoder, supported, headers: Vec::new(), repairs };
+    let mut writer = HeaderWriter { email, supported, headers: Vec::new(), repairs };
     writer.write_all(&section, allows_duplicates)?;
     let HeaderWriter { headers, repairs, .. } = writer;
     if repairs.is_empty() {
@@ -51,15 +50,13 @@ pub fn repair_headers(
 /// Returns all file names that the parts of the original declare. A part can declare several, and mail clients differ
 /// in which one they use.
 pub fn file_names(original: &Original) -> Vec<String> {
-    let decoder = Decoder::new(&original.mime);
-    let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
+    let parts = Reader::new().read(&original.mime).unwrap_or_default();
     parts.into_iter().flat_map(|part| part.headers.filenames).collect()
 }
 
 /// Writes the repaired header section, and collects the repairs.
 struct HeaderWriter<'a> {
     email: &'a Email,
-    decoder: Decoder<'a>,
     supported: Requirement,
     headers: Vec<u8>,
     repairs: Repairs,
@@ -114,7 +111,7 @@ impl HeaderWriter<'_> {
         if UNENCODABLE_HEADERS.iter().any(|name| field.is(name)) {
             return None;
         }
-        let encoded = mime::custom_header(field.name, &on_one_line(&self.decoder.text(field.value)));
+        let encoded = mime::custom_header(field.name, &on_one_line(&headers::text(field.value)));
         self.repairs.insert(if encoded.is_ok() { Repair::EncodedHeader } else { Repair::HeaderLeftOut });
         self.headers.extend(encoded.unwrap_or_default().bytes());
         Some(())
@@ -123,8 +120,8 @@ impl HeaderWriter<'_> {
     /// Merges all headers of this name into one, with only the addresses that the provider supports.
     fn write_list(&mut self, section: &HeaderSection<'_>, name: &str) -> Option<()> {
         let header_mailboxes = section.all(name).flat_map(entries);
-        let header_mailboxes = header_mailboxes
-            .filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));
+        let header_mailboxes =
+            header_mailboxes.filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name() }));
         // An entry that is not an address, such as `root`, was dropped above. It probably meant a recipient of the
         // envelope, so the envelope recipients in `email.to` are added to the To header.
         let envelope_mailboxes = self.email.to.iter().filter(|_| name == "To").cloned();

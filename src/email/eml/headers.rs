@@ -4,84 +4,35 @@
 //! in the middle of a character. The pieces are joined and decoded here, because `mail_parser` ("the parser") lacks
 //! some names of charsets, and does not say when a text is not in its charset.
 
-use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap, fmt::Write, iter};
+use std::{borrow::Cow, collections::BTreeMap, fmt::Write};
 
 use mail_parser::Encoding;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{charset, fields::Field, transfer_encoding::decode_strictly};
+use super::{charset, transfer_encoding::decode_strictly};
 
-/// How many of an email's declared charsets are tried for a header that declares none.
-const MAX_CHARSETS: usize = 8;
-
-/// A function that decodes bytes in the charset that a header declares. Its error is the name of that charset.
-type DecodeFn = fn(&[u8], &str) -> Result<String, String>;
-
-/// Decodes the headers of an email. Bytes that cannot be decoded exactly go through [`charset::decode_lossy`].
-pub(super) struct Decoder<'a> {
-    email: &'a [u8],
-    charsets: OnceCell<Vec<String>>,
+/// A value as text, with its encoded words still encoded.
+pub(super) fn with_words_kept(value: &[u8]) -> String {
+    charset::detect(&with_escaped_words(value)).into_owned()
 }
 
-impl<'a> Decoder<'a> {
-    pub(super) fn new(email: &'a [u8]) -> Self {
-        Self { email, charsets: OnceCell::new() }
-    }
+/// Unfolds a value and decodes its encoded words.
+pub(super) fn text(value: &[u8]) -> String {
+    joined(value, " ")
+}
 
-    /// Decodes header bytes that declare no charset. It tries UTF-8, then the charsets that the email declares
-    /// elsewhere, because some programs write headers in the charset of the body.
-    pub(super) fn utf8<'t>(&self, bytes: &'t [u8]) -> Cow<'t, str> {
-        self.exact_utf8(bytes).unwrap_or_else(|| Cow::Owned(charset::decode_lossy(bytes, None)))
-    }
+/// Like `text`, for an id or a URL, whose lines are joined without a space.
+pub(super) fn url(value: &[u8]) -> String {
+    joined(value, "")
+}
 
-    fn exact_utf8<'t>(&self, bytes: &'t [u8]) -> Option<Cow<'t, str>> {
-        // An ESC byte may begin ISO-2022-JP, which is valid UTF-8 too.
-        if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
-            return Some(Cow::Borrowed(text));
-        }
-        let named = self.charsets.get_or_init(|| charset::declared_in(self.email).take(MAX_CHARSETS).collect());
-        let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
-        charsets.find_map(|charset| charset::decode(bytes, charset).ok()).map(Cow::Owned)
-    }
+/// Rewrites a value with parameters, such as a Content-Type, so that `mail_parser` reads it correctly.
+pub(super) fn parameters(value: &[u8]) -> String {
+    join_sections(&prepare_for_parser(&with_words_kept(value)))
+}
 
-    /// Fails if a header cannot be decoded exactly. Only a file name may be in a charset that the email does not name.
-    pub(super) fn check(&self, field: &Field<'_>) -> Result<(), String> {
-        let name = field.name;
-        let value = with_escaped_words(field.value);
-        let decoded = if field.is("Content-Type") || field.is("Content-Disposition") {
-            join_sections(&self.utf8(&value), read)
-        } else {
-            let text = self.exact_utf8(&value);
-            join_words(&text.ok_or_else(|| format!("the header {name} names no charset and is not UTF-8"))?, read)
-        };
-        let Err(charset) = decoded else { return Ok(()) };
-        Err(format!("the header {name} cannot be read as {charset:?}, the charset that it names"))
-    }
-
-    /// A value in UTF-8, with its encoded words still encoded.
-    pub(super) fn with_words_kept(&self, value: &[u8]) -> String {
-        self.utf8(&with_escaped_words(value)).into_owned()
-    }
-
-    /// Unfolds a value and decodes its encoded words.
-    pub(super) fn text(&self, value: &[u8]) -> String {
-        self.joined(value, " ")
-    }
-
-    /// Like `text`, for an id or a URL, whose lines are joined without a space.
-    pub(super) fn url(&self, value: &[u8]) -> String {
-        self.joined(value, "")
-    }
-
-    /// Rewrites a value with parameters, such as a Content-Type, so that `mail_parser` reads it correctly.
-    pub(super) fn parameters(&self, value: &[u8]) -> String {
-        join_sections(&prepare_for_parser(&self.with_words_kept(value)), read_lossy).unwrap_or_default()
-    }
-
-    fn joined(&self, value: &[u8], separator: &str) -> String {
-        let unfolded = self.with_words_kept(value).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
-        join_words(&unfolded, read_lossy).unwrap_or(unfolded)
-    }
+fn joined(value: &[u8], separator: &str) -> String {
+    join_words(&with_words_kept(value).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator))
 }
 
 /// Escapes the raw bytes that some programs write into Q-encoded words. They are in the charset of the word, and would
@@ -120,8 +71,8 @@ struct EncodedWord<'a> {
     bytes: Vec<u8>,
 }
 
-/// Replaces each run of adjacent encoded words by its text. The error is the charset that cannot be decoded.
-fn join_words(text: &str, read_whole: DecodeFn) -> Result<String, String> {
+/// Replaces each run of adjacent encoded words by its text.
+fn join_words(text: &str) -> String {
     let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, first, after)) = next_word(rest) {
         let mut words = vec![first];
@@ -132,20 +83,20 @@ fn join_words(text: &str, read_whole: DecodeFn) -> Result<String, String> {
         }
         joined.push_str(before);
         for run in words.chunk_by(|word, next| word.charset.eq_ignore_ascii_case(next.charset)) {
-            joined += &decode_words(run, read_whole)?;
+            joined += &decode_words(run);
         }
     }
     joined.push_str(rest);
-    Ok(joined)
+    joined
 }
 
-/// Decodes adjacent words of one charset. If a word cannot be decoded alone, it was split inside a character, and
-/// `read_whole` decodes the bytes of all words together.
-fn decode_words(words: &[EncodedWord<'_>], read_whole: DecodeFn) -> Result<String, String> {
-    let word_by_word: Result<String, String> = words.iter().map(|word| read(&word.bytes, word.charset)).collect();
-    word_by_word.or_else(|_| {
+/// Decodes adjacent words of one charset. If a word cannot be decoded alone, it may be split inside a character, so the
+/// bytes of all words are decoded together.
+fn decode_words(words: &[EncodedWord<'_>]) -> String {
+    let word_by_word: Option<String> = words.iter().map(|word| charset::declared(&word.bytes, word.charset)).collect();
+    word_by_word.unwrap_or_else(|| {
         let bytes: Vec<u8> = words.iter().flat_map(|word| &word.bytes).copied().collect();
-        read_whole(&bytes, words[0].charset)
+        charset::decode(&bytes, words[0].charset)
     })
 }
 
@@ -194,9 +145,8 @@ struct Section {
 }
 
 /// Joins the sections of each parameter, decodes its encoded words and charset, and writes it in UTF-8. A plain
-/// parameter of the same name is a fallback for older programs and is left out. The error is the charset that cannot be
-/// decoded.
-fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
+/// parameter of the same name is a fallback for older programs and is left out.
+fn join_sections(value: &str) -> String {
     let content = value.trim_end();
     let (mut plain, mut extended) = (Vec::new(), BTreeMap::<String, BTreeMap<u32, Section>>::new());
     for part in split_parameters(content) {
@@ -214,14 +164,14 @@ fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
     // an encoded word.
     for sections in extended.values_mut().filter(|sections| sections.values().all(|section| !section.is_encoded)) {
         let whole: String = sections.values().map(|section| section.text.as_str()).collect();
-        let text = join_words(&whole, read)?;
+        let text = join_words(&whole);
         *sections = BTreeMap::from([(0, Section { text, is_encoded: false })]);
     }
 
     // A plain parameter with encoded words is decoded, and then treated as a parameter with one section.
     let mut joined = Vec::new();
     for part in plain {
-        let decoded = join_words(part, read)?;
+        let decoded = join_words(part);
         match section(&decoded.replacen('=', "*0=", 1)).filter(|_| decoded != part) {
             Some((name, number, section)) => drop(extended.entry(name).or_default().insert(number, section)),
             None => joined.push(part),
@@ -229,14 +179,14 @@ fn join_sections(value: &str, read: DecodeFn) -> Result<String, String> {
     }
     let mut joined = joined.join(";");
     for (name, sections) in extended {
-        let text = utf8_percent_encode(&decode_sections(sections, read)?, NON_ALPHANUMERIC).to_string();
+        let text = utf8_percent_encode(&decode_sections(sections), NON_ALPHANUMERIC).to_string();
         write!(joined, "; {name}*=utf-8''{text}").expect("writing to a string cannot fail");
     }
-    Ok(joined + &value[content.len()..])
+    joined + &value[content.len()..]
 }
 
 /// Joins and decodes sections. The first one names the charset.
-fn decode_sections(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Result<String, String> {
+fn decode_sections(mut sections: BTreeMap<u32, Section>) -> String {
     let mut charset = String::new();
     if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
         let mut fields = first.get().text.splitn(3, '\'');
@@ -253,15 +203,7 @@ fn decode_sections(mut sections: BTreeMap<u32, Section>, read: DecodeFn) -> Resu
             bytes.extend_from_slice(section.text.as_bytes());
         }
     }
-    read(&bytes, &charset)
-}
-
-fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
-    charset::decode(bytes, Some(charset)).map_err(|_| charset.to_owned())
-}
-
-fn read_lossy(bytes: &[u8], charset: &str) -> Result<String, String> {
-    read(bytes, charset).or_else(|_| Ok(charset::decode_lossy(bytes, Some(charset))))
+    charset::decode(&bytes, &charset)
 }
 
 /// Whether the RFC 2231 sections of each parameter are numbered without a gap or a duplicate. Otherwise mail clients
@@ -313,10 +255,10 @@ mod tests {
             ("=?utf-8?B?S8O2bG4?=", "Köln"),
             ("=?a?= =?utf-8?Q?=3D=3F?=", "=?a?= =?"),
         ] {
-            assert_eq!(join_words(value, read).as_deref(), Ok(expected), "{value}");
+            assert_eq!(join_words(value), expected, "{value}");
         }
-        assert_eq!(join_words("=?x-klingon?Q?a?=", read), Err("x-klingon".to_owned()));
-        assert_eq!(join_words("1 =? 2 ?b?", read), Ok("1 =? 2 ?b?".to_owned()));
+        assert_eq!(join_words("=?x-klingon?Q?K=C3=B6ln?="), "Köln");
+        assert_eq!(join_words("1 =? 2 ?b?"), "1 =? 2 ?b?");
     }
 
     #[test]
@@ -332,9 +274,9 @@ mod tests {
             ("a; name=\"b-=?iso-8859-1?Q?M=E4?=.pdf\"", "a; name*=utf-8''b%2DM%C3%A4%2Epdf"),
             ("a; name=\"=?utf-8?Q?M?=\"; name*1=c; name*0=b", "a; name*=utf-8''bc"),
         ] {
-            assert_eq!(join_sections(value, read).as_deref(), Ok(expected), "{value}");
+            assert_eq!(join_sections(value), expected, "{value}");
         }
-        assert_eq!(join_sections("a; name*=x-klingon''b", read), Err("x-klingon".to_owned()));
+        assert_eq!(join_sections("a; name*=x-klingon''b"), "a; name*=utf-8''b");
     }
 
     #[test]
@@ -343,7 +285,7 @@ mod tests {
         for at in 0..=words.len() {
             let (first, second) = words.split_at(at);
             let value = format!("a;\r\n name*0=\"{first}\";\r\n name*1=\"{second}\"");
-            assert_eq!(join_sections(&value, read).as_deref(), Ok("a; name*=utf-8''M%C3%A4rz%2Epdf"), "{value}");
+            assert_eq!(join_sections(&value), "a; name*=utf-8''M%C3%A4rz%2Epdf", "{value}");
         }
     }
 
@@ -354,7 +296,7 @@ mod tests {
             "a; name*0*=utf-8''%3D%3Futf-8; name*1=\"?Q?a?=\"",
             "a; name=\"=?utf-8?Q?=3D=3Futf-8=3FQ=3Fa=3F=3D?=\"",
         ] {
-            assert_eq!(join_sections(value, read).as_deref(), Ok("a; name*=utf-8''%3D%3Futf%2D8%3FQ%3Fa%3F%3D"));
+            assert_eq!(join_sections(value), "a; name*=utf-8''%3D%3Futf%2D8%3FQ%3Fa%3F%3D");
         }
     }
 }

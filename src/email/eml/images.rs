@@ -59,7 +59,7 @@ fn base_url(parts: &[Part], html_parts: &[usize]) -> Url {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::eml::{headers::Decoder, structure::Reader};
+    use crate::eml::structure::Reader;
 
     /// Builds an email with these images and runs `refer_by_id`. Returns the rewritten HTML and the Content-IDs.
     fn rewrite_images(page: &str, html: &str, images: &[&str]) -> (String, Vec<String>) {
@@ -69,7 +69,7 @@ mod tests {
              --x\r\nContent-Type: text/html\r\n{page}\r\n<html>\r\n{}--x--\r\n",
             images.collect::<String>()
         );
-        let parts = Reader::new(&Decoder::new(b"")).read(&email.into()).expect("an email");
+        let parts = Reader::new().read(&email.into()).expect("an email");
         let mut html = html.to_owned();
         let ids = refer_by_id(&mut html, &parts, &[1]);
         let ids = (0..parts.len()).filter_map(|index| ids.get(&index).cloned());

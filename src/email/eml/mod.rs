@@ -47,5 +47,5 @@ const MALFORMED: &str = "it is malformed: its parts cannot be told apart";
 
 /// Decodes the encoded words (RFC 2047) in the value of a header.
 pub fn decode_words(value: &str) -> String {
-    headers::Decoder::new(b"").text(value.as_bytes())
+    headers::text(value.as_bytes())
 }

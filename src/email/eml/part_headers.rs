@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::{
     content_headers::{self, ContentHeaders, contains, is_unsupported},
     fields::{self, HeaderSection, NonHeaderLine},
-    headers::{Decoder, split_parameters},
+    headers::{self, split_parameters},
     structure::Pieces,
 };
 use crate::message::header_section;
@@ -17,12 +17,11 @@ const ENCODING: &str = "Content-Transfer-Encoding";
 /// The header section of a part, without the empty line.
 pub(super) struct PartHeaders<'a> {
     bytes: Cow<'a, [u8]>,
-    decoder: &'a Decoder<'a>,
 }
 
 impl<'a> PartHeaders<'a> {
-    pub(super) fn new(bytes: &'a [u8], decoder: &'a Decoder<'a>) -> Self {
-        Self { bytes: Cow::Borrowed(bytes), decoder }
+    pub(super) fn new(bytes: &'a [u8]) -> Self {
+        Self { bytes: Cow::Borrowed(bytes) }
     }
 
     pub(super) fn bytes(&self) -> &[u8] {
@@ -36,7 +35,7 @@ impl<'a> PartHeaders<'a> {
     /// Parses the headers. Returns `None` if they are ambiguous.
     pub(super) fn read(&self) -> Option<ContentHeaders> {
         let section = HeaderSection::read(&self.bytes, NonHeaderLine::BeginsBody)?;
-        ContentHeaders::read(&section, "text/plain", self.decoder).ok()
+        ContentHeaders::read(&section, "text/plain").ok()
     }
 
     /// Repairs headers that `structure.rs` would refuse, and leaves all others as they are. Returns whether the body is
@@ -57,7 +56,7 @@ impl<'a> PartHeaders<'a> {
         self.repair_type(&types, body)?;
 
         let names: Vec<&str> =
-            encodings.iter().map(|value| encoding_name(&self.decoder.text(value))).collect::<Option<_>>()?;
+            encodings.iter().map(|value| encoding_name(&headers::text(value))).collect::<Option<_>>()?;
         // A text body gets its first encoding. For a file, the wrong choice would damage it unnoticed.
         let is_file = dispositions.iter().any(|value| contains(value, "attachment") || contains(value, "name"));
         let is_text_body = !is_file && types.iter().all(|value| is_body_type(value));
@@ -82,7 +81,7 @@ impl<'a> PartHeaders<'a> {
             return None;
         }
         let mut multiparts = types.iter().filter_map(|value| {
-            let (essence, boundary) = content_headers::lenient_multipart(value, self.decoder)?;
+            let (essence, boundary) = content_headers::lenient_multipart(value)?;
             Pieces::split(body, &format!("--{boundary}")).map(|_| (value, essence, boundary))
         });
         let Some((value, essence, boundary)) = multiparts.next() else {

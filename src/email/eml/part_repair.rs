@@ -13,7 +13,6 @@ use memchr::memmem;
 use super::{
     content_headers::{ContentHeaders, contains},
     fields::{HeaderSection, MAX_BYTES, NonHeaderLine, line_ends, range_in, replace_ranges, with_crlf},
-    headers::Decoder,
     part_headers::PartHeaders,
     requirement::requirement,
     structure::{MAX_DEPTH, MAX_PARTS, Pieces, has_content_headers, is_base64, is_encoded},
@@ -24,8 +23,7 @@ use crate::message::{EMAIL_TYPE, Repair, Repairs, Requirement, mime};
 /// Repairs the parts of an original, and encodes those that need more than `supported`. `submitted` is the email before
 /// its line ends were repaired, if they were. Returns `None` if no part is changed.
 pub(super) fn repair_parts(mime: &[u8], submitted: Option<&[u8]>, supported: Requirement) -> Option<(Bytes, Repairs)> {
-    let decoder = Decoder::new(mime);
-    let mut repairer = Repairer::new(mime, &decoder, supported);
+    let mut repairer = Repairer::new(mime, supported);
     repairer.submitted = submitted.and_then(|submitted| SubmittedLines::new(mime, submitted));
     repairer.repair_part(mime, Kind::Email, 0);
     let Repairer { replacements, repairs, .. } = repairer;
@@ -41,7 +39,6 @@ enum Kind {
 /// Collects the replacements for an email, in the order of their bytes.
 struct Repairer<'a> {
     mime: &'a [u8],
-    decoder: &'a Decoder<'a>,
     supported: Requirement,
     submitted: Option<SubmittedLines<'a>>,
     part_count: usize,
@@ -51,9 +48,9 @@ struct Repairer<'a> {
 }
 
 impl<'a> Repairer<'a> {
-    fn new(mime: &'a [u8], decoder: &'a Decoder<'a>, supported: Requirement) -> Self {
+    fn new(mime: &'a [u8], supported: Requirement) -> Self {
         let (replacements, repairs) = (Vec::new(), Repairs::new());
-        Self { mime, decoder, supported, submitted: None, part_count: 0, header_bytes: 0, replacements, repairs }
+        Self { mime, supported, submitted: None, part_count: 0, header_bytes: 0, replacements, repairs }
     }
 
     /// Repairs a part and the parts in it. Returns `None` if it cannot be read, and then leaves it as it is.
@@ -66,7 +63,7 @@ impl<'a> Repairer<'a> {
             return None;
         }
 
-        let mut headers = PartHeaders::new(written, self.decoder);
+        let mut headers = PartHeaders::new(written);
         let is_uuencoded = headers.repair(body)?;
         let read = headers.read()?;
         let is_terminated = section.rest.starts_with(b"\r\n");

@@ -5,7 +5,6 @@ use bytes::Bytes;
 
 use super::{
     fields::{HeaderSection, NonHeaderLine, range_in, replace_ranges, with_crlf},
-    headers::Decoder,
     structure::{Part, Reader},
 };
 use crate::policy::{PartRole, Policy};
@@ -16,19 +15,13 @@ const PLACEHOLDER: &str =
 
 /// Returns `mime` with a placeholder for each returned part that the policy refuses, or `None` if nothing is replaced.
 /// Signed parts stay unchanged. `parts` must have been read from `mime`.
-pub(super) fn without_refused_parts(
-    mime: &Bytes,
-    parts: &[Part],
-    decoder: &Decoder<'_>,
-    policy: &Policy,
-) -> Option<Bytes> {
-    let filter = PartFilter { decoder, policy };
+pub(super) fn without_refused_parts(mime: &Bytes, parts: &[Part], policy: &Policy) -> Option<Bytes> {
     // `PartRole::Report` marks the parts that a `multipart/report` has besides its text.
     let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
     let mut replacements = Vec::new();
     for part in returned {
-        if !is_signed(part, parts) && !filter.allows(part, Location::InReport) {
-            let replacement = filter.with_placeholders(part).unwrap_or_else(|| PLACEHOLDER.into());
+        if !is_signed(part, parts) && !is_allowed(part, Location::InReport, policy) {
+            let replacement = with_placeholders(part, policy).unwrap_or_else(|| PLACEHOLDER.into());
             replacements.push((range_in(mime, &part.text), replacement));
         }
     }
@@ -49,32 +42,24 @@ enum Location {
     InReturnedEmail,
 }
 
-/// Checks the parts of a returned email against the policy.
-struct PartFilter<'a> {
-    decoder: &'a Decoder<'a>,
-    policy: &'a Policy,
+/// Whether the policy allows the part and all that is in it.
+fn is_allowed(part: &Part, location: Location, policy: &Policy) -> bool {
+    let is_forwarded = location == Location::InReturnedEmail;
+    let unvalidated_parts = Reader::new().drafts_for_part(part.clone(), is_forwarded);
+    unvalidated_parts.is_ok_and(|parts| parts.iter().all(|part| policy.allows_part(part)))
 }
 
-impl PartFilter<'_> {
-    /// Whether the policy allows the part and all that is in it.
-    fn allows(&self, part: &Part, location: Location) -> bool {
-        let is_forwarded = location == Location::InReturnedEmail;
-        let unvalidated_parts = Reader::new(self.decoder).drafts_for_part(part.clone(), is_forwarded);
-        unvalidated_parts.is_ok_and(|parts| parts.iter().all(|part| self.policy.allows_part(part)))
-    }
-
-    /// Rebuilds the returned email with placeholders for its refused parts. Returns `None` if its structure is
-    /// ambiguous or the result is still refused.
-    fn with_placeholders(&self, returned: &Part) -> Option<Vec<u8>> {
-        let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
-        let parts = Reader::new(self.decoder).read(&email).ok()?;
-        let refused =
-            parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, Location::InReturnedEmail));
-        let replacements = refused.map(|part| (range_in(&email, &part.text), placeholder_for(part))).collect();
-        let cleaned = replace_ranges(&email, replacements);
-        let is_allowed = self.allows(&returned.with_content(cleaned.clone()), Location::InReport);
-        is_allowed.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &cleaned[..]].concat())
-    }
+/// Rebuilds the returned email with placeholders for its refused parts. Returns `None` if its structure is
+/// ambiguous or the result is still refused.
+fn with_placeholders(returned: &Part, policy: &Policy) -> Option<Vec<u8>> {
+    let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
+    let parts = Reader::new().read(&email).ok()?;
+    let refused =
+        parts.iter().filter(|part| !part.text.is_empty() && !is_allowed(part, Location::InReturnedEmail, policy));
+    let replacements = refused.map(|part| (range_in(&email, &part.text), placeholder_for(part))).collect();
+    let cleaned = replace_ranges(&email, replacements);
+    let is_clean = is_allowed(&returned.with_content(cleaned.clone()), Location::InReport, policy);
+    is_clean.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &cleaned[..]].concat())
 }
 
 /// The placeholder for a refused part. It keeps all headers except `Content-` ones: the part may be the whole returned

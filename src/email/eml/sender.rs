@@ -3,7 +3,6 @@
 use super::{
     conversion::signed_or_encrypted_error,
     fields::{HeaderSection, NonHeaderLine},
-    headers::Decoder,
     requirement::requirement,
     structure::Reader,
 };
@@ -46,8 +45,7 @@ pub fn with_sender(message: &Message, sender: &EmailAddress) -> Result<Email, Co
 /// Writes the email's From into the original, and its Reply-To if that was added. A Sender header is removed, because a
 /// mailbox may not send for that address either.
 fn rewrite(original: &Original, email: &Email, adds_reply_to: bool) -> Result<Original, ConversionError> {
-    let decoder = Decoder::new(&original.mime);
-    let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
+    let parts = Reader::new().read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
     // An encrypted part may hide a signature.
     if signed_or_encrypted_error(&parts).is_some() {
         return Err(ConversionError::SignedSender);

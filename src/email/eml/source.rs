@@ -28,9 +28,8 @@ impl Source {
         }
         let bytes = unwrap_emlx(bytes)?;
         let has_bom = Encoding::for_bom(&bytes).is_some();
-        // A zero in the first two bytes means UTF-16 without a byte order mark.
-        let is_utf8_throughout = has_bom || bytes.iter().take(2).any(|byte| *byte == 0);
-        let mut bytes = if is_utf8_throughout {
+        // For a null character, `decode_text` names the cause.
+        let mut bytes = if has_bom || bytes.iter().take(2).any(|byte| *byte == 0) {
             config::decode_text(&bytes).map_err(|error| error.to_string())?.into_bytes()
         } else {
             bytes
@@ -46,7 +45,7 @@ impl Source {
             }
         }
         bytes.drain(..start);
-        Ok(Self { bytes, is_utf8_throughout })
+        Ok(Self { bytes, is_utf8_throughout: has_bom })
     }
 }
 

@@ -14,7 +14,6 @@ use memchr::memmem;
 use super::{
     content_headers::{ContentHeaders, HeaderError, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, NonHeaderLine, with_crlf},
-    headers::Decoder,
     transfer_encoding::{decode, decode_base64},
 };
 use crate::{
@@ -110,16 +109,15 @@ struct Position {
 }
 
 /// Reads the parts of one email, and counts them against the limits.
-pub(super) struct Reader<'a> {
-    decoder: &'a Decoder<'a>,
+pub(super) struct Reader {
     part_count: usize,
     header_bytes: usize,
     decoded_bytes: usize,
 }
 
-impl<'a> Reader<'a> {
-    pub(super) fn new(decoder: &'a Decoder<'a>) -> Self {
-        Self { decoder, part_count: 0, header_bytes: 0, decoded_bytes: 0 }
+impl Reader {
+    pub(super) fn new() -> Self {
+        Self { part_count: 0, header_bytes: 0, decoded_bytes: 0 }
     }
 
     /// Returns the parts of an email whose lines end in CRLF. Each multipart comes before the parts that it contains. A
@@ -195,7 +193,7 @@ impl<'a> Reader<'a> {
         let refused = |reason: &str| PartError::Malformed(violation(&position.number, reason));
         let section = self.read_header_section(text, position).map_err(|reason| refused(&reason))?;
         let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let headers = ContentHeaders::read(&section, default_type, self.decoder).map_err(|error| match error {
+        let headers = ContentHeaders::read(&section, default_type).map_err(|error| match error {
             HeaderError::UnsupportedEncoding => {
                 PartError::UnreadableContent(violation(&position.number, &error.to_string()))
             }

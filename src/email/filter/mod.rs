@@ -75,6 +75,8 @@ pub struct Filter {
     pub scheduled: Option<Scheduled>,
     /// Whether it must be held because the database was restored.
     pub is_held: bool,
+    /// Whether it must be a copy of another message.
+    pub is_copy: bool,
 }
 
 /// A condition of a [`Filter`] that is written as text.
@@ -136,6 +138,7 @@ pub const CONDITIONS: &[Condition] = &[
     Condition::CANCELED,
     Condition::SCHEDULED,
     Condition::HELD,
+    Condition::COPIES,
     Condition::ACCEPTED_AFTER,
     Condition::ACCEPTED_BEFORE,
 ];
@@ -336,6 +339,17 @@ impl Condition {
         write: |filter| filter.is_held.then(|| ONLY.to_owned()),
     };
 
+    const COPIES: Self = Self {
+        name: "copies",
+        option: Some("--copies"),
+        label: "Copies",
+        audit_name: "copies",
+        privacy: Privacy::Public,
+        kind: ValueKind::Flag,
+        read: |filter, text, _| choose(text, &[true], |_| ONLY).map(|is_copy| filter.is_copy = is_copy),
+        write: |filter| filter.is_copy.then(|| ONLY.to_owned()),
+    };
+
     const CANCELED: Self = Self {
         name: "canceled",
         option: None,
@@ -395,9 +409,9 @@ impl Filter {
     }
 
     /// Whether it asks what has become of the emails that applications have sent. Their copies are then further tries of
-    /// them, and not listed. A status, a lane or a hold is about each message itself.
+    /// them, and not listed. A status, a lane, a hold or being a copy is about each message itself.
     pub fn is_by_result(&self) -> bool {
-        let is_about_messages = !self.statuses.is_empty() || self.lane.is_some() || self.is_held;
+        let is_about_messages = !self.statuses.is_empty() || self.lane.is_some() || self.is_held || self.is_copy;
         (!self.results.is_empty() || self.is_not_arrived()) && !is_about_messages
     }
 
@@ -439,7 +453,13 @@ impl Filter {
         let allows_pending = self.results.is_empty() || self.results.contains(&EmailResult::Pending);
         let is_for_unfinished = self.lane.is_some() || self.is_held;
         let delivery = self.delivery.or(Some(DeliveryFilter::Blocked));
-        let narrowed = || Self { statuses: Vec::new(), results: vec![EmailResult::Pending], delivery, ..self.clone() };
+        let narrowed = || Self {
+            statuses: Vec::new(),
+            results: vec![EmailResult::Pending],
+            delivery,
+            is_copy: false,
+            ..self.clone()
+        };
         (allows_sent && allows_pending && !is_for_unfinished).then(narrowed)
     }
 

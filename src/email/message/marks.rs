@@ -5,13 +5,10 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{Message, Priority, mask_codes};
+use super::{Message, Priority, SubjectPrivacy};
 
 /// Somebody waits for an email that expires this soon.
 const AWAITED_WITHIN: Duration = Duration::from_hours(1);
-
-/// How long a [`BlanketMark`] hides the codes in a subject. A code has expired by then, and an invoice is searched for.
-const BLANKET_HIDES_CODES_FOR: Duration = Duration::from_hours(24);
 
 /// Says that an email is sensitive only because all emails of its client are. It may be a reset or part of a mailing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,13 +29,6 @@ pub enum Urgency {
     PassesRateLimit,
     /// Somebody waits for it. It may use the last fifth of a plan limit even without an outage.
     Awaited,
-}
-
-impl BlanketMark {
-    /// Whether it still hides the codes of an email that was to be sent at this time.
-    pub fn hides_codes(send_at: OffsetDateTime, now: OffsetDateTime) -> bool {
-        now - send_at < BLANKET_HIDES_CODES_FOR
-    }
 }
 
 impl Message {
@@ -71,8 +61,7 @@ impl Message {
 
     /// Its subject as operators may see it.
     pub fn shown_subject(&self, now: OffsetDateTime) -> String {
-        let hides_codes =
-            self.is_marked_itself() || (self.sensitive && BlanketMark::hides_codes(self.first_due_at(), now));
-        if hides_codes { mask_codes(&self.email.subject) } else { self.email.subject.clone() }
+        let privacy = SubjectPrivacy::new(self.sensitive, self.blanket_mark.is_some(), self.first_due_at(), now);
+        privacy.show(&self.email.subject, self.phrase.as_deref().or(self.email.document_type.as_deref()))
     }
 }

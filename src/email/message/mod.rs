@@ -9,7 +9,6 @@
 mod address;
 mod attachment;
 mod clock;
-mod codes;
 pub mod header_section;
 pub mod html_tokens;
 pub(crate) mod html_urls;
@@ -20,6 +19,7 @@ mod origin;
 pub(crate) mod parser;
 mod repair;
 mod structured;
+mod subject;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,7 +39,6 @@ pub(crate) use attachment::{
     is_direction_mark, valid_name,
 };
 pub use clock::{Clock, MIN_CLOCK_STEP};
-pub use codes::mask_codes;
 pub use id::MessageId;
 pub use marks::{BlanketMark, Urgency};
 pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
@@ -47,6 +46,7 @@ pub use repair::{Repair, Repairs};
 pub(crate) use repair::{is_control, is_invalid_pdf, on_one_line, removed_headers};
 pub use structured::HeaderKind;
 pub(crate) use structured::{MAX_TOKEN_BYTES, split_name, unfold};
+pub use subject::{SubjectPrivacy, is_hidden_subject};
 
 /// A message as it was accepted. It never changes.
 #[derive(Clone)]
@@ -74,6 +74,8 @@ pub struct Message {
     pub marked_by: Option<String>,
     /// Set if nothing but the client's setting `sensitive` marks it.
     pub blanket_mark: Option<BlanketMark>,
+    /// The phrase of `sensitive_subjects` that its subject has. It is shown in place of the subject.
+    pub phrase: Option<String>,
     /// The names of the caller's headers that turn a provider's tracking off.
     pub tracking_opt_outs: BTreeSet<String>,
     /// The caller's `send_at`, which may be in the past. It is `None` if the caller set none, and also if an older
@@ -103,6 +105,7 @@ impl Message {
             sensitive: false,
             marked_by: None,
             blanket_mark: None,
+            phrase: None,
             tracking_opt_outs: BTreeSet::new(),
             scheduled_for: None,
             expire_at: None,

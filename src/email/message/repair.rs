@@ -39,8 +39,8 @@ named_enum! {
         Converted = "converted",
         /// The email is a report (RFC 6522), such as a bounce, whose structure the converted form cannot express.
         Report = "report sent as text and attachments",
-        /// A text had bytes that are invalid in its declared charset.
-        Charset = "bytes outside the charset replaced",
+        /// A text that is not UTF-8 declared no charset, or a wrong one.
+        Charset = "charset of a text detected",
         /// The email had several alternatives of one type.
         Alternatives = "earlier alternatives left out",
         /// A plain text part that accompanies the HTML body was too large to be copied into the HTML.

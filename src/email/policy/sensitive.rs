@@ -8,13 +8,13 @@ use crate::message::BlanketMark;
 #[derive(Clone, Debug, Default)]
 pub struct SensitiveRule {
     covers_all: bool,
-    /// The [`normalized`] phrases of `sensitive_subjects`.
-    phrases: Vec<String>,
+    /// The phrases of `sensitive_subjects`, each as it is written and [`normalized`].
+    phrases: Vec<(String, String)>,
 }
 
 impl SensitiveRule {
     pub(super) fn new(client: &config::Client) -> Self {
-        let phrases = client.sensitive_subjects.iter().map(|phrase| normalized(phrase)).collect();
+        let phrases = client.sensitive_subjects.iter().map(|phrase| (phrase.clone(), normalized(phrase))).collect();
         Self { covers_all: client.sensitive, phrases }
     }
 
@@ -23,22 +23,19 @@ impl SensitiveRule {
         if self.covers_all {
             return Some("sensitive");
         }
-        self.has_phrase(subject).then_some("sensitive_subjects")
+        self.phrase_in(subject).map(|_| "sensitive_subjects")
     }
 
     /// The mark of an email with this decoded subject, if only the setting `sensitive` covers it.
     pub fn blanket_mark(&self, subject: &str) -> Option<BlanketMark> {
         let mark = if self.phrases.is_empty() { BlanketMark::WithoutPhrases } else { BlanketMark::BesidePhrases };
-        (self.covers_all && !self.has_phrase(subject)).then_some(mark)
+        (self.covers_all && self.phrase_in(subject).is_none()).then_some(mark)
     }
 
-    /// Whether this decoded subject contains one of the client's phrases.
-    pub fn has_phrase(&self, subject: &str) -> bool {
-        if self.phrases.is_empty() {
-            return false;
-        }
-        let subject = normalized(subject);
-        self.phrases.iter().any(|phrase| subject.contains(phrase))
+    /// The first of the client's phrases that this decoded subject contains.
+    pub fn phrase_in(&self, subject: &str) -> Option<&str> {
+        let subject = (!self.phrases.is_empty()).then(|| normalized(subject))?;
+        self.phrases.iter().find(|(_, phrase)| subject.contains(phrase)).map(|(written, _)| written.as_str())
     }
 }
 

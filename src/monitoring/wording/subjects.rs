@@ -22,7 +22,8 @@ pub struct SubjectCounts {
     groups: BTreeMap<String, (String, u64, bool)>,
     total: u64,
     started_at: Instant,
-    is_partial: bool,
+    /// Whether further messages are left out.
+    pub is_partial: bool,
 }
 
 impl Default for SubjectCounts {
@@ -48,11 +49,6 @@ impl SubjectCounts {
         self.is_partial
     }
 
-    /// Whether further messages are left out.
-    pub fn is_partial(&self) -> bool {
-        self.is_partial
-    }
-
     /// The count and the text of each row, the most frequent subject first.
     pub fn rows(&self) -> Vec<[String; 2]> {
         let mut groups = Vec::from_iter(self.groups.values());
@@ -73,6 +69,15 @@ impl SubjectCounts {
         }
         rows
     }
+}
+
+/// Says that a filter by subject has left out messages that it could not compare; `None` if there are none. The text
+/// is in lowercase, and has no full stop.
+pub fn uncompared_subjects(count: u64) -> Option<String> {
+    let messages = wording::count(count, "message");
+    (count > 0).then(|| {
+        format!("left out {messages} with a hidden or masked subject, which could not be compared; select by tag or recipient")
+    })
 }
 
 #[cfg(test)]

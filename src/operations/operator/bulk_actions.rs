@@ -9,12 +9,16 @@ use postrider_email::{
 };
 use postrider_primitives::{boxed, plural::counted};
 use postrider_store::{Actor, AuditAction, Change, Filter, Mode, RetryOptions};
+use uuid::Uuid;
 
 use super::{
     Error, Operator, Selection,
     audit::counts,
     selection::{BATCH_SIZE, SelectedMessages, batch_size},
 };
+
+/// How many of the messages that an action changes are named.
+const MAX_PREVIEWED: usize = 50_000;
 
 /// A request to retry, cancel, confirm or release.
 pub struct BulkRequest {
@@ -29,7 +33,7 @@ pub struct BulkRequest {
 }
 
 /// How many messages a request has changed, or would change.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub struct BulkCounts {
     pub messages: u64,
     /// How many of the messages may have been sent. Only canceling sets it.
@@ -38,6 +42,24 @@ pub struct BulkCounts {
     pub skipped: u64,
     /// How many further messages a release has failed, because they are sensitive and their longest wait is over.
     pub too_old: u64,
+    /// How many messages a filter by subject has left out, because it could not compare them.
+    pub uncompared_subjects: u64,
+    /// The first of the messages that it has changed or would change, for a preview.
+    pub changed: Vec<MessageId>,
+}
+
+impl BulkCounts {
+    /// Notes a message for the preview.
+    pub(super) fn note_changed(&mut self, id: Uuid) {
+        if self.changed.len() < MAX_PREVIEWED {
+            self.changed.extend(MessageId::from_uuid(id).ok());
+        }
+    }
+
+    pub(super) fn add(&mut self, id: Uuid) {
+        self.messages += 1;
+        self.note_changed(id);
+    }
 }
 
 /// A message that the request names by ID, and that the action skips.
@@ -51,6 +73,10 @@ pub struct SkippedMessage {
 impl BulkRequest {
     pub fn new(selection: Selection) -> Self {
         Self { selection, dry_run: false, include_outcome_unknown: false, is_from_list: false, limit: None }
+    }
+
+    pub fn is_preview_of_ids(&self) -> bool {
+        self.dry_run && matches!(self.selection, Selection::Ids(_))
     }
 
     pub(super) fn mode(&self) -> Mode {
@@ -103,11 +129,13 @@ impl Operator {
         // The store enforces the limit. Shrinking the batch would not be exact, because a batch may hold messages that
         // cannot be retried.
         while limit != Some(total.messages)
-            && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE).await?
+            && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE, &mut total).await?
         {
             let limit = limit.map(|limit| limit - total.messages);
             for change in self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await? {
-                total.messages += u64::from(change.is_applied());
+                if change.is_applied() {
+                    total.add(change.id);
+                }
                 total.skipped += u64::from(change.skipped_for() == Some(Unchanged::MayHaveArrived));
                 if let Some(lane) = change.lane.filter(|_| change.is_applied() && mode == Mode::Write) {
                     // Tell the dispatchers that the lane has due messages.
@@ -177,9 +205,9 @@ impl Operator {
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
         for mut selected in selections {
-            while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages)).await? {
-                for may_have_been_sent in self.store.outbox.cancel_many(&ids, mode).await? {
-                    total.messages += 1;
+            while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages), &mut total).await? {
+                for (id, may_have_been_sent) in self.store.outbox.cancel_many(&ids, mode).await? {
+                    total.add(id);
                     total.may_have_been_sent += u64::from(may_have_been_sent);
                 }
             }

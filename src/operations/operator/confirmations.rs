@@ -59,9 +59,9 @@ impl Operator {
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
-        while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages)).await? {
+        while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages), &mut total).await? {
             let changes = self.store.outbox.confirm(&ids, detail, mode).await?;
-            total.messages += changes.iter().filter(|change| change.is_applied()).count() as u64;
+            changes.iter().filter(|change| change.is_applied()).for_each(|change| total.add(change.id));
         }
         Ok(total)
     }

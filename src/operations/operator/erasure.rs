@@ -60,6 +60,8 @@ pub struct ErasedPage {
     pub still_on_their_way: u64,
     /// How many refused emails were erased. One page has them all.
     pub refused_emails: u64,
+    /// How many messages a filter by subject has left out, because it could not compare them.
+    pub uncompared_subjects: u64,
     /// Where to continue; `None` at the end.
     pub next: Option<ErasePosition>,
 }
@@ -163,6 +165,7 @@ impl Operator {
         mut from: Option<PageCursor>,
         request: &EraseRequest,
         others: &mut BTreeSet<PersonHash>,
+        uncompared_subjects: &mut u64,
     ) -> Result<(Vec<MessageId>, Option<PageCursor>), Error> {
         let query = ListQuery { filter: filter.clone(), search: None };
         let mut ids = Vec::new();
@@ -171,6 +174,7 @@ impl Operator {
         loop {
             let size = remaining.min(MAX_PAGE_SIZE);
             let page = self.list_messages(&query, Detail::Ids, from, Some(size)).await?;
+            *uncompared_subjects += page.uncompared_subjects;
             ids.extend(page.messages.iter().map(|row| row.summary.id));
             if !request.allow_other_people {
                 let people = page.messages.iter().flat_map(|row| &row.summary.recipients);
@@ -203,13 +207,16 @@ impl Operator {
         mode: ErasureMode,
         others: &mut BTreeSet<PersonHash>,
     ) -> Result<(ErasedPage, Option<PageCursor>), Error> {
+        let mut page = ErasedPage::default();
         let (ids, next) = match &request.erased {
             Erased::Person(address) => return self.run_page_of_person(address, request, from, mode, others).await,
             Erased::Selection(Selection::Ids(ids)) => (self.without_aliases(ids).await?, None),
-            Erased::Selection(Selection::Filter(filter)) => self.list_to_erase(filter, from, request, others).await?,
+            Erased::Selection(Selection::Filter(filter)) => {
+                self.list_to_erase(filter, from, request, others, &mut page.uncompared_subjects).await?
+            }
         };
         let erased = self.store.outbox.erase_by_ids(&ids, mode).await?;
-        Ok((ErasedPage { count: erased.count, still_on_their_way: erased.to_be_sent, ..ErasedPage::default() }, next))
+        Ok((ErasedPage { count: erased.count, still_on_their_way: erased.to_be_sent, ..page }, next))
     }
 
     async fn run_page_of_person(

@@ -16,7 +16,7 @@ use postrider_store::{
 };
 use uuid::Uuid;
 
-use super::{Error, MAX_PAGE_SIZE, Operator, audit::target, page_limit};
+use super::{BulkCounts, Error, MAX_PAGE_SIZE, Operator, audit::target, page_limit};
 use crate::{
     list::{self, Detail, ListRow},
     status::Disclosure,
@@ -44,26 +44,19 @@ pub struct MessageContent {
 }
 
 impl Operator {
-    /// Counts the subjects of the newest messages that a filter selects for an action.
+    /// Counts the subjects of the messages that an action would change.
     #[boxed]
-    pub async fn count_subjects(
-        &self,
-        filter: Filter,
-        is_eligible: fn(Status) -> bool,
-    ) -> Result<SubjectCounts, Error> {
+    pub async fn count_subjects(&self, preview: &BulkCounts) -> Result<SubjectCounts, Error> {
         let mut counts = SubjectCounts::default();
-        let Some(filter) = filter.for_action(is_eligible) else { return Ok(counts) };
-        let query = ListQuery { filter, search: None };
-        let mut from = None;
-        loop {
-            let page = self.list_messages(&query, Detail::Summaries, from, Some(MAX_PAGE_SIZE)).await?;
-            from = page.next;
-            let selected = page.messages.into_iter().filter(|row| !row.targets_among(is_eligible).is_empty());
-            counts.add(selected.map(|row| row.summary.subject.unwrap_or_default()));
-            if from.is_none() || counts.stop_at_limit() {
-                return Ok(counts);
-            }
+        let mut rest = &preview.changed[..];
+        while !rest.is_empty() && !counts.stop_at_limit() {
+            let ids = &rest[..rest.len().min(MAX_PAGE_SIZE)];
+            let mut summaries = self.store.outbox.summaries(ids).await?;
+            counts.add(ids.iter().rev().map(|id| summaries.remove(id).and_then(|one| one.subject).unwrap_or_default()));
+            rest = &rest[ids.len()..];
         }
+        counts.is_partial |= (preview.changed.len() as u64) < preview.messages;
+        Ok(counts)
     }
 
     /// Returns a page of the messages that match. A short page is not necessarily the last one.

@@ -43,11 +43,16 @@ impl Operator {
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
-        while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages + total.too_old)).await? {
+        while let Some(ids) =
+            self.next_batch(&mut selected, batch_size(limit, total.messages + total.too_old), &mut total).await?
+        {
             for change in self.store.outbox.release_held(&ids, options).await? {
                 match change.skipped_for() {
-                    None if change.message.is_too_old(change.now) => total.too_old += 1,
-                    None => total.messages += 1,
+                    None if change.message.is_too_old(change.now) => {
+                        total.too_old += 1;
+                        total.note_changed(change.id);
+                    }
+                    None => total.add(change.id),
                     Some(Unchanged::MayHaveArrived) => total.skipped += 1,
                     Some(_) => {}
                 }

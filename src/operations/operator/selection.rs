@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use postrider_email::{delivery, message::MessageId};
 use postrider_store::{AuditTarget, Filter, ListQuery, PageCursor};
 
-use super::{Error, Operator, audit::target};
+use super::{BulkCounts, Error, Operator, audit::target};
 use crate::list::{self, Detail};
 
 /// How many of the messages that match a filter are handled in one batch.
@@ -47,11 +47,12 @@ impl Operator {
     }
 
     /// Returns the next batch: all IDs of a selection by ID, or those of the next `size` rows of the list. Returns
-    /// `None` when no messages are left, or `size` is 0.
+    /// `None` when no messages are left, or `size` is 0. Adds the subjects that it could not compare to `total`.
     pub(super) async fn next_batch(
         &self,
         selected: &mut SelectedMessages,
         size: usize,
+        total: &mut BulkCounts,
     ) -> Result<Option<Vec<MessageId>>, Error> {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
             _ if size == 0 => Ok(None),
@@ -60,6 +61,7 @@ impl Operator {
             SelectedMessages::Matching { filter, is_eligible, from } => {
                 let query = ListQuery { filter: *filter, search: None };
                 let page = list::page(&self.store.outbox, &query, Detail::Ids, from, size).await?;
+                total.uncompared_subjects += page.uncompared_subjects;
                 if page.next.is_some() {
                     *selected =
                         SelectedMessages::Matching { filter: query.filter.into(), is_eligible, from: page.next };

@@ -201,10 +201,11 @@ impl Operator {
                 format!("is larger than {MAX_FILE_BYTES} bytes; divide it, or use `postrider suppressions import`");
             return Err(Error::invalid("csv", cause));
         }
-        let import_id = input::import_id("import_id", &request.import_id)?.unwrap_or_else(|| import_id(&csv));
+        let chosen = options.chosen.as_deref();
+        let import_id = input::import_id("import_id", &request.import_id)?.unwrap_or_else(|| import_id(&csv, chosen));
         let for_client = options.client.as_ref().map(|client| format!(", for client {client}")).unwrap_or_default();
 
-        let read = tokio::task::spawn_blocking(move || <Import>::read(&csv, options, now)).await;
+        let read = tokio::task::spawn_blocking(move || <Import>::read(&csv, &options, now)).await;
         let file = read.map_err(|_| Error::panicked())?.map_err(|cause| Error::invalid("csv", cause))?;
         let (entries, skipped, invalid) = (&file.entries, file.skipped, file.invalid);
         if invalid > 0 && !request.skip_invalid {

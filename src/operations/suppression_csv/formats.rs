@@ -1,157 +1,195 @@
-//! Recognizes the exports whose rows have no word for their reason, and our own.
+//! The files that Postrider knows, each by its columns, and the words that it knows in them.
 //!
-//! A list of customers may share some column names with an export, and importing it would suppress them all. So a file
-//! counts as an export only if it has all required columns of the format, no column that the format rules out, and
-//! values as the provider writes them.
+//! A list of customers may share some columns with an export, and importing it would suppress them all. So a file has a
+//! format only if it has the format's required columns, and no column that the format lacks.
 
-use super::{
-    columns::{Column, RowAction},
-    table::{CsvTable, Row},
-    times,
-};
+use postrider_email::delivery::SuppressionReason;
 
-/// How many rows are checked against a format. More than half of them must match it.
-const SAMPLE_ROWS: usize = 100;
+use super::table::{ADDRESS_NAMES, CsvTable, Row, normalize};
 
-/// The kind of a file. It decides how to treat a row that has no recognized reason.
+/// What a column says about its row.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum FileKind {
-    /// An export of Postrider, which also names clients, providers and messages.
-    Postrider,
-    /// Each row is a bounce (the address is wrong) or a block (the receiver refuses the sender); the reply of the
-    /// receiving server says which.
-    BouncesOrBlocks,
-    /// Each row is a bounce, unless the server's reply names another cause.
-    Bounces,
-    /// Each row is an unsubscribe.
-    Unsubscribes,
-    /// Each row has to say for itself what it is.
-    Other,
+pub(super) enum Role {
+    Address,
+    /// A word that [`RowAction::parse`] knows.
+    Reason,
+    Time,
+    /// A text for people, from which nothing is concluded.
+    Note,
+    /// An SMTP status, and the reply of the receiving server. They say whether the address is wrong.
+    Status,
+    Reply,
+    /// Mailgun's tags. Only `*` is a wish for no email at all.
+    Tags,
+    /// Who has made an entry at Postmark. A manual one by the recipient is an unsubscribe from one stream.
+    Origin,
+    Client,
+    Provider,
+    MessageId,
+    Code,
+    Ignored,
 }
 
-/// The export of a provider. Names of columns are in lower case, without spaces and punctuation.
-pub(super) struct ExportFormat {
-    /// The name of the format for people. It completes the phrase "read as …".
+/// The role of a column, and its names as [`normalize`] returns them, separated by spaces.
+type Column = (Role, &'static str);
+
+pub(super) struct Format {
+    /// It completes the phrase "read as …".
     pub(super) name: &'static str,
-    pub(super) kind: FileKind,
-    required: &'static [&'static str],
-    /// The other columns that the file may have. `None` allows any.
-    optional: Option<&'static [&'static str]>,
-    matches_row: fn(&CsvTable, &Row) -> bool,
+    required: &'static [Column],
+    optional: &'static [Column],
+    /// The reason of all its rows, if the format has one.
+    pub(super) reason: Option<SuppressionReason>,
 }
 
-static FORMATS: [ExportFormat; 6] = [
-    ExportFormat {
-        name: "an export of Postrider",
-        kind: FileKind::Postrider,
-        required: &["address", "client", "reason"],
-        optional: None,
-        matches_row: |table, row| RowAction::parse(table.cell(row, Column::Reason)).is_some(),
-    },
-    ExportFormat {
-        name: "SendGrid's bounces or blocks",
-        kind: FileKind::BouncesOrBlocks,
-        required: &["email", "status", "reason"],
-        optional: None,
-        matches_row: |table, row| match table.cell(row, Column::Code) {
-            // In SendGrid's activity, a row has a status only if it is a bounce, and its event says what it is.
-            _ if table.columns.has(&["event"]) => false,
-            "" => has_unix_time(table, row),
-            status => is_smtp_status(status),
-        },
-    },
-    ExportFormat {
-        name: "SendGrid's invalid emails",
-        kind: FileKind::Bounces,
-        required: &["email", "reason", "created"],
-        optional: Some(&[]),
-        matches_row: |table, row| {
-            let reason = table.cell(row, Column::Reason).to_lowercase();
-            has_unix_time(table, row) && ["domain", "syntax", "invalid"].iter().any(|word| reason.contains(word))
-        },
-    },
-    ExportFormat {
-        name: "SendGrid's group unsubscribes",
-        kind: FileKind::Unsubscribes,
-        required: &["email", "groupid", "groupname"],
-        optional: Some(&["createdat"]),
-        matches_row: has_unix_time,
-    },
-    ExportFormat {
-        name: "Mailgun's bounces",
-        kind: FileKind::Bounces,
-        required: &["address", "code", "error"],
-        optional: Some(&["createdat", "messagehash"]),
-        // Codes from 600 are Mailgun's own.
-        matches_row: |table, row| matches!(table.cell(row, Column::Code).parse::<f32>(), Ok(400.0..700.0)),
-    },
-    ExportFormat {
-        name: "Mailgun's unsubscribes",
-        kind: FileKind::Unsubscribes,
-        required: &["address", "tags"],
-        optional: Some(&["createdat"]),
-        // Some tag is `*` (all emails), or the time is written as in RFC 2822.
-        matches_row: |table, row| {
-            let time = table.cell(row, Column::CreatedAt);
-            let has_asterisk = table.rows().take(SAMPLE_ROWS).any(|other| table.cell(&other, Column::Tags) == "*");
-            has_asterisk || (time.starts_with(char::is_alphabetic) && time.ends_with("UTC"))
-        },
-    },
-];
-
-/// Exports whose columns look like a list of customers or sign-ups, each with advice on the `--reason` that imports it.
-const AMBIGUOUS_EXPORTS: [(&[&str], &str); 4] = [
-    (&["email", "created"], "SendGrid's unsubscribes, use --reason unsubscribe"),
-    (&["email", "created", "ip"], "SendGrid's spam reports, use --reason complaint"),
-    (&["address", "createdat", "count"], "Mailgun's complaints, use --reason complaint"),
-    (&["email", "origin", "createdat", "id", "object"], "Resend's suppressions, use --reason manual"),
-];
-
-static UNRECOGNIZED_FORMAT: ExportFormat = ExportFormat {
-    name: "a table with addresses",
-    kind: FileKind::Other,
-    required: &[],
-    optional: None,
-    matches_row: |_, _| true,
+pub(super) static POSTRIDER: Format = Format {
+    name: "an export of Postrider",
+    required: &[(Role::Address, "address"), (Role::Client, "client"), (Role::Reason, "reason")],
+    optional: &[
+        (Role::Time, "createdat"),
+        (Role::Provider, "provider"),
+        (Role::MessageId, "messageid"),
+        (Role::Code, "code"),
+        (Role::Note, "detail"),
+    ],
+    reason: None,
 };
 
-impl ExportFormat {
-    pub(super) fn detect(table: &CsvTable) -> &'static Self {
-        let sample: Vec<Row> = table.rows().take(SAMPLE_ROWS).collect();
-        FORMATS.iter().find(|format| format.matches(table, &sample)).unwrap_or(&UNRECOGNIZED_FORMAT)
+pub(super) static TABLE: Format = Format {
+    name: "a table with addresses",
+    required: &[(Role::Address, ADDRESS_NAMES)],
+    optional: &[
+        (Role::Reason, "reason suppressionreason reasoncode blockedreason"),
+        (Role::Time, "time date created createdat lastupdatetime blockedat bouncedat"),
+        (Role::Note, "note notes"),
+        (Role::Ignored, "name"),
+        (Role::Ignored, "firstname"),
+        (Role::Ignored, "lastname"),
+    ],
+    reason: None,
+};
+
+pub(super) static FORMATS: [&Format; 7] = [
+    &POSTRIDER,
+    &Format {
+        name: "SendGrid's bounces or blocks",
+        required: &[(Role::Address, "email"), (Role::Status, "status"), (Role::Reply, "reason")],
+        optional: &[(Role::Time, "created")],
+        reason: None,
+    },
+    &Format {
+        name: "Mailgun's bounces",
+        required: &[(Role::Address, "address"), (Role::Status, "code"), (Role::Reply, "error")],
+        optional: &[(Role::Time, "createdat"), (Role::Ignored, "messagehash")],
+        reason: Some(SuppressionReason::Bounce),
+    },
+    &Format {
+        name: "Mailgun's unsubscribes",
+        required: &[(Role::Address, "address"), (Role::Tags, "tags")],
+        optional: &[(Role::Time, "createdat")],
+        reason: Some(SuppressionReason::Unsubscribe),
+    },
+    &Format {
+        name: "Postmark's suppressions",
+        required: &[(Role::Address, "emailaddress"), (Role::Reason, "suppressionreason"), (Role::Origin, "origin")],
+        optional: &[(Role::Time, "createdat")],
+        reason: None,
+    },
+    &Format {
+        name: "Resend's suppressions",
+        required: &[(Role::Address, "email"), (Role::Reason, "origin"), (Role::Ignored, "sourceid")],
+        optional: &[(Role::Time, "createdat"), (Role::Ignored, "id"), (Role::Ignored, "object")],
+        reason: None,
+    },
+    &TABLE,
+];
+
+/// The roles that a format gives to the columns of a file.
+pub(super) struct Layout {
+    pub(super) format: &'static Format,
+    /// `None` for a column that the format lacks, and for a second one of the same kind.
+    roles: Vec<Option<Role>>,
+    has_required: bool,
+}
+
+impl Layout {
+    pub(super) fn new(format: &'static Format, table: &CsvTable) -> Self {
+        let mut roles = vec![None; table.names.len()];
+        let mut assign = |(role, names): &Column| table.position(names).map(|index| roles[index] = Some(*role));
+        let found = format.required.iter().filter_map(&mut assign).count();
+        format.optional.iter().filter_map(assign).for_each(drop);
+        Self { format, roles, has_required: found == format.required.len() }
     }
 
-    fn matches(&self, table: &CsvTable, sample: &[Row]) -> bool {
-        if !table.columns.has(self.required) {
-            return false;
+    /// Whether the header has the columns of the format, and no other that has a name.
+    pub(super) fn fits_header(&self, table: &CsvTable) -> bool {
+        self.has_required && self.roles.iter().zip(&table.names).all(|(role, name)| role.is_some() || name.is_empty())
+    }
+
+    /// The positions of the columns that the format lacks, or that have a word which it does not know.
+    pub(super) fn unknown_columns(&self, table: &CsvTable) -> Vec<usize> {
+        let named = self.roles.iter().zip(&table.names);
+        let mut is_unknown = Vec::from_iter(named.map(|(role, name)| role.is_none() && !name.is_empty()));
+        // A row of another shape is invalid, and gets an error of its own.
+        for row in table.rows().filter(|row| table.check_shape(row).is_ok()) {
+            for (index, role) in self.roles.iter().enumerate() {
+                is_unknown[index] = is_unknown[index] || !knows(*role, row.cell(index));
+            }
         }
-        if let Some(optional) = self.optional
-            && !table.columns.are_among(&[self.required, optional].concat())
-        {
-            return false;
-        }
-        let matching = sample.iter().filter(|row| (self.matches_row)(table, row)).count();
-        sample.is_empty() || 2 * matching > sample.len()
+        (0..is_unknown.len()).filter(|index| is_unknown[*index]).collect()
+    }
+
+    /// Whether the file has nothing but addresses.
+    pub(super) fn is_bare(&self) -> bool {
+        self.roles.iter().flatten().count() == 1
+    }
+
+    pub(super) fn index(&self, role: Role) -> Option<usize> {
+        self.roles.iter().position(|own| *own == Some(role))
+    }
+
+    /// The text of a cell; empty if the file does not have the column.
+    pub(super) fn cell<'a>(&self, row: &'a Row, role: Role) -> &'a str {
+        self.index(role).map_or("", |index| row.cell(index))
     }
 }
 
-/// The advice to append to an error if the file may be an ambiguous export: "; if it has …". Otherwise it is empty.
-pub(super) fn advice(table: &CsvTable) -> String {
-    for (names, advice) in AMBIGUOUS_EXPORTS {
-        // The first two columns are required.
-        if table.columns.has(&names[..2]) && table.columns.are_among(names) {
-            return format!("; if it has {advice}");
+fn knows(role: Option<Role>, value: &str) -> bool {
+    match role {
+        None => value.is_empty(),
+        Some(Role::Reason) => RowAction::parse(value).is_some(),
+        // Codes from 600 are Mailgun's own. A spreadsheet turns "5.1.1" into the date 05.01.2001.
+        Some(Role::Status) => {
+            value.is_empty() || (value.len() >= 3 && value.trim_start_matches('0').starts_with(['4', '5', '6']))
         }
+        Some(Role::Origin) => ["recipient", "customer", "admin"].contains(&normalize(value).as_str()),
+        Some(_) => true,
     }
-    String::new()
 }
 
-fn has_unix_time(table: &CsvTable, row: &Row) -> bool {
-    times::is_unix_time(table.cell(row, Column::CreatedAt))
+/// What a row says about its address.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowAction {
+    Suppress(SuppressionReason),
+    /// The row is no reason to stop sending, such as a block, a full mailbox or a soft bounce.
+    Skip,
 }
 
-/// Whether a text is an SMTP status such as "550" or "5.1.1", even one that a spreadsheet turned into the date
-/// 05.01.2001.
-pub(super) fn is_smtp_status(text: &str) -> bool {
-    text.len() >= 3 && text.trim_start_matches('0').starts_with(['4', '5'])
+impl RowAction {
+    /// The meaning of a word; `None` if it is unknown.
+    pub(super) fn parse(word: &str) -> Option<Self> {
+        use SuppressionReason::{Bounce, Complaint, Manual, Unsubscribe};
+        Some(match normalize(word).as_str() {
+            "bounce" | "bounced" | "hardbounce" | "hardbounced" | "invalidemail" => Self::Suppress(Bounce),
+            "complaint" | "complained" | "spam" | "spamcomplaint" | "spamreport" => Self::Suppress(Complaint),
+            "manual" | "manualsuppression" | "adminblocked" => Self::Suppress(Manual),
+            "unsubscribe" | "unsubscribed" => Self::Suppress(Unsubscribe),
+            // Brevo's download has sentences.
+            sentence if sentence.ends_with("generatedahardbounce") => Self::Suppress(Bounce),
+            "contacthasflaggedoneofyouremailsasjunk" => Self::Suppress(Complaint),
+            "contacthasunsubscribedfromyouremails" => Self::Suppress(Unsubscribe),
+            "softbounce" | "softbounced" | "block" | "blocked" | "mailboxfull" | "deferred" | "delayed" => Self::Skip,
+            _ => return None,
+        })
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! The list itself is in [`postrider_store`]; the dispatcher checks recipients against it.
 
-mod columns;
+mod choice;
 mod export;
 mod formats;
 mod import;

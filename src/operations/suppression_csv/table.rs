@@ -1,32 +1,40 @@
-//! Reads the rows of a CSV file, in whichever encoding and with whichever separator a spreadsheet saved it.
+//! Reads the rows of a CSV file, with whichever separator a spreadsheet saved it.
 
 use csv::{ReaderBuilder, StringRecord};
-use encoding_rs::WINDOWS_1252;
-use postrider_config::{self as config, EncodingError};
+use postrider_config as config;
 use postrider_email::message::EmailAddress;
 
-use super::columns::{Column, Columns};
 use crate::formulas::unescape_start;
+
+/// The names of the column with the address, the preferred one first.
+pub(super) const ADDRESS_NAMES: &str = "email emailaddress address recipient recipientemail contact";
+
+/// The columns of a file without a header, in the order of Amazon SES.
+const DEFAULT_NAMES: [&str; 3] = ["address", "reason", "time"];
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// How many rows are searched for the header. A title or Excel's line `sep=;` may be above it.
 const MAX_HEADER_ROW: usize = 20;
 
+/// A row may have at most this many cells.
+const MAX_COLUMNS: usize = 1_000;
+
 /// The magic numbers of .xlsx and .ods files (ZIP), and of .xls files (OLE).
 const WORKBOOK_SIGNATURES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
-const SES_ADVICE: &str = "for Amazon SES, write the file with: aws sesv2 list-suppressed-destinations --output text \
-    --query 'SuppressedDestinationSummaries[].[EmailAddress,Reason,LastUpdateTime]'. If the JSON has a NextToken, that is \
-    only the first page; repeat it with --next-token";
-
-/// A CSV file whose columns are known.
+/// A CSV file with a column of addresses.
 pub(super) struct CsvTable {
     text: String,
     separator: u8,
     /// The line number of the header, from 1. Without a header, it is the line before the first row, usually 0.
     header_line: u64,
-    pub(super) columns: Columns,
+    /// The names of the columns, as [`normalize`] returns them.
+    pub(super) names: Vec<String>,
+    /// The names as the header writes them. A column without one has its number.
+    pub(super) labels: Vec<String>,
+    /// The position of the column with the address.
+    pub(super) address: usize,
 }
 
 /// A row that is not blank.
@@ -39,67 +47,102 @@ pub(super) struct Row {
 }
 
 impl CsvTable {
-    /// Finds encoding, separator and header. The error completes the sentence "the file …".
+    /// Finds separator and header. The error completes the sentence "the file …".
     pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
-        let text = decode(bytes)?;
+        if WORKBOOK_SIGNATURES.iter().any(|start| bytes.starts_with(start)) {
+            return Err("is a workbook or an archive; save it as CSV".to_owned());
+        }
+        let text = config::decode_text(bytes).map_err(|error| format!("cannot be read: {error}"))?;
+        // The reader counts lines by LF.
+        let text = if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text };
+        if text.trim().is_empty() {
+            return Err("is empty".to_owned());
+        }
         // Choose the separator that gives the most columns. In a tie, the first in `SEPARATORS` wins: `max_by_key`
         // returns the last maximum, hence `rev`.
         let layouts =
             SEPARATORS.into_iter().rev().filter_map(|separator| Some((separator, find_header(&text, separator)?)));
-        match layouts.max_by_key(|(_, (_, columns))| columns.len()) {
-            Some((separator, (header_line, columns))) => Ok(Self { text, separator, header_line, columns }),
-            None if text.trim().is_empty() => Err("is empty".to_owned()),
-            None if text.to_lowercase().contains("suppresseddestinationsummaries") => {
-                Err(format!("is not CSV; {SES_ADVICE}"))
-            }
-            None => Err("has no column \"email\" or \"address\", and does not begin with an address".to_owned()),
+        let (separator, (header_line, header)) = layouts
+            .max_by_key(|(_, (_, header))| header.len())
+            .ok_or("has no column \"email\" or \"address\", and does not begin with an address")?;
+        if header.len() > MAX_COLUMNS {
+            return Err(format!("has more than {MAX_COLUMNS} columns"));
         }
+        let (names, labels): (Vec<_>, _) = header.into_iter().unzip();
+        let address = position(&names, ADDRESS_NAMES).expect("a header names the address");
+        Ok(Self { text, separator, header_line, names, labels, address })
+    }
+
+    /// The position of the column with the first of these names that the file has. They are separated by spaces.
+    pub(super) fn position(&self, wanted: &str) -> Option<usize> {
+        position(&self.names, wanted)
     }
 
     /// The rows below the header. Further copies of the header, as in concatenated files, are skipped.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
-        rows(&self.text, self.separator).filter(move |row| row.line > self.header_line && !self.is_header(row))
+        let is_header = |row: &Row| {
+            !row.cell(self.address).contains('@')
+                && row.cells().map(normalize).eq(self.names.iter().map(String::as_str))
+        };
+        rows(&self.text, self.separator).filter(move |row| row.line > self.header_line && !is_header(row))
     }
 
-    fn is_header(&self, row: &Row) -> bool {
-        !self.cell(row, Column::Address).contains('@')
-            && Columns::from_header(row.cells()).as_ref() == Some(&self.columns)
-    }
-
-    /// The text of a cell; empty if the file or the row does not have the column.
-    pub(super) fn cell<'a>(&self, row: &'a Row, column: Column) -> &'a str {
-        self.columns.index(column).and_then(|index| row.cells.get(index)).map_or("", |cell| unescape_start(cell.trim()))
+    /// Fails if a row does not fit the header.
+    pub(super) fn check_shape(&self, row: &Row) -> Result<(), String> {
+        let (line, columns) = (row.line, self.names.len());
+        if row.is_unclosed {
+            return Err(format!("line {line}: a quotation mark is not closed"));
+        }
+        // Without a header, the second of several addresses stands in the place of the reason.
+        let reason = self.position("reason").map(|index| row.cell(index));
+        if row.cells().skip(columns).chain(reason).any(|cell| cell.contains('@') && EmailAddress::parse(cell).is_ok()) {
+            return Err(format!("line {line}: the row has several addresses; put each on a line of its own"));
+        }
+        if row.cells().skip(columns).any(|cell| !cell.is_empty()) {
+            return Err(format!("line {line}, column {}: the row has more cells than the header", columns + 1));
+        }
+        Ok(())
     }
 }
 
 impl Row {
-    pub(super) fn cells(&self) -> impl Iterator<Item = &str> {
+    /// The text of a cell; empty if the row is shorter.
+    pub(super) fn cell(&self, index: usize) -> &str {
+        self.cells.get(index).map_or("", |cell| unescape_start(cell.trim()))
+    }
+
+    fn cells(&self) -> impl Iterator<Item = &str> {
         self.cells.iter().map(str::trim)
     }
 }
 
-fn decode(bytes: &[u8]) -> Result<String, String> {
-    if WORKBOOK_SIGNATURES.iter().any(|start| bytes.starts_with(start)) {
-        return Err("is a workbook or an archive; save it as CSV".to_owned());
-    }
-    let text = match config::decode_text(bytes) {
-        Ok(text) => text,
-        // A file that is partly in UTF-8 is refused. Read as Windows-1252, its addresses would become other addresses.
-        Err(EncodingError::NotUtf8(_)) if bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii()) => {
-            WINDOWS_1252.decode(bytes).0.into_owned()
-        }
-        Err(error) => return Err(format!("cannot be read: {error}")),
-    };
-    Ok(if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text })
+/// A name in lower case, without spaces and punctuation: "Email Address" and "email_address" are the same.
+pub(super) fn normalize(name: &str) -> String {
+    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
-/// Returns the line number of the header and its columns; `None` if no address column is found with this separator.
-fn find_header(text: &str, separator: u8) -> Option<(u64, Columns)> {
+fn position(names: &[String], wanted: &str) -> Option<usize> {
+    wanted.split(' ').find_map(|wanted| names.iter().position(|name| name == wanted))
+}
+
+/// Returns the line number of the header, and the name and the label of each column. Returns `None` if no address
+/// column is found with this separator.
+fn find_header(text: &str, separator: u8) -> Option<(u64, Vec<(String, String)>)> {
+    let number = |index: usize| (index + 1).to_string();
     let first = rows(text, separator).find(|row| !row.cells.as_slice().starts_with("sep="))?;
-    if first.cells().next().is_some_and(|cell| EmailAddress::parse(cell).is_ok()) {
-        return Some((first.line - 1, Columns::without_header()));
+    if EmailAddress::parse(first.cell(0)).is_ok() {
+        let last = first.cells().enumerate().filter(|(_, cell)| !cell.is_empty()).last()?.0;
+        let name = |index: usize| DEFAULT_NAMES.get(index).map_or_else(|| number(index), |name| (*name).to_owned());
+        return Some((first.line - 1, (0..=last).map(|index| (name(index), number(index))).collect()));
     }
-    rows(text, separator).take(MAX_HEADER_ROW).find_map(|row| Some((row.line, Columns::from_header(row.cells())?)))
+    rows(text, separator).take(MAX_HEADER_ROW).find_map(|row| {
+        let names = Vec::from_iter(row.cells().map(normalize));
+        let has_address = row.cells().any(|cell| cell.rfind('@').is_some_and(|at| at > 0));
+        position(&names, ADDRESS_NAMES).filter(|_| !has_address)?;
+        let labels =
+            row.cells().enumerate().map(|(index, cell)| if cell.is_empty() { number(index) } else { cell.into() });
+        Some((row.line, names.into_iter().zip(labels).collect()))
+    })
 }
 
 fn rows(text: &str, separator: u8) -> impl Iterator<Item = Row> {

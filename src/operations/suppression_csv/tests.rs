@@ -12,11 +12,11 @@ const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const THEN: OffsetDateTime = datetime!(2026-03-14 21:30 UTC);
 
 fn read(file: impl AsRef<[u8]>) -> Import {
-    <Import>::read(file.as_ref(), ImportOptions::default(), NOW).unwrap()
+    <Import>::read(file.as_ref(), &ImportOptions::default(), NOW).unwrap()
 }
 
 /// A file, the reasons of its entries, and how many rows are skipped.
-const EXPORTS: [(&str, &str, u64); 10] = [
+const EXPORTS: [(&str, &str, u64); 8] = [
     (
         "status,reason,email,created\n5.1.1,\"550 5.1.1 no such user,\nsorry\",a@x.example,1773523800\n\
          5.2.2,552 5.2.2 mailbox full,b@x.example,1773523800\n5.7.1,Spam,c@x.example,1773523800\n\
@@ -24,7 +24,6 @@ const EXPORTS: [(&str, &str, u64); 10] = [
         "BOUNCE",
         4,
     ),
-    ("reason,email,created\nKnown bad domain,a@x.example,1773523800\n", "BOUNCE", 0),
     (
         "address,code,error,created_at\na@x.example,550,,\"Sat, 14 Mar 2026 21:30:00 UTC\"\n\
          b@x.example,552,5.2.2 over quota,\"Sat, 14 Mar 2026 21:30:00 UTC\"\n",
@@ -46,13 +45,11 @@ const EXPORTS: [(&str, &str, u64); 10] = [
         0,
     ),
     ("a@x.example\tBOUNCE\t2026-03-14T21:30:00.000000+00:00\n", "BOUNCE", 0),
-    ("senderEmail,email,reason,blockedAt\ns@x.example,a@x.example,adminBlocked,2026-03-14T21:30:00Z\n", "MANUAL", 0),
     (
-        "st_text,ts,sub,frm,email,tag,mid,link\nHard bounce,14-03-2026 21:30:00,Hi,s@x.example,a@x.example,NA,<1>,NA\n\
-         Soft bounce,14-03-2026 21:30:00,Hi,s@x.example,b@x.example,NA,<2>,NA\n\
-         Delivered,14-03-2026 21:30:00,Hi,s@x.example,c@x.example,NA,<3>,NA\n",
-        "BOUNCE",
-        2,
+        "Name,E-Mail,Reason,Date,Note\nBlock,a@x.example,COMPLAINED,14.03.2026 21:30,blocked\n\
+         Bob,b@x.example,Soft bounce,14.03.2026 21:30,\n",
+        "COMPLAINT",
+        1,
     ),
 ];
 
@@ -66,59 +63,119 @@ fn exports_of_providers_are_read() {
     }
 }
 
-/// The addresses and reasons that a file imports with this option, or its error.
-fn imported(file: &str, reason: Option<SuppressionReason>) -> Result<String, String> {
-    let import = <Import>::read(file.as_bytes(), ImportOptions { reason, ..Default::default() }, NOW)?;
+/// The addresses and reasons that a file imports with these options, or its error.
+fn imported_with(file: &str, reason: Option<SuppressionReason>, chosen: Option<&[&str]>) -> Result<String, String> {
+    let chosen = chosen.map(|conditions| conditions.iter().map(ToString::to_string).collect());
+    let import = <Import>::read(file.as_bytes(), &ImportOptions { reason, chosen, ..Default::default() }, NOW)?;
     assert_eq!(import.row_errors, [""; 0], "{file}");
     let entries = import.entries.iter().map(|entry| format!("{} {}", &entry.address[..1], entry.reason.as_str()));
     Ok(Vec::from_iter(entries).join(", "))
 }
 
+fn imported(file: &str, reason: Option<SuppressionReason>) -> Result<String, String> {
+    imported_with(file, reason, None)
+}
+
+const CONTACTS: &str = "id,created_at,first_name,last_name,email,unsubscribed\n1,2026-03-14,Ada,L,a@x.example,false\n\
+    2,2026-03-14,Bob,M,b@x.example,true\n3,2026-03-14,Cy,N,c@x.example,false\n";
+
+/// A file that Postrider does not know, what its error shows, and a condition that chooses the row of `b`.
+const UNKNOWN_FILES: [(&str, &str, &str); 13] = [
+    (CONTACTS, r#"  unsubscribed: "false" (2), "true" (1)"#, "unsubscribed=true"),
+    (
+        "EMAIL;LASTNAME;EMAIL_BLACKLISTED\na@x.example;A;No\nb@x.example;B;Yes\n",
+        r#"  EMAIL_BLACKLISTED: "No" (1), "Yes" (1)"#,
+        "email blacklisted=YES",
+    ),
+    (
+        "senderEmail,email,reason\nnews@x.example,a@x.example,unsubscribed\n,b@x.example,unsubscribed\n",
+        r#"  senderEmail: "" (1), "…" (1)"#,
+        "senderEmail=",
+    ),
+    (
+        "Email,Type,Details\na@x.example,HardBounce,blocked by a list\nb@x.example,HardBounce,no such user\n",
+        r#"  Type: "HardBounce" (2)"#,
+        "Details=no such user",
+    ),
+    (
+        "email,reason,detail\na@x.example,bounce,blocked by a list\nb@x.example,bounce,no such user\n",
+        r#"  detail: "blocked by a list" (1), "no such user" (1)"#,
+        "detail=no such user",
+    ),
+    (
+        "email,status,category\na@x.example,bounced,soft\nb@x.example,bounced,hard\n",
+        r#"  category: "hard" (1), "soft" (1)"#,
+        "category=hard",
+    ),
+    ("email,reason\na@x.example,moved to <a@y.example>\nb@x.example,asked\n", r#""moved to …" (1)"#, "reason=asked"),
+    ("email,state\na@x.example,NY\nb@x.example,TX\n", r#"  state: "NY" (1), "TX" (1)"#, "state=TX"),
+    ("email,reason\na@x.example,\nb@x.example,bounce\n", r#"  reason: "" (1), "bounce" (1)"#, "reason=bounce"),
+    ("a@x.example,subscribed\nb@x.example,unsubscribed\n", r#"  2: "subscribed" (1)"#, "2=unsubscribed"),
+    ("email,\na@x.example,\nb@x.example,x\n", r#"  2: "" (1), "x" (1)"#, "2=x"),
+    ("email,status,reason\na@x.example,customer,\nb@x.example,gone,\n", r#"  status: "customer" (1)"#, "status=gone"),
+    ("Name,Email,Address\nA,a@x.example,Main Street\nB,b@x.example,Hill\n", r#"  Address: "Hill" (1)"#, "name=b"),
+];
+
 #[test]
-fn an_unknown_word_stops_the_file_whatever_the_option_says() {
-    let newsletter = "email,name,status\na@x.example,Ada,subscribed\nb@x.example,Bob,unsubscribed\n";
-    for (file, quoted) in [
-        (newsletter, r#""unsubscribed" in column 3"#),
-        ("email,status\na@x.example,active\nb@x.example,bounced\n", r#""active" in column 2"#),
-        ("email,reason\na@x.example,Unsubscribed from newsletter\n", r#""Unsubscribed from newsletter" in column 2"#),
-        ("email,reason,status\na@x.example,hard bounce,reactivated\n", r#""reactivated" in column 3"#),
-        ("email,event,bounceType\na@x.example,bounce,Undetermined\n", r#""Undetermined" in column 3"#),
-        ("a@x.example,subscribed\nb@x.example,unsubscribed\n", r#""unsubscribed" in column 2"#),
-        ("st_text,email,tag\nRebond,a@x.example,active\n", r#""Rebond" in column 1"#),
-        ("email,reason\na@x.example,moved to <a@y.example> in May\n", r#""moved to … in May" in column 2"#),
-        ("email,reason,created\na@x.example,wants the catalog,1773523800\n", "in column"),
-        ("email,status,reason\na@x.example,suppressed,asked by phone\n", "in column"),
-        ("email,status,reason,created\na@x.example,customer,,1773523800\n", "in column"),
-        ("id,email,origin,created_at\n1,a@x.example,manual,2026-03-14\n", "in column"),
-        ("name,email,origin\nAnna,a@x.example,manual\n", r#""manual" in column 3"#),
-    ] {
-        for reason in [None, Some(SuppressionReason::Bounce)] {
+fn an_unknown_file_is_described_and_not_imported_whatever_the_reason() {
+    for (file, shown, _) in UNKNOWN_FILES {
+        for reason in [None, Some(SuppressionReason::Unsubscribe)] {
             let error = imported(file, reason).unwrap_err();
-            assert!(error.contains(quoted) && !error.contains('@'), "{file}: {error}");
+            assert!(error.contains(shown) && !error.contains('@'), "{file}: {error}");
+            assert!(error.contains("--where COLUMN=VALUE") && error.contains("--all-rows"), "{error}");
         }
     }
-    assert_eq!(imported(newsletter, Some(SuppressionReason::Unsubscribe)).unwrap(), "b UNSUBSCRIBE");
+    let rows = String::from_iter((0..9).map(|number| format!("{number}@x.example,{number}\n")));
+    assert!(imported(&format!("email,id\n{rows}"), None).unwrap_err().contains("  id: many different values\n"));
+}
+
+#[test]
+fn the_operator_chooses_the_rows_of_an_unknown_file() {
+    let manual = Some(SuppressionReason::Manual);
+    for (file, _, condition) in UNKNOWN_FILES {
+        assert_eq!(imported_with(file, manual, Some(&[condition])).unwrap(), "b MANUAL", "{file}");
+        assert!(imported_with(file, manual, Some(&[])).unwrap().starts_with("a MANUAL, b MANUAL"), "{file}");
+    }
+    for (conditions, expected) in [
+        (&["first_name=Ada", "first_name=Bob"][..], Ok("a MANUAL, b MANUAL")),
+        (&["first_name=Ada", "first_name=Bob", "unsubscribed=false"], Ok("a MANUAL")),
+        (&["unsubscribed=yes"], Err("has no row with the value of a --where\n  unsubscribed: \"false\" (2)")),
+        (&["subscribed=true"], Err("has no single column \"subscribed\"; its columns are id, created_at")),
+        (&["unsubscribed"], Err("needs each --where in the form COLUMN=VALUE")),
+    ] {
+        match (imported_with(CONTACTS, manual, Some(conditions)), expected) {
+            (Err(error), Err(start)) => assert!(error.starts_with(start), "{error}"),
+            (found, expected) => assert_eq!(found.as_deref().ok(), expected.ok(), "{conditions:?}"),
+        }
+    }
+    assert!(imported_with(CONTACTS, None, Some(&[])).unwrap_err().contains("needs a reason"));
+}
+
+#[test]
+fn only_the_address_of_a_chosen_row_is_read() {
+    let file = "email,reason,date,note\na@x.example,soft bounce,yesterday,mailbox full\n";
+    let options = ImportOptions { reason: Some(SuppressionReason::Manual), chosen: Some(vec![]), ..Default::default() };
+    let entry = <Import>::read(file.as_bytes(), &options, NOW).unwrap().entries.remove(0);
+    assert_eq!((entry.reason, entry.created_at, entry.detail.as_str()), (SuppressionReason::Manual, NOW, ""));
+}
+
+#[test]
+fn a_table_without_reasons_needs_the_option_unless_it_has_only_addresses() {
+    for file in
+        ["name,email\nBlock,a@x.example\n", "email,note\na@x.example,blocked\n", "email,created\na@x.example,\n"]
+    {
+        assert!(imported(file, None).unwrap_err().contains("may be a list of customers"), "{file}");
+        assert_eq!(imported(file, Some(SuppressionReason::Complaint)).unwrap(), "a COMPLAINT", "{file}");
+    }
+    for file in ["a@x.example\n", "a@x.example,,\n", "Email,\na@x.example,\n"] {
+        assert_eq!(imported(file, None).unwrap(), "a MANUAL", "{file}");
+    }
 }
 
 #[test]
 fn the_option_overrides_no_word_of_a_row() {
-    let file = "email,status\na@x.example,soft-bounced\nb@x.example,\nc@x.example,spam\nd@x.example,Delivered\n";
-    assert_eq!(imported(file, Some(SuppressionReason::Bounce)).unwrap(), "b BOUNCE, c COMPLAINT");
-    let file = "email,type,reason\na@x.example,bounce,mailbox full\nb@x.example,,soft\nc@x.example,bounce,No such user\n\
-                d@x.example,Permanent,bounce\n";
-    assert_eq!(imported(file, Some(SuppressionReason::Bounce)).unwrap(), "c BOUNCE, d BOUNCE");
-    let file = "E-Mail;Grund\na@x.example;Soft Bounce\nb@x.example;Hard Bounce\n";
-    assert_eq!(imported(file, Some(SuppressionReason::Bounce)).unwrap(), "b BOUNCE");
-    assert_eq!(imported("email,note\na@x.example,blocked\n", Some(SuppressionReason::Manual)).unwrap(), "a MANUAL");
-    let error = imported("email,status\na@x.example,blocked\n", Some(SuppressionReason::Manual)).unwrap_err();
-    assert!(error.starts_with("has only rows whose own words say not to suppress them"), "{error}");
-}
-
-#[test]
-fn only_a_real_bounce_of_sendgrids_activity_is_imported() {
-    let file = "email,event,type,status,reason\na@x.example,processed,,,\nb@x.example,open,,,\n\
-                c@x.example,bounce,blocked,5.0.0,550 no\nd@x.example,bounce,bounce,5.1.1,550 5.1.1 no such user\n";
-    assert_eq!(imported(file, None).unwrap(), "d BOUNCE");
+    let file = "email,reason\na@x.example,soft-bounced\nb@x.example,spam\n";
+    assert_eq!(imported(file, Some(SuppressionReason::Bounce)).unwrap(), "b COMPLAINT");
 }
 
 #[test]
@@ -130,17 +187,9 @@ fn the_sentences_of_brevos_download_are_read() {
 }
 
 #[test]
-fn the_usual_output_of_the_aws_command_is_refused_with_the_command_that_writes_a_list() {
-    let json = "{\n  \"SuppressedDestinationSummaries\": [\n    {\n      \"EmailAddress\": \"a@x.example\",\n";
-    for file in [json, "SUPPRESSEDDESTINATIONSUMMARIES\ta@x.example\t2026-03-14T21:30:00+00:00\tBOUNCE\n"] {
-        assert!(imported(file, None).unwrap_err().contains("aws sesv2 list-suppressed-destinations --output text"));
-    }
-}
-
-#[test]
-fn a_file_in_two_encodings_is_refused_with_the_line() {
-    let file = ["email\njörg@x.example\n".as_bytes(), b"ren\xe9@x.example\n"].concat();
-    let error = <Import>::read(&file, ImportOptions::default(), NOW).unwrap_err();
+fn a_file_that_is_not_utf8_is_refused_with_the_line() {
+    let error =
+        <Import>::read(b"email\nada@x.example\nren\xe9@x.example\n", &ImportOptions::default(), NOW).unwrap_err();
     assert!(error.contains("line 3 has characters that are not UTF-8"), "{error}");
 }
 
@@ -148,9 +197,8 @@ fn a_file_in_two_encodings_is_refused_with_the_line() {
 fn a_file_that_a_spreadsheet_saved_has_the_same_entries() {
     let file = "Email,Reason,Note\nJörg@x.example,Hard bounce,5 €\n";
     let utf16 = format!("\u{feff}{}", file.replace(',', "\t")).encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let variants: [Vec<u8>; 7] = [
+    let variants: [Vec<u8>; 6] = [
         utf16,
-        encoding_rs::WINDOWS_1252.encode(file).0.into(),
         format!("\u{feff}{}", file.replace('\n', "\r\n")).into(),
         format!("sep=;\n{}", file.replace(',', ";")).into(),
         format!("Bounces of March,,\n\n{}", file.replace('\n', ",,\n,,\n")).into(),
@@ -191,16 +239,16 @@ fn an_ambiguous_date_is_decided_by_another_row_or_by_the_option() {
         datetime!(2026-01-02 0:00 UTC)
     );
     let options = ImportOptions { date_order: Some(DateOrder::DayFirst), ..Default::default() };
-    let import = <Import>::read(file.as_bytes(), options, NOW).unwrap();
+    let import = <Import>::read(file.as_bytes(), &options, NOW).unwrap();
     assert_eq!(import.entries[0].created_at, datetime!(2026-02-01 0:00 UTC));
 }
 
 #[test]
 fn errors_name_line_and_column() {
-    let import = read("reason,email\r\n\r\nbounce,nobody\r\n,a@x.example\r\nbounce,a@x.example,more\r\n");
+    let import = read("reason,email\r\n\r\nbounce,nobody\r\nbounce,\r\nbounce,a@x.example,more\r\n");
     let expected = [
         "line 3, column 2: the address has no \"@\"",
-        "line 4: the row has no reason; set reason (--reason) to suppress such rows",
+        "line 4, column 2: the address is empty",
         "line 5, column 3: the row has more cells than the header",
     ];
     assert_eq!(import.row_errors, expected);
@@ -208,9 +256,9 @@ fn errors_name_line_and_column() {
         ("", "is empty"),
         ("PK\x03\x04", "is a workbook"),
         ("name\nAda", "has no column"),
-        ("email,note\na@x.example,\"open\nb@x.example,\n", "line 2: a quotation mark is not closed"),
+        ("email,reason\na@x.example,\"open\nb@x.example,\n", "line 2: a quotation mark is not closed"),
     ] {
-        assert!(<Import>::read(file.as_bytes(), ImportOptions::default(), NOW).unwrap_err().contains(cause), "{file}");
+        assert!(<Import>::read(file.as_bytes(), &ImportOptions::default(), NOW).unwrap_err().contains(cause), "{file}");
     }
 }
 
@@ -234,30 +282,18 @@ fn an_export_has_no_formulas_and_is_read_back() {
 
 #[test]
 fn addresses_that_may_be_deliverable_are_not_imported() {
-    for (file, expected) in [
-        ("Email,Type,Details\na@example.net,HardBounce,552 5.2.2 Mailbox full", (1, 0)),
-        ("Email,Type,Details\na@example.net,HardBounce,550 <shop@example.com> User unknown", (1, 0)),
-        ("event,reason,email,type\nbounce,550 5.7.1 blocked using a list,a@example.net,blocked", (1, 0)),
-        ("address,code,error\na@example.net,602,Too old", (1, 0)),
-        ("address,code,error\na@example.net,250,\nb@example.net,550,\nc@example.net,550,", (1, 0)),
-        ("Email,Type,Details\na@example.net,HardBounce,250 2.0.0 OK", (1, 0)),
-        ("EMAIL;LASTNAME;EMAIL_BLACKLISTED\na@example.net;A;No", (0, 1)),
+    for file in [
+        "email,status,reason\na@example.net,550,552 5.2.2 Mailbox full",
+        "email,status,reason\na@example.net,550,550 <shop@example.com> User unknown",
+        "address,code,error\na@example.net,550,550 5.7.1 blocked using a list",
+        "address,code,error\na@example.net,602,Too old",
+        "address,tags\na@example.net,customer",
+        "address,tags\na@example.net,",
+        "EmailAddress,SuppressionReason,Origin\na@example.net,ManualSuppression,Recipient",
     ] {
-        let import =
-            <Import>::read(file.as_bytes(), ImportOptions::default(), time::OffsetDateTime::UNIX_EPOCH).unwrap();
-        assert_eq!((import.skipped, import.invalid), expected, "{file}");
+        let import = read(file);
+        assert_eq!((import.found, import.skipped, import.invalid), (0, 1, 0), "{file}");
     }
-}
-
-#[test]
-fn an_empty_reason_beside_filled_ones_needs_the_option() {
-    let file = "email,reason\na@x.example,\nb@x.example,bounce\n";
-    let import = read(file);
-    assert_eq!((import.found, import.invalid), (1, 1));
-    assert!(import.row_errors[0].starts_with("line 2: the row has no reason"), "{:?}", import.row_errors);
-    let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
-    assert_eq!(<Import>::read(file.as_bytes(), options, NOW).unwrap().found, 2);
-    assert_eq!(read("email,reason\na@x.example,\nb@x.example,\n").found, 2);
 }
 
 #[test]
@@ -268,52 +304,8 @@ fn several_addresses_in_a_row_are_refused() {
         ("email\na@x.example,b@x.example\n", 2),
     ] {
         let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
-        let problems = <Import>::read(file.as_bytes(), options, NOW).unwrap().row_errors;
+        let problems = <Import>::read(file.as_bytes(), &options, NOW).unwrap().row_errors;
         assert_eq!(problems, [format!("line {line}: the row has several addresses; put each on a line of its own")]);
-    }
-}
-
-#[test]
-fn a_file_that_only_resembles_an_export_needs_a_reason() {
-    for file in [
-        "Name,Email,Address,Tags\nAnna,a@x.example,1 Main Street,customer\n",
-        "Name,Email,Address\nAnna,a@x.example,1 Main Street\n",
-        "address,tags\na@x.example,customer\n",
-        "address,tags,created_at\na@x.example,customer,2026-03-14\n",
-        "address,tags,created_at,plan\na@x.example,*,2026-03-14,gold\n",
-        "email,ip\na@x.example,192.0.2.1\n",
-        "email,ip,created\na@x.example,192.0.2.1,2026-03-14 21:30\n",
-        "name,email,ip,created\nAnna,a@x.example,192.0.2.1,1773523800\n",
-        "email,code,error\na@x.example,500,\n",
-        "address,code,error\na@x.example,200,\n",
-        "address,client,reason\na@x.example,shop,\n",
-        "name,email,type\nAnna,a@x.example,\n",
-        "id,name,email,created_at\n1,Anna,a@x.example,2026-03-14\n",
-        "name,email\nAnna,a@x.example\n",
-        "email,note\na@x.example,good customer\n",
-        "email,ip,created\na@x.example,192.0.2.1,1773523800\n",
-    ] {
-        let import = read(file);
-        assert_eq!((import.format, import.found, import.skipped), ("a table with addresses", 0, 0), "{file}");
-        assert!(import.row_errors[0].contains("set reason (--reason)"), "{file}");
-        let options = ImportOptions { reason: Some(SuppressionReason::Manual), ..Default::default() };
-        assert_eq!(<Import>::read(file.as_bytes(), options, NOW).unwrap().found, 1, "{file}");
-    }
-}
-
-#[test]
-fn the_refusal_of_an_ambiguous_export_names_the_reason_that_imports_it() {
-    for (file, advice) in [
-        ("ip,email,created\n192.0.2.1,a@x.example,1773523800\n", "spam reports, use --reason complaint"),
-        ("email,created\na@x.example,1773523800\n", "unsubscribes, use --reason unsubscribe"),
-        ("address,created_at\na@x.example,2026-03-14\n", "complaints, use --reason complaint"),
-        ("id,email,origin,created_at\n1,a@x.example,manual,2026-03-14\n", "suppressions, use --reason manual"),
-    ] {
-        let import = <Import>::read(file.as_bytes(), ImportOptions::default(), NOW);
-        assert!(import.map_or_else(|error| error, |import| import.row_errors.concat()).ends_with(advice), "{file}");
-    }
-    for file in ["a@x.example\n", "Email,\na@x.example,\n", "email,origin,source_id\na@x.example,manual,\n"] {
-        assert_eq!(read(file).entries[0].reason, SuppressionReason::Manual, "{file}");
     }
 }
 
@@ -374,7 +366,7 @@ fn any_generated_file_is_read_or_refused() {
             file.splice(start..(start + removed).min(file.len()), inserted);
         }
         let named = named_entries(&file);
-        let Ok(import) = <Import>::read(&file, ImportOptions::default(), NOW) else { return Ok(()) };
+        let Ok(import) = <Import>::read(&file, &ImportOptions::default(), NOW) else { return Ok(()) };
         prop_assert_eq!(import.row_errors.is_empty(), import.invalid == 0);
         for entry in &import.entries {
             let is_named = |named: &Vec<NamedEntry>| named.iter().any(|each| each.address == entry.address);

@@ -78,11 +78,6 @@ fn is_plausible(time: &OffsetDateTime) -> bool {
     (1970..9999).contains(&time.year())
 }
 
-/// Whether the text is seconds or milliseconds since 1970.
-pub(super) fn is_unix_time(text: &str) -> bool {
-    parse_decimal(text).is_some_and(|number| (1e8..1e14).contains(&number))
-}
-
 /// Parses a number with the decimal and thousands separators of any country.
 fn parse_decimal(text: &str) -> Option<f64> {
     if let Ok(number) = text.parse() {

@@ -1,5 +1,6 @@
 //! Reads the addresses, subject and IDs of a request, by which an operator finds it if it is refused.
 
+use postrider_email::message::SubjectPrivacy;
 use postrider_intake::EmailSummary;
 use postrider_proto::v1 as pb;
 use serde_json::Value;
@@ -21,7 +22,7 @@ pub fn of_request(request: &pb::SendEmailRequest, call_correlation_id: Option<&s
     let mut summary = EmailSummary {
         idempotency_key: EmailSummary::name(&request.idempotency_key),
         correlation_id: EmailSummary::name(correlation_id),
-        is_sensitive: request.sensitive,
+        privacy: SubjectPrivacy::of_request(request.sensitive),
         ..EmailSummary::default()
     };
     if let Some(email) = &request.email {

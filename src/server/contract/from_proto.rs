@@ -128,7 +128,9 @@ fn unknown_outcome(value: i32) -> Result<Option<UnknownOutcome>, Violation> {
 
 /// Whether a list for this filter may have an email in place of the copy that an action applies to.
 pub fn is_by_result(filter: &pb::MessageFilter) -> bool {
-    filter.statuses.is_empty() && (!filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived)
+    filter.statuses.is_empty()
+        && !filter.copies
+        && (!filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived)
 }
 
 /// As [`Filter::awaiting_copy`](postrider_email::filter::Filter::awaiting_copy).
@@ -137,7 +139,13 @@ pub fn awaiting_copy(filter: &pb::MessageFilter) -> Option<pb::MessageFilter> {
     let allows_sent = filter.statuses.is_empty() || filter.statuses.contains(&pb::Status::SuccessSent.into());
     let allows_pending = filter.results.is_empty() || filter.results.contains(&pending);
     let delivery = if filter.delivery == 0 { pb::DeliveryFilter::Blocked.into() } else { filter.delivery };
-    let narrowed = || pb::MessageFilter { statuses: Vec::new(), results: vec![pending], delivery, ..filter.clone() };
+    let narrowed = || pb::MessageFilter {
+        statuses: Vec::new(),
+        results: vec![pending],
+        delivery,
+        copies: false,
+        ..filter.clone()
+    };
     (allows_sent && allows_pending && !filter.held).then(narrowed)
 }
 

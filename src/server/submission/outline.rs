@@ -2,7 +2,7 @@
 
 use mail_parser::MessageParser;
 use memchr::memmem;
-use postrider_email::{eml, policy::own_headers};
+use postrider_email::{eml, message::SubjectPrivacy, policy::own_headers};
 use postrider_intake::EmailSummary;
 use postrider_net::smtp::{Path, Syntax};
 
@@ -64,7 +64,10 @@ impl Outline {
                 .or_else(|| header(own_headers::RESEND_KEY))
                 .unwrap_or_default(),
             correlation_id: header(own_headers::CORRELATION_ID).unwrap_or_default(),
-            is_sensitive: header(own_headers::SENSITIVE).is_some_and(|mark| !mark.eq_ignore_ascii_case("false")),
+            phrase: None,
+            privacy: SubjectPrivacy::of_request(
+                header(own_headers::SENSITIVE).is_some_and(|mark| !mark.eq_ignore_ascii_case("false")),
+            ),
         }
     }
 }

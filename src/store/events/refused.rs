@@ -11,6 +11,7 @@ use postrider_email::{
     delivery::{DeliveryEventKind, EventCause, IncomingEvent, ReportUse},
     message::{MessageId, RecipientIndex},
 };
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
@@ -31,10 +32,10 @@ impl EventLog {
             messages = self.read_and_withhold(events, Mode::DryRun).await?;
         }
         // Under the lock, a confirmation either finds the bounce, or is found here.
-        if events.iter().any(|incoming| report_use(incoming, &messages) == ReportUse::Withhold) {
+        if events.iter().any(|incoming| report_use(incoming, &messages, None) == ReportUse::Withhold) {
             messages = self.read_and_withhold(events, Mode::Write).await?;
         }
-        events.retain(|incoming| report_use(incoming, &messages) == ReportUse::Record);
+        events.retain(|incoming| report_use(incoming, &messages, None) == ReportUse::Record);
         Ok(())
     }
 
@@ -47,7 +48,7 @@ impl EventLog {
                 let (mut tx, messages) = change::begin(&self.database, ids, mode, Extent::History).await?;
                 for incoming in events.iter().filter(|_| mode == Mode::Write) {
                     if let Some(message) = message_of(incoming, &messages)
-                        && report_use(incoming, &messages) == ReportUse::Withhold
+                        && report_use(incoming, &messages, None) == ReportUse::Withhold
                     {
                         withhold(&mut tx, incoming, message).await?;
                     }
@@ -66,7 +67,7 @@ impl EventLog {
             "
             select
                 message_id, fingerprint, occurred_at, bounce_reason, permanent, recipient_index, provider, code, cause,
-                is_about_other_address
+                is_about_other_address, received_at
             from withheld_bounce
             where message_id = any ($1)
             ",
@@ -94,7 +95,7 @@ impl EventLog {
                 provider_message_id: None,
                 is_about_other_address: row.is_about_other_address,
             };
-            if report_use(&incoming, std::slice::from_ref(change)) == ReportUse::Record {
+            if report_use(&incoming, std::slice::from_ref(change), Some(row.received_at)) == ReportUse::Record {
                 bounces.push((incoming, row.fingerprint, index));
             }
         }
@@ -153,7 +154,8 @@ async fn withhold(tx: &mut Tx, incoming: &IncomingEvent, message: &Change) -> sq
     statement.execute(tx).await.map(drop)
 }
 
-fn report_use(incoming: &IncomingEvent, messages: &[Change]) -> ReportUse {
+/// `withheld_since` is `None` for an event that has just arrived.
+fn report_use(incoming: &IncomingEvent, messages: &[Change], withheld_since: Option<OffsetDateTime>) -> ReportUse {
     let Some(change) = message_of(incoming, messages).filter(|change| !is_in_progress(change, incoming)) else {
         return ReportUse::Record;
     };
@@ -162,7 +164,8 @@ fn report_use(incoming: &IncomingEvent, messages: &[Change]) -> ReportUse {
     let named = event.find_recipient(&change.addresses);
     // An event that names no recipient may be about any of them.
     let is_meant = |recipient: &RecipientIndex| named.is_none_or(|index| index == usize::from(recipient.0));
-    let uses = history.recipients().filter(is_meant).map(|recipient| history.report_use(event, recipient));
+    let uses =
+        history.recipients().filter(is_meant).map(|recipient| history.report_use(event, recipient, withheld_since));
     uses.max().unwrap_or(ReportUse::Record)
 }
 

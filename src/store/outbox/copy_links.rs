@@ -15,7 +15,7 @@ use sqlx::PgExecutor;
 use uuid::Uuid;
 
 use super::Outbox;
-use crate::{Change, NewMessage, StoreError, database::Tx, error::unreadable};
+use crate::{Change, NewMessage, StoreError, database::Tx};
 
 pub struct NewCopy {
     /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
@@ -259,13 +259,20 @@ impl Outbox {
     /// its queue. Runs one SQL statement.
     #[boxed]
     pub async fn awaiting_copy(&self, messages: &[MessageId]) -> Result<Vec<(MessageId, RecipientIndex)>, StoreError> {
-        let ids: Vec<Uuid> = messages.iter().map(|id| id.as_uuid()).collect();
-        let statement = || sqlx::query_file!("events/blocked/awaiting.sql", &ids);
-        let mut awaiting = Vec::new();
-        for row in self.database.general_pool.fetch_all_with_retries("query", statement).await? {
-            let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
-            awaiting.push((id, RecipientIndex(row.recipient_index.unsigned_abs())));
-        }
-        Ok(awaiting)
+        let (ids, pool) = (super::change::uuids(messages), &self.database.general_pool);
+        pool.with_retries("query", || awaiting(pool, &ids)).await
     }
+}
+
+/// As [`Outbox::awaiting_copy`]. Runs at most one SQL statement.
+pub(crate) async fn awaiting(
+    database: impl sqlx::PgExecutor<'_>,
+    ids: &[Uuid],
+) -> sqlx::Result<Vec<(MessageId, RecipientIndex)>> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let rows = sqlx::query_file!("events/blocked/awaiting.sql", ids).fetch_all(database).await?.into_iter();
+    let recipient = |id, index: i16| Some((MessageId::from_uuid(id).ok()?, RecipientIndex(index.unsigned_abs())));
+    Ok(rows.filter_map(|row| recipient(row.message_id, row.recipient_index)).collect())
 }

@@ -32,7 +32,7 @@ impl Outbox {
             || sqlx::query_file_as!(UnfinishedCopy, "outbox/needless_copies.sql", first_ids, min_id, max_id);
         let mut copies = self.database.general_pool.fetch_all_with_retries("cancel", statement).await?;
         let first_ids = Vec::from_iter(copies.iter().map(|copy| copy.first_id));
-        let mut firsts = self.change("cancel", &first_ids, Mode::DryRun, |_| {}).await?;
+        let mut firsts = self.read_stored("cancel", &first_ids).await?;
         firsts.retain(|first| first.message.reports.iter().any(|report| report.event.kind.shows_delivery()));
         copies.retain(|copy| change::position(&firsts, copy.first_id).is_some());
 

@@ -2,8 +2,8 @@
 --
 -- That message is looked up here, and not when it is accepted, so accepting costs nothing, and it does not matter which
 -- process or version got the retry. It has the refusal's idempotency key. Without a key, it is the next message of the
--- client with the same recipients and subject. The message of a reused key may be another email: `reused_keys.rs`
--- compares the two.
+-- client with the same recipients and subject. For a reused key or a hidden subject, it may be another email:
+-- `reused_keys.rs` compares the two.
 --
 --  $1      list only ids below this one
 --  $2      the client
@@ -100,8 +100,10 @@ left join lateral (
         and later.accepted_at > wanted.since
         and later.recipients @> refused.recipients
         and case
+            when refused.subject = '(hidden)' or refused.subject like '(hidden: %' then true
             -- One of the subjects is not known. The recipients are enough only where a retry is to be expected.
-            when refused.subject in ('', '****') or length(later.content) = 0 then refused.is_temporary
+            when refused.subject in ('', '****') or length(later.content) = 0
+                then refused.is_temporary
             -- The codes of a sensitive email are masked, so only the texts around them can be compared.
             when strpos(refused.subject, '****') > 0 then not exists (
                 select

@@ -10,7 +10,7 @@ mod summary;
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use postrider_email::message::{ClientId, EmailAddress};
+use postrider_email::message::{ClientId, EmailAddress, is_hidden_subject};
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::sync::Notify;
@@ -80,7 +80,8 @@ impl RefusedEmail {
         if filter.is_not_arrived() && self.accepted_as.is_some() {
             return false;
         }
-        filter.subject.as_deref().is_none_or(|wanted| comparable(&self.subject).contains(&comparable(wanted)))
+        let is_in_subject = |wanted| comparable(&self.subject).contains(&comparable(wanted));
+        filter.subject.as_deref().is_none_or(|wanted| !is_hidden_subject(&self.subject) && is_in_subject(wanted))
     }
 }
 
@@ -121,7 +122,7 @@ impl RefusedEmails {
     async fn write_queue(&self, queue: &mut Queue) -> Result<(), StoreError> {
         while let Some((key, group)) = queue.groups.iter_mut().next() {
             let key = key.clone();
-            Box::pin(self.note_other_digits(&key.0, group)).await?;
+            Box::pin(self.note_other_subjects(&key.0, group)).await?;
             let rows = group.rows();
             match self.insert(&rows).await {
                 // The encoding of the database lacks a character.

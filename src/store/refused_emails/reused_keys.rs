@@ -3,12 +3,12 @@
 //! A retry often differs in its content, such as a PDF that was rendered again. So only the recipients and the subject
 //! are compared.
 //!
-//! A stored refusal keeps no codes of a sensitive email's subject, nor a hash with which they could be guessed. So its
-//! codes are compared before it is stored, and its detail says if they differ.
+//! A stored refusal keeps nothing that is hidden or masked of a subject, nor a hash with which that could be guessed. So
+//! such a subject is compared before the refusal is stored, and its detail says if it differs.
 
 use std::collections::{BTreeSet, HashMap};
 
-use postrider_email::message::{ClientId, mask_codes};
+use postrider_email::message::{ClientId, SubjectPrivacy, is_hidden_subject};
 use uuid::Uuid;
 
 use super::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails, queue::Group};
@@ -21,8 +21,11 @@ use crate::{
 
 const KEY_REUSED: &str = "IDEMPOTENCY_KEY_REUSED";
 
-/// Ends the detail of a refusal whose subject differs from the message's in its masked digits. It is stored data.
-const OTHER_DIGITS: &str = " (the hidden digits of the subject differ)";
+/// Ends the detail of a refusal whose subject differs from the message's in what is not shown.
+const OTHER_SUBJECT: &str = " (the hidden part of the subject differs)";
+
+/// How that ending begins in stored refusals of every version.
+const OTHER_SUBJECT_START: &str = " (the hidden ";
 
 impl RefusedEmail {
     /// Whether it was refused because an earlier request has its idempotency key.
@@ -30,34 +33,48 @@ impl RefusedEmail {
         self.reason == KEY_REUSED
     }
 
+    /// Whether `list.sql` has only found a candidate for `accepted_as`.
+    fn has_candidate(&self) -> bool {
+        self.is_key_reused() || (self.idempotency_key.is_empty() && is_hidden_subject(&self.subject))
+    }
+
     fn is_retry_of(&self, message: &MessageTexts) -> bool {
-        let Some(subject) = &message.subject else { return false };
-        // The digits of the message may be shown again, while those of the refusal are gone.
-        (is_same_subject(subject, &self.subject) || is_same_subject(&mask_codes(subject), &self.subject))
-            && !self.detail.ends_with(OTHER_DIGITS)
+        if !self.is_key_reused() {
+            // An invoice to the same person is no retry of her password reset.
+            let has_same_phrase = message.subject.as_ref() == Some(&self.subject);
+            let has_no_phrase = self.subject == SubjectPrivacy::Hidden.show("", None);
+            return message.privacy == SubjectPrivacy::Hidden && (has_same_phrase || has_no_phrase);
+        }
+        looks_like(&self.subject, message)
+            && !self.detail.contains(OTHER_SUBJECT_START)
             && address_set(&message.recipients) == address_set(&self.recipients)
     }
 }
 
 impl NewRefusal {
-    fn has_digits_to_compare(&self) -> bool {
+    fn has_subject_to_compare(&self) -> bool {
         self.reason == KEY_REUSED
-            && self.email.visible_subject() != self.email.subject
-            && !self.detail.ends_with(OTHER_DIGITS)
+            && self.email.privacy != SubjectPrivacy::Shown
+            && !self.detail.ends_with(OTHER_SUBJECT)
     }
 
-    fn has_other_digits_than(&self, message: &MessageTexts) -> bool {
-        let Some(subject) = message.unmasked_subject.as_ref().or(message.subject.as_ref()) else { return false };
-        is_same_subject(&mask_codes(subject), &self.email.visible_subject())
-            && !is_same_subject(subject, &self.email.subject)
+    fn differs_unseen_from(&self, message: &MessageTexts) -> bool {
+        looks_like(&self.email.visible_subject(), message)
+            && !is_same_subject(&message.whole_subject, &self.email.subject)
     }
 }
 
+/// Whether what a refusal keeps of its subject may stand for the subject of the message.
+fn looks_like(kept: &str, message: &MessageTexts) -> bool {
+    let forms = [SubjectPrivacy::Shown, SubjectPrivacy::Masked].map(|form| form.show(&message.whole_subject, None));
+    message.subject.is_some() && (is_hidden_subject(kept) || forms.iter().any(|form| is_same_subject(form, kept)))
+}
+
 impl RefusedEmails {
-    /// Adds [`OTHER_DIGITS`] to the refusals of a client that need it. Runs no SQL unless a reused key came with a
-    /// subject that is masked.
-    pub(super) async fn note_other_digits(&self, client: &ClientId, group: &mut Group) -> Result<(), StoreError> {
-        let refusals: Vec<_> = group.refusals_mut().filter(|refusal| refusal.has_digits_to_compare()).collect();
+    /// Adds [`OTHER_SUBJECT`] to the refusals of a client that need it. Runs no SQL unless a reused key came with a
+    /// subject that is hidden or masked.
+    pub(super) async fn note_other_subjects(&self, client: &ClientId, group: &mut Group) -> Result<(), StoreError> {
+        let refusals: Vec<_> = group.refusals_mut().filter(|refusal| refusal.has_subject_to_compare()).collect();
         if refusals.is_empty() {
             return Ok(());
         }
@@ -84,19 +101,19 @@ impl RefusedEmails {
         let messages: HashMap<Uuid, MessageTexts> = messages.into_iter().map(|message| (message.id, message)).collect();
         for refusal in refusals {
             let message = owners.get(&refusal.email.idempotency_key).and_then(|id| messages.get(id));
-            if message.is_some_and(|message| refusal.has_other_digits_than(message)) {
-                refusal.detail += OTHER_DIGITS;
+            if message.is_some_and(|message| refusal.differs_unseen_from(message)) {
+                refusal.detail += OTHER_SUBJECT;
             }
         }
         Ok(())
     }
 
-    /// Clears `accepted_as` where the message of a reused key is another email, or was canceled or has expired.
-    /// Runs no SQL if no key was reused.
+    /// Clears `accepted_as` where a candidate is another email, or was canceled or has expired. Runs no SQL if there is
+    /// no candidate.
     pub(super) async fn unlink_other_emails(&self, refusals: &mut [RefusedEmail]) -> Result<(), StoreError> {
         let ids: BTreeSet<Uuid> = refusals
             .iter()
-            .filter(|refusal| refusal.is_key_reused())
+            .filter(|refusal| refusal.has_candidate())
             .filter_map(|refusal| refusal.accepted_as)
             .collect();
         if ids.is_empty() {
@@ -126,7 +143,7 @@ impl RefusedEmails {
         };
         let messages = pool.with_retries("list_refusals", statement).await?;
         let messages: HashMap<Uuid, MessageTexts> = messages.into_iter().map(|message| (message.id, message)).collect();
-        for refusal in refusals.iter_mut().filter(|refusal| refusal.is_key_reused()) {
+        for refusal in refusals.iter_mut().filter(|refusal| refusal.has_candidate()) {
             let message = refusal.accepted_as.and_then(|id| messages.get(&id));
             if !message.is_some_and(|message| refusal.is_retry_of(message)) {
                 refusal.accepted_as = None;

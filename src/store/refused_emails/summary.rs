@@ -1,6 +1,6 @@
 //! What is kept of a refused email: enough to recognize it, within a size limit, and nothing of its body.
 
-use postrider_email::message::{EmailAddress, mask_codes};
+use postrider_email::message::{EmailAddress, SubjectPrivacy};
 
 /// The size limit of a text. The longest line of an email has this size (RFC 5322, section 2.1.1).
 const MAX_TEXT_BYTES: usize = 998;
@@ -21,8 +21,9 @@ pub struct EmailSummary {
     pub message_id_header: String,
     pub idempotency_key: String,
     pub correlation_id: String,
-    /// Whether the request or a setting marks the email as sensitive.
-    pub is_sensitive: bool,
+    /// How much of the subject is kept, and the phrase that stands in for a hidden one.
+    pub privacy: SubjectPrivacy,
+    pub phrase: Option<String>,
 }
 
 impl EmailSummary {
@@ -46,7 +47,7 @@ impl EmailSummary {
 
     /// The subject as it is stored, shown and searched.
     pub(super) fn visible_subject(&self) -> String {
-        if self.is_sensitive { mask_codes(&self.subject) } else { self.subject.clone() }
+        self.privacy.show(&self.subject, self.phrase.as_deref())
     }
 
     /// Returns the memory that its texts take.

@@ -292,7 +292,7 @@ impl SuppressionList {
                     and ($9::timestamptz is null or created_at < $9)
                     and ($10::timestamptz is null or coalesce(added_at, created_at) >= $10)
                     and ($11::timestamptz is null or coalesce(added_at, created_at) < $11)
-                    and ($12::text is null or import_id = $12)
+                    and ($12::text is null or $12 in (import_id, left(import_id, 32)))
                     and ($13::text[] is null or address = any ($13))
                     and ($14::text is null or client = $14)
                 order by address, client

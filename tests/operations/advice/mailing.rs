@@ -167,10 +167,10 @@ async fn a_filtered_list_says_how_far_back_it_goes() {
             visitor.get(&format!("{page}={address}")).await.assert(200, "kept for 31 days");
         }
     }
-    for (search, has_note) in [("4711", true), ("receipt", false)] {
+    for search in ["4711", "receipt"] {
         let note = "are hidden from a search";
-        assert_eq!(system.run(&format!("postrider list --search {search}")).await.err.contains(note), has_note);
-        assert_eq!(visitor.get(&format!("messages?search={search}")).await.text().contains(note), has_note);
+        assert!(system.run(&format!("postrider list --search {search}")).await.err.contains(note));
+        assert!(visitor.get(&format!("messages?search={search}")).await.text().contains(note));
     }
     assert_eq!(system.run("postrider list").await.err, "");
     system.app.finish().await;

@@ -149,44 +149,66 @@ async fn a_copy_for_nobody_leaves_the_customer_in_the_list() {
     let shop = shop().await;
     let id = bounced_invoice(&shop, 0, |_| {}).await;
     let form = shop.console.get(&format!("resend?id={id}")).await;
-    form.assert(200, &format!("counts for {} Nobody", customer(0)));
+    form.assert(200, &format!("counts for Choose, if you enter an address {}", customer(0)));
     let fields = format!("{}&to=support@shop.example&counts_for=nobody", form.hidden_fields());
     assert_eq!(shop.console.post("resend", &fields).await.status, 303);
     let resend = format!("resend {id} --to support@shop.example");
     assert!(shop.run(&format!("{resend} --extra")).await.out.contains("counts for    nobody"));
     shop.wait_until_idle().await;
     let extra = shop.app.status(&id).await.copies.remove(0);
-    let passed_on = shop.run(&format!("resend {extra} --to {}", customer(0))).await;
+    let passed_on = shop.run(&format!("resend {extra} --extra --to {}", customer(0))).await;
     assert!(passed_on.err.contains(&format!("send {id} again")), "{passed_on:?}");
     assert_listed(&shop, NOT_ARRIVED, &[&id]).await;
-    assert!(shop.run(&resend).await.out.contains(&format!("counts for    {}", customer(0))));
+    let corrected = shop.run(&format!("{resend} --in-place-of {}", customer(0))).await;
+    assert!(corrected.out.contains(&format!("counts for    {}", customer(0))));
     assert_listed(&shop, NOT_ARRIVED, &[]).await;
     shop.app.finish().await;
 }
 
 #[tokio::test]
-async fn a_corrected_address_counts_after_deferrals_but_not_after_an_outage() {
-    for (fault, counts) in [("defer:*", true), ("status:503", false), ("status:500", false)] {
+async fn whoever_sends_to_another_address_says_for_whom_it_counts() {
+    for fault in ["defer:*", "status:503", "status:500"] {
         let shop = Box::pin(Shop::start(Kind::Gateway, None, |setup| setup.set("retry.max_rounds", 1))).await;
         shop.first.set_fault(fault);
         let id = shop.app.send(invoice(0, Further::Nobody)).await;
         shop.app.wait_for(&id, Status::FailedRetriesExhausted).await;
         shop.first.set_fault("none");
         let form = shop.console.get(&format!("resend?id={id}")).await;
-        assert_eq!(form.body.contains(r#"value="nobody" selected"#), !counts, "{fault}");
+        assert!(!form.body.contains(" selected"), "{fault}");
+        let fields = format!("{}&to=ada@example.org&counts_for=", form.hidden_fields());
+        shop.console.post("resend", &fields).await.assert(400, "needs a choice");
+        let refused = shop.run(&format!("resend {id} --to ada@example.org")).await;
+        assert!(
+            refused.code != 0 && refused.err.contains("--in-place-of") && refused.err.contains("--extra"),
+            "{refused:?}"
+        );
+        assert!(shop.app.status(&id).await.copies.is_empty());
 
-        let printed = shop.run(&format!("resend {id} --to ada@example.org")).await;
-        let (person, status) = if counts {
-            (customer(0), Status::Canceled)
-        } else {
-            ("nobody".to_owned(), Status::FailedRetriesExhausted)
-        };
-        assert!(printed.out.contains(&format!("counts for    {person}")), "{printed:?}");
+        shop.run(&format!("resend {id} --to ada@example.org --in-place-of {}", customer(0))).await.expect_success();
+        shop.wait_until_idle().await;
+        shop.run(RESEND).await;
         shop.wait_until_idle().await;
         let first = shop.app.status(&id).await;
-        assert_eq!((first.status(), first.result() == EmailResult::Sent), (status, counts), "{fault}");
+        assert_eq!((first.status(), first.result()), (Status::Canceled, EmailResult::Sent), "{fault}");
+        assert_eq!(shop.received_by(&customer(0)), 0, "{fault}");
         shop.app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn the_bounce_of_an_extra_copy_changes_nothing_for_the_customer() {
+    let shop = shop().await;
+    let id = shop.app.send(invoice(0, Further::Nobody)).await;
+    shop.wait_until_idle().await;
+    let accountant = customer(1);
+    shop.first.set_refusal(Some(super::UNKNOWN_USER));
+    shop.run(&format!("resend {id} --to {accountant} --extra")).await.expect_success();
+    shop.wait_until_idle().await;
+
+    assert_eq!(shop.app.status(&id).await.result(), EmailResult::Sent);
+    let next = shop.run(&format!("resend {id} --dry-run")).await;
+    assert!(next.out.contains(&customer(0)) && !next.out.contains(&accountant), "{next:?}");
+    shop.app.finish().await;
 }
 
 #[tokio::test]

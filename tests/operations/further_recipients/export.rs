@@ -28,7 +28,7 @@ async fn download(shop: &Shop, page: &str) -> (String, bool) {
 }
 
 #[tokio::test]
-async fn subjects_stay_text_and_codes_stay_masked() {
+async fn subjects_stay_text_and_sensitive_ones_stay_hidden() {
     let shop = shop().await;
     let subjects = [
         ("Rechnung für Müller - März", "Rechnung für Müller - März"),
@@ -36,7 +36,7 @@ async fn subjects_stay_text_and_codes_stay_masked() {
         ("=1+1", "'=1+1"),
         ("@SUM(A1);-2+3", "'@SUM(A1);'-2+3"),
         ("Say \"hi\", Ada", "\"Say \"\"hi\"\", Ada\""),
-        ("Code 482913", "Code ****"),
+        ("Code 482913", "(hidden)"),
     ];
     for (number, (subject, _)) in subjects.into_iter().enumerate() {
         let mut request = invoice(number, Further::Nobody);
@@ -84,7 +84,7 @@ async fn a_replaced_recipient_and_a_refused_email_say_so() {
     shop.first.set_refusal(Some(UNKNOWN_USER));
     let id = shop.app.send(invoice(0, Further::Bcc)).await;
     shop.wait_until_idle().await;
-    shop.run(&format!("resend {id} --to ada@example.org")).await.expect_success();
+    shop.run(&format!("resend {id} --to ada@example.org --in-place-of {}", customer(0))).await.expect_success();
     shop.wait_until_idle().await;
     let csv = shop.run("list --output csv").await.out;
     assert!(csv.contains(&format!(",REJECTED,the address was rejected; sent again,first,{id}")), "{csv}");

@@ -127,7 +127,7 @@ async fn a_delivery_outweighs_a_rejection_and_a_copy_does_not_hide_one() {
     assert_eq!(shop.badge("messages?delivery=ARRIVED").await, "Delivered");
 
     let replaced = Box::pin(bring_about(&shop, 1, Further::Nobody, Fate::Rejected)).await;
-    shop.run(&format!("resend {replaced} --to ada@example.org")).await.expect_success();
+    shop.run(&format!("resend {replaced} --to ada@example.org --in-place-of {}", customer(1))).await.expect_success();
     assert_eq!(shop.app.wait_for(&replaced, Status::Canceled).await.fate, "REJECTED");
     shop.wait_until_idle().await;
     shop.app.finish().await;
@@ -141,7 +141,7 @@ async fn each_of_two_wrong_addresses_can_be_corrected() {
     request.email.as_mut().unwrap().cc = invoice(1, Further::Nobody).email.unwrap().to;
     let id = shop.app.send(request).await;
     shop.wait_until_idle().await;
-    let fields = format!("id={id}&key=1&recipient={}&to=ada@example.org", customer(0));
+    let fields = format!("id={id}&key=1&counts_for={}&to=ada@example.org", customer(0));
     assert_eq!(shop.console.post("resend", &fields).await.status, 303);
     let missed = async || shop.console.get("messages?delivery=NOT_ARRIVED").await.text();
     assert!(missed().await.contains(&format!("{} and 2 more The address was rejected (Cc)", customer(1))));

@@ -132,7 +132,7 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     let shop = shop().await;
     let id = send(&shop, invoice(0, Further::Bcc)).await;
     bounce(&shop, &id, &customer(0)).await;
-    let copy = resend(&shop, &id, &format!("--to {RIGHT}")).await;
+    let copy = resend(&shop, &id, &format!("--to {RIGHT} --in-place-of {}", customer(0))).await;
     shop.report_delivery(&copy, "first", RIGHT).await;
     assert_result(&shop, &id, EmailResult::Delivered).await;
 

@@ -148,7 +148,7 @@ async fn calls_with_one_key_send_one_copy_also_concurrently_and_at_two_processes
     // A duplicate gets its answer even if the request would be refused by now.
     system.suppress(ADA, "").await;
     assert_eq!(resend(&app, "support", request.clone()).await.unwrap().message_id, copy);
-    let changed = ResendMessageRequest { to: OTHER.into(), ..request };
+    let changed = ResendMessageRequest { to: OTHER.into(), extra: true, ..request };
     assert_refused(resend(&app, "operate", changed).await, "IDEMPOTENCY_KEY_REUSED");
     tokio::join!(system.app.finish(), app.finish());
 }
@@ -294,7 +294,7 @@ async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
     let first = system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(HIDDEN) }).await;
     let api = system.with_clients(|setup| setup).await;
     system.app.finish().await;
-    resend(&api, "operate", again(&first, OTHER)).await.unwrap();
+    resend(&api, "operate", ResendMessageRequest { in_place_of: HIDDEN.into(), ..again(&first, OTHER) }).await.unwrap();
     let request = EraseMessagesRequest { address: HIDDEN.into(), ..Default::default() };
     let erased = operator(&api).erase_messages(with_key(request, "operate")).await.unwrap().into_inner();
     assert_eq!((erased.count, erased.still_on_their_way), (0, 1));

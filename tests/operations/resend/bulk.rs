@@ -226,7 +226,8 @@ async fn emails_that_must_not_be_sent_again_are_skipped_and_counted() {
     system.sent(to("delivered")).await;
     report(&system, "DELIVERED", "address = 'delivered@example.org'").await;
     let (corrected, by_older_version) = (system.sent(to("misspelled")).await, system.sent(to("older")).await);
-    system.received(&resend(app, "", again(&corrected, OTHER)).await.unwrap().message_id).await;
+    let correction = ResendMessageRequest { in_place_of: "misspelled@example.org".into(), ..again(&corrected, OTHER) };
+    system.received(&resend(app, "", correction).await.unwrap().message_id).await;
     system.received(&resend(app, "", again(&by_older_version, "")).await.unwrap().message_id).await;
     database.execute(&format!("update copy_link set recipients = null where first_id = '{by_older_version}'")).await;
     // An older version has written a link, and has then failed to store the copy.

@@ -23,7 +23,7 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
     let refused = run_as(&app, "support", &format!("resend {first}")).await;
     assert!(refused.code == 5 && refused.err.contains(ADA) && refused.err.contains("--to ADDRESS"), "{refused:?}");
 
-    let line = format!("resend {first} --to {OTHER} --idempotency-key ticket-7");
+    let line = format!("resend {first} --to {OTHER} --in-place-of {ADA} --idempotency-key ticket-7");
     let sent = run_as(&app, "operate", &line).await;
     let copy = sent.expect_success().split(' ').next().unwrap();
     assert_eq!(

@@ -88,7 +88,7 @@ async fn a_suppressed_address_is_pointed_out_and_operate_corrects_or_removes_it(
         "{}",
         form.text()
     );
-    for fields in [format!("to={OTHER}"), format!("recipient={OTHER}"), "remove=shown:".to_owned()] {
+    for fields in [format!("to={OTHER}&counts_for=nobody"), format!("recipient={OTHER}"), "remove=shown:".to_owned()] {
         support.post("resend", &format!("{}&{fields}", form.hidden_fields())).await.assert(403, "scope operate");
     }
 
@@ -100,7 +100,9 @@ async fn a_suppressed_address_is_pointed_out_and_operate_corrects_or_removes_it(
     submit("to=").await.assert(409, "Nothing was sent");
     submit("to=ada").await.assert(400, "has no");
     // The page had not shown the entry of this address.
-    submit(&format!("to={BOB}&remove=shown:")).await.assert(409, "bob@example.org is on the suppression list");
+    submit(&format!("to={BOB}&counts_for=nobody&remove=shown:"))
+        .await
+        .assert(409, "bob@example.org is on the suppression list");
     assert_eq!((system.count("message").await, system.count("suppression").await), (1, 2));
     assert_eq!(system.received(copy_of(&submit(&format!("to={OTHER}&counts_for=nobody")).await)).await.0, [OTHER]);
     assert_eq!(system.received(copy_of(&submit("remove=shown:").await)).await.0, [ADA]);
@@ -160,23 +162,12 @@ async fn a_correction_needs_its_recipient_takes_a_pasted_name_and_says_that_it_h
     let mut operator = Visitor::signed_in(&app, "operate").await;
     let form = operator.get(&format!("resend?id={first}")).await.hidden_fields();
     let for_all = operator.post("resend", &format!("{form}&recipient=all&to={OTHER}&counts_for=")).await;
-    for_all.assert(400, "the one recipient whose address is corrected");
+    for_all.assert(400, "needs a choice");
 
-    let sent = operator.post("resend", &format!("{form}&recipient={BOB}&to=Bo+%3C{OTHER}%3E&remove=shown:")).await;
+    let sent = operator.post("resend", &format!("{form}&counts_for={BOB}&to=Bo+%3C{OTHER}%3E&remove=shown:")).await;
     assert_eq!(system.received(copy_of(&sent)).await.0, [OTHER]);
     operator.cookie += &format!("; {}", sent.cookie());
     let page = operator.get(sent.header("location")).await;
     page.assert(200, "It counts for bob@example.org. Nothing was removed from the suppression list");
-    tokio::join!(system.app.finish(), app.finish());
-}
-
-#[tokio::test]
-async fn the_correction_of_an_email_that_no_provider_would_take_is_no_extra_copy() {
-    let system = System::start().await;
-    let declined = "status:dot:552 5.3.4 Message too big";
-    let first = system.sent_with_fault(email_to(ADA), declined, Status::FailedNotRetryable).await;
-    let app = system.with_clients(|setup| setup).await;
-    let form = Visitor::signed_in(&app, "operate").await.get(&format!("resend?id={first}")).await;
-    assert!(form.body.contains("value=\"nobody\">"), "{}", form.body);
     tokio::join!(system.app.finish(), app.finish());
 }

@@ -103,8 +103,10 @@ fn with_key<T>(message: T, key: &str) -> Request<T> {
     request
 }
 
+/// A copy to [`OTHER`] corrects the address of Ada.
 fn again(id: &str, to: &str) -> ResendMessageRequest {
-    ResendMessageRequest { message_id: id.into(), to: to.into(), ..Default::default() }
+    let in_place_of = if to == OTHER { ADA } else { "" }.into();
+    ResendMessageRequest { message_id: id.into(), to: to.into(), in_place_of, ..Default::default() }
 }
 
 /// Returns the response, or the reason and the message of the error. A service without clients ignores the key.

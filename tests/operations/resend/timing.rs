@@ -54,7 +54,7 @@ async fn a_delivery_cancels_a_single_copy_only_if_that_was_to_replace_the_email(
     let first = system.sent(email_to(ADA)).await;
     set_mode(&system, ProviderMode::Off).await;
     let replacement = resend(&system.app, "", again(&first, "")).await.unwrap().message_id;
-    let extra = ResendMessageRequest { extra: true, ..again(&first, OTHER) };
+    let extra = ResendMessageRequest { extra: true, in_place_of: String::new(), ..again(&first, OTHER) };
     let redirected = resend(&system.app, "", extra).await.unwrap().message_id;
     report(&system, &first, DeliveryEventKind::Delivered, ADA).await;
     assert_eq!(system.app.status(&replacement).await.status(), Status::Canceled);

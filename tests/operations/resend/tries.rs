@@ -58,7 +58,7 @@ async fn an_email_whose_copies_fail_and_bounce_keeps_one_row_until_a_copy_arrive
     visitor.get(&format!("cancel?id={copy}")).await.assert(200, ADA);
     assert_eq!(system.with_fault("reject:*", "retry --result not-arrived --yes").await, "1 will be retried\n");
 
-    system.with_fault("reject:*", &format!("resend {first} --to {OTHER}")).await;
+    system.with_fault("reject:*", &format!("resend {first} --to {OTHER} --in-place-of {ADA}")).await;
     system.with_fault("none", resend_all).await;
     report(&system, "BOUNCED", "id = (select id from message order by id desc limit 1)").await;
     let rows = system.listed("--result not-arrived").await;

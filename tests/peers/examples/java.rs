@@ -145,7 +145,7 @@ async fn shows_a_late_bounce_until_a_copy_is_sent(shop: &Shop, dev: &Dev) {
     shop.wait_for("late", "NOT_ARRIVED").await;
 
     let mut resend = postrider(["resend", sent["messageId"].as_str().unwrap(), "--to", "anna@example.org"]);
-    resend.env("POSTRIDER_ADDRESS", dev.caller.url());
+    resend.args(["--in-place-of", "bounce+3@example.org"]).env("POSTRIDER_ADDRESS", dev.caller.url());
     run(resend).await.expect_success();
     shop.wait_for("late", "DELIVERED").await;
 }

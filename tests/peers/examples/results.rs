@@ -58,7 +58,7 @@ async fn delivered_to_a_corrected_address(dev: &Dev) -> Invoice {
     let (number, customer) = ("corrected", "bounce+typo@example.org");
     let id = dev.caller.send(invoice_with_archive(customer, &key(number))).await;
     wait_for_events(dev, &id, &[DeliveryEventKind::Bounced, DeliveryEventKind::Delivered]).await;
-    operate(dev, &["resend", &id, "--to", "corrected@example.org"]).await;
+    operate(dev, &["resend", &id, "--to", "corrected@example.org", "--in-place-of", customer]).await;
     let copy = dev.caller.status(&id).await.copies.remove(0);
     wait_for_events(dev, &copy, &[DeliveryEventKind::Delivered]).await;
     Invoice { number, customer, id, result: "DELIVERED" }

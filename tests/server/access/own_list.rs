@@ -144,8 +144,8 @@ async fn a_sensitive_email_is_listed_without_its_code_and_metadata() {
     let mut request = SendEmailRequest { sensitive: true, ..about("Code 482913") };
     request.email.as_mut().expect("an email").metadata.insert("token".into(), "hidden".into());
     send(&service, "shop", request).await;
-    assert_eq!(list(&service, "shop", searching("code")).await.unwrap().messages[0].subject, "Code ****");
-    for text in ["Code 482913", "hidden", "Enclosed"] {
+    assert_eq!(list(&service, "shop", searching("")).await.unwrap().messages[0].subject, "(hidden)");
+    for text in ["Code", "482913", "hidden", "Enclosed"] {
         assert_eq!(list(&service, "shop", searching(text)).await.unwrap().messages, [], "{text}");
     }
 }

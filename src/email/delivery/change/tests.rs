@@ -1,5 +1,5 @@
 use super::*;
-use crate::delivery::{Doubt, Row, reach::tests::steps};
+use crate::delivery::{Doubt, Reach, Row, reach::tests::steps};
 
 const ONE: RecipientIndex = RecipientIndex(0);
 const NOW: OffsetDateTime = datetime!(2026-01-02 0:00 UTC);

@@ -115,6 +115,34 @@ fn a_bounce_counts_unless_its_provider_has_refused_the_email() {
         ("a:500", ReportUse::Withhold),
         ("a:500, confirmed", ReportUse::Record),
     ] {
-        assert_eq!(ask(text, |history| history.report_use(&bounce, ONE)), expected, "{text}");
+        assert_eq!(ask(text, |history| history.report_use(&bounce, ONE, None)), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_withheld_bounce_says_nothing_about_a_later_attempt_unless_the_address_does_not_exist() {
+    for (text, expected) in [
+        ("a:500, a:500, a:blocked, confirmed", ReportUse::Record),
+        ("a:500, a:blocked, a:500, confirmed", ReportUse::Withhold),
+        ("a:500, a:blocked, a:lost, confirmed", ReportUse::Withhold),
+        ("a:500, a:no such address, a:500, confirmed", ReportUse::Record),
+    ] {
+        let (entries, reports) = steps(text);
+        let history = History { entries: &entries, reports: &[], recipient_count: 1 };
+        assert_eq!(history.report_use(&reports[0].event, ONE, Some(reports[0].received_at)), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_late_refusal_ends_only_the_doubt_of_the_takeover_before_it() {
+    for (kinds, expected) in [
+        ([HistoryKind::Reclaim, HistoryKind::LateOutcome], Reach::No),
+        ([HistoryKind::LateOutcome, HistoryKind::Reclaim], Reach::Maybe(Doubt::LostReply)),
+    ] {
+        let entries = kinds.map(|kind| {
+            let step = if kind == HistoryKind::Reclaim { "a:lost" } else { "a:503" };
+            HistoryEntry { kind, ..steps(step).0.remove(0) }
+        });
+        assert_eq!(History { entries: &entries, reports: &[], recipient_count: 1 }.reach(ONE), expected);
     }
 }

@@ -381,7 +381,7 @@ fn in_charset(charset: &str, word: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn each_charset_is_read_or_refused_by_its_name() {
+fn each_charset_is_read_by_its_name() {
     for (charset, word, expected) in [
         ("shift_jis", &b"\x90\xbf\x8b\x81\x8f\x91"[..], "請求書"),
         ("iso-2022-jp", b"\x1b$B@A5a=q\x1b(B", "請求書"),
@@ -405,16 +405,17 @@ fn each_charset_is_read_or_refused_by_its_name() {
             assert_eq!(email.subject, expected, "{charset}");
         }
     }
-    for (charset, word) in
-        [("x-klingon", &b"a"[..]), ("cp437", b"\x81"), ("hz-gb-2312", b"~{Dc:C~}"), ("shift_jis", b"\x90")]
+}
+
+#[test]
+fn a_label_that_is_unknown_or_violated_counts_as_none() {
+    for (charset, word) in [("x-klingon", "Grüße".as_bytes()), ("utf-8", b"Gr\xfc\xdfe"), ("us-ascii", b"Gr\xfc\xdfe")]
     {
-        let refusal = read_bytes(in_charset(charset, word)).expect_err(charset);
-        assert!(refusal.contains(charset), "{refusal}");
+        let email = read_bytes(in_charset(charset, word)).expect(charset);
+        assert_eq!([email.subject, email.text], ["Grüße"; 2], "{charset}");
     }
-    let unnamed = read_bytes(b"From: a@b.example\r\n\r\nGr\xfc\xdfe".to_vec());
-    assert_eq!(unnamed.expect_err("unnamed"), "a text names no charset and is not UTF-8");
-    let raw_header = read_bytes(b"From: a@b.example\r\nSubject: Gr\xfc\xdfe\r\n\r\nHello".to_vec());
-    assert_eq!(raw_header.expect_err("unnamed"), "the header Subject names no charset and is not UTF-8");
+    let unnamed = read_bytes(b"From: a@b.example\r\nSubject: Gr\xfc\xdfe\r\n\r\nGr\xfc\xdfe".to_vec()).unwrap();
+    assert_eq!([unnamed.subject, unnamed.text], ["Grüße"; 2]);
 }
 
 #[test]

@@ -167,8 +167,7 @@ fn check_for_relay(draft: &MimeDraft) -> TestCaseResult {
     }
 
     // It has the files that the policy has checked.
-    let decoder = Decoder::new(mime);
-    let mut reader = Reader::new(&decoder);
+    let mut reader = Reader::new();
     let parts = reader.read(mime).and_then(|parts| reader.drafts(parts, Bodies::Encoded)).expect("it can be read");
     prop_assert_eq!(files(&parts), files(&draft.parts));
     Ok(())

@@ -10,6 +10,7 @@ use postrider_email::{
     delivery::{self, DeliveryEventKind, EmailResult, ProviderName, Status},
     message::{MessageId, Priority},
 };
+use postrider_monitoring::wording;
 use postrider_primitives::boxed;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
 use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, ListQuery, MessageStatus, PageCursor};
@@ -147,6 +148,7 @@ impl Operator {
         let ids = Vec::from_iter(listed.messages.iter().map(|row| row.summary.id));
         let sizes = self.store.outbox.content_sizes(&ids).await?;
         let mut page = BulkResendPage { next: listed.next, ..BulkResendPage::default() };
+        page.warnings.extend(wording::uncompared_subjects(listed.uncompared_subjects));
         let mut rows = listed.messages.into_iter();
         let started_at = Instant::now();
         let mut handled = 0;

@@ -29,7 +29,7 @@ use postrider_store::{
 use super::{Error, Operator, ResendRefusal, audit::target};
 pub use automatic::resending_clients;
 pub use bulk::{BulkResendPage, BulkResendRequest};
-use plan::Conflict;
+use plan::{Conflict, is_another_address};
 pub use plan::{InPlaceOf, ResendPlan};
 pub use report::{MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient};
 
@@ -114,13 +114,13 @@ impl Operator {
         newest_seen: Option<MessageId>,
     ) -> Result<ResendResult, Error> {
         let first = self.message(request.id).await?;
+        if !request.may_operate && (is_another_address(&first, request.to.as_ref()) || request.remove_suppression) {
+            return Err(ResendRefusal::NeedsOperate.into());
+        }
         let copies = self.statuses.copies(&[&first]).await?;
         let links = copies.links();
         let plan = ResendPlan::replacing(&first, request.to.as_ref(), &request.in_place_of, &copies)
             .map_err(Error::Invalid)?;
-        if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
-            return Err(ResendRefusal::NeedsOperate.into());
-        }
 
         let key = copy_idempotency_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;

@@ -1,7 +1,7 @@
 //! Plans a copy from the first message and its earlier copies: who gets it, and what happens to the first message.
 
 use postrider_email::{
-    delivery::{self, DeliveryEvent, DeliveryEventKind, OutcomeClass, RecipientState, Status},
+    delivery::{self, DeliveryEvent, Doubt, Reach, Status},
     message::{EmailAddress, MessageId, RecipientIndex},
     policy::Violations,
 };
@@ -13,8 +13,8 @@ use crate::status::{self, Copies, Recipient};
 
 /// For whom a copy to another address counts.
 pub enum InPlaceOf {
-    /// See `ResendPlan::obvious_recipient`.
-    Obvious,
+    /// Only a copy to recipients of the message may leave that open.
+    Unstated,
     Recipient(EmailAddress),
     /// It is an extra copy.
     Nobody,
@@ -53,7 +53,7 @@ pub(crate) enum Conflict {
 impl ResendPlan {
     /// The plan for all recipients of the message, or for `to` alone.
     pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
-        Self::plan(first, to, &InPlaceOf::Obvious, &Copies::default())
+        Self::plan(first, to, &InPlaceOf::Unstated, &Copies::default())
     }
 
     /// The same, in view of the earlier copies.
@@ -63,42 +63,25 @@ impl ResendPlan {
         in_place_of: &InPlaceOf,
         copies: &Copies,
     ) -> Result<Self, Violations> {
-        if let InPlaceOf::Recipient(named) = in_place_of
-            && !contains(&first.recipients, named)
-        {
-            return Err(Violations::one("in_place_of", "is not a recipient of the message"));
-        }
-        Ok(Self::plan(first, to, in_place_of, copies))
-    }
-
-    /// The recipient whose address a copy corrects unless the operator names one: the only one that was missed, or the
-    /// only one of all. That is never one who [awaits a retry](Self::awaits_retry).
-    fn obvious_recipient(first: &MessageStatus) -> Option<&EmailAddress> {
-        let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
-        let (([only], _) | ([], [only])) = (&missed[..], &reached[..]) else { return None };
-        (!Self::awaits_retry(first)).then_some(only.address)
-    }
-
-    /// Whether the message has failed for a recipient although nothing speaks against that address, as in an outage. A
-    /// mistyped domain is often not rejected, but deferred until the retries run out. An email that no provider would take
-    /// fails again in a retry.
-    pub fn awaits_retry(first: &MessageStatus) -> bool {
-        let mut all = (0..).map(RecipientIndex).zip(status::recipients(first));
-        matches!(first.status, Status::FailedRetriesExhausted | Status::FailedOutcomeUnknown)
-            && all.any(|(index, recipient)| {
-                recipient.state == RecipientState::Open && !was_deferred_to_the_end(first, index, &recipient)
-            })
+        let cause = match in_place_of {
+            InPlaceOf::Recipient(named) if !contains(&first.recipients, named) => "is not a recipient of the message",
+            InPlaceOf::Unstated if is_another_address(first, to) => {
+                "is needed for a copy to another address: name the recipient whose address it corrects \
+                 (--in-place-of), or set extra (--extra) if it counts for nobody"
+            }
+            _ => return Ok(Self::plan(first, to, in_place_of, copies)),
+        };
+        Err(Violations::one("in_place_of", cause))
     }
 
     fn plan(first: &MessageStatus, to: Option<&EmailAddress>, in_place_of: &InPlaceOf, copies: &Copies) -> Self {
         let links = copies.links();
         let asked = to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]);
-        let is_to_another_address = to.is_some_and(|to| !contains(&first.recipients, to));
+        let is_to_another_address = is_another_address(first, to);
         let persons = match in_place_of {
             _ if !is_to_another_address => asked.clone(),
-            InPlaceOf::Obvious => Vec::from_iter(Self::obvious_recipient(first).cloned()),
             InPlaceOf::Recipient(named) => vec![named.clone()],
-            InPlaceOf::Nobody => Vec::new(),
+            InPlaceOf::Nobody | InPlaceOf::Unstated => Vec::new(),
         };
         let indexed = first.recipients.iter().cloned().zip((0..).map(RecipientIndex));
         let (counts_for, covered_recipients): (Vec<_>, Vec<_>) =
@@ -126,7 +109,7 @@ impl ResendPlan {
             covered_recipients,
             counts_for,
             is_to_another_address,
-            not_reached: all.iter().filter(|one| !was_reached(one)).map(|one| one.address.clone()).collect(),
+            not_reached: not_reached(first),
             conflict,
             warnings: Vec::new(),
         };
@@ -159,26 +142,20 @@ impl ResendPlan {
     fn recipient_warnings(&self, all: &[Recipient<'_>], in_place_of: &InPlaceOf) -> Vec<String> {
         let mut warnings = Vec::new();
         let mut with_copy = all.iter().filter(|recipient| contains(&self.recipients, recipient.address));
-        if let Some(Recipient { address, .. }) = with_copy.clone().find(|recipient| was_reached(recipient)) {
+        if let Some(Recipient { address, .. }) = with_copy.clone().find(|one| !contains(&self.not_reached, one.address))
+        {
             let address = address.as_str();
             warnings.push(format!("the email may arrive twice: it was sent to {address} before, and did not bounce"));
         }
         if with_copy.any(|recipient| recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint)) {
             warnings.push(ResendSkip::Complained.to_string());
         }
-        match in_place_of {
-            InPlaceOf::Obvious if self.counts_for.is_empty() && !self.not_reached.is_empty() => {
-                let text = "this is an extra copy, and replaces none of the recipients who got nothing. To correct an \
-                            address, select that recipient in the console, or use --in-place-of";
-                warnings.push(text.to_owned());
-            }
-            InPlaceOf::Recipient(named) if !contains(&self.counts_for, named) => {
-                let named = named.as_str();
-                warnings.push(format!(
-                    "this copy does not count for {named}, since it goes to one of the other recipients"
-                ));
-            }
-            _ => {}
+        if let InPlaceOf::Recipient(named) = in_place_of
+            && !contains(&self.counts_for, named)
+        {
+            let named = named.as_str();
+            warnings
+                .push(format!("this copy does not count for {named}, since it goes to one of the other recipients"));
         }
         warnings
     }
@@ -204,16 +181,17 @@ fn history_warning(first: &MessageStatus, earlier_copy: Option<MessageId>) -> Op
     status::has_expired(first).then(|| "the first message had expired, and may be out of date".to_owned())
 }
 
-/// Whether the recipient got nothing, and the retries ran out on a deferral.
-fn was_deferred_to_the_end(first: &MessageStatus, index: RecipientIndex, recipient: &Recipient<'_>) -> bool {
-    first.status == Status::FailedRetriesExhausted
-        && recipient.verdict.is_some_and(|verdict| verdict.class == OutcomeClass::Deferred)
-        && !status::possibly_reached(first).contains(&index)
+pub(super) fn is_another_address(first: &MessageStatus, to: Option<&EmailAddress>) -> bool {
+    to.is_some_and(|to| !contains(&first.recipients, to))
 }
 
-fn was_reached(recipient: &Recipient<'_>) -> bool {
-    recipient.state == RecipientState::Accepted
-        && recipient.delivery.is_none_or(|event| event.kind != DeliveryEventKind::Bounced)
+/// The recipients for whom no provider has accepted the email, or whose email has bounced.
+fn not_reached(first: &MessageStatus) -> Vec<EmailAddress> {
+    let has_it = |index| {
+        matches!(first.history().reach(index), Reach::Delivered | Reach::Accepted | Reach::Maybe(Doubt::UnnamedBounce))
+    };
+    let all = first.recipients.iter().zip(first.history().recipients());
+    all.filter(|(_, index)| !has_it(*index)).map(|(address, _)| address.clone()).collect()
 }
 
 fn contains(addresses: &[EmailAddress], wanted: &EmailAddress) -> bool {

@@ -236,7 +236,7 @@ impl Operator {
         let request = ResendRequest {
             id: first.id,
             to: Some(to.clone()),
-            in_place_of: InPlaceOf::Obvious,
+            in_place_of: InPlaceOf::Unstated,
             not_through: None,
             idempotency_key: String::new(),
             remove_suppression: false,

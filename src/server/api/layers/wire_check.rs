@@ -29,6 +29,7 @@ enum Entries {
     MessageIds,
     Statuses,
     Addresses,
+    Conditions,
     Recipients,
     ReplyTo,
     Attachments,
@@ -38,7 +39,7 @@ enum Entries {
 }
 
 /// The number of entries in each group of [`Entries`].
-type Counts = [usize; 10];
+type Counts = [usize; 11];
 
 /// A repeated field of a request.
 #[derive(Debug)]
@@ -55,13 +56,14 @@ const fn list<T>(name: &'static str, entries: Entries) -> List {
 }
 
 /// Every repeated field of every request.
-const LISTS: [List; 14] = [
+const LISTS: [List; 15] = [
     list::<pb::SendEmailRequest>("postrider.v1.SendEmailBatchRequest.requests", Entries::Requests),
     list::<String>("postrider.v1.BatchGetStatusRequest.message_ids", Entries::MessageIds),
     list::<String>("postrider.v1.MessageIds.message_ids", Entries::MessageIds),
     list::<i32>("postrider.v1.MessageFilter.statuses", Entries::Statuses),
     list::<i32>("postrider.v1.MessageFilter.results", Entries::Statuses),
     list::<String>("postrider.v1.RemoveSuppressionsRequest.addresses", Entries::Addresses),
+    list::<String>("postrider.v1.ImportSuppressionsRequest.conditions", Entries::Conditions),
     list::<pb::Mailbox>("postrider.v1.Email.to", Entries::Recipients),
     list::<pb::Mailbox>("postrider.v1.Email.cc", Entries::Recipients),
     list::<pb::Mailbox>("postrider.v1.Email.bcc", Entries::Recipients),
@@ -75,7 +77,7 @@ const LISTS: [List; 14] = [
 impl Entries {
     fn limit(self, email: &ListLimits) -> usize {
         match self {
-            Self::Requests | Self::MessageIds | Self::Statuses | Self::Addresses => MAX_ENTRIES,
+            Self::Requests | Self::MessageIds | Self::Statuses | Self::Addresses | Self::Conditions => MAX_ENTRIES,
             Self::Recipients => email.recipients,
             Self::ReplyTo => email.reply_to,
             Self::Attachments => email.attachments,

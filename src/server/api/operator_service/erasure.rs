@@ -59,6 +59,7 @@ pub(super) fn response(request: &pb::EraseMessagesRequest, page: ErasedPage) -> 
         count: page.count,
         as_sender: page.as_sender,
         refused_emails: page.refused_emails,
+        uncompared_subjects: page.uncompared_subjects,
         still_on_their_way: page.still_on_their_way,
         next_page_token,
     }

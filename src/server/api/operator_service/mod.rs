@@ -21,7 +21,7 @@ use postrider_config::{ClientScope, DEFAULT_CLIENT};
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
 use postrider_operations::{
     list::{Detail, MAX_ROWS},
-    operator::{BulkRequest, ExportPosition, LaneName, MessageContent, Operator, Selection, input},
+    operator::{BulkCounts, BulkRequest, ExportPosition, LaneName, MessageContent, Operator, Selection, input},
     problems::Findings,
     status::{Disclosure, describe_copies},
     suppression_csv::Import,
@@ -87,6 +87,7 @@ impl OperatorService for OperatorApi {
             sender_applied: query.filter.sender.is_some(),
             retention: self.operator().settings().retention.finished.try_into().ok(),
             hint: hint.unwrap_or_default(),
+            uncompared_subjects: page.uncompared_subjects,
         };
         if let Some(own_list) = own_list {
             own_list.hide_other_clients(&mut response);
@@ -192,12 +193,15 @@ impl OperatorService for OperatorApi {
         }
         let request = BulkRequest { selection, dry_run, include_outcome_unknown, is_from_list: from_list, limit: None };
         let skipped = if explain { self.operator().not_retryable(&request).await.or_status()? } else { Vec::new() };
+        let is_preview = request.is_preview_of_ids();
         let result = self.operator().retry(&actor, request).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
         Ok(Response::new(pb::RetryMessagesResponse {
             count: result.messages,
             skipped,
             may_have_arrived: result.skipped,
+            message_ids: previewed_ids(&result, is_preview),
+            uncompared_subjects: result.uncompared_subjects,
         }))
     }
 
@@ -218,10 +222,13 @@ impl OperatorService for OperatorApi {
         let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
         let selection = messages::read_selection(selection)?;
         let request = BulkRequest { dry_run, ..BulkRequest::new(selection) };
+        let is_preview = request.is_preview_of_ids();
         let result = self.operator().cancel(&actor, request).await.or_status()?;
         Ok(Response::new(pb::CancelMessagesResponse {
             count: result.messages,
             may_have_been_sent: result.may_have_been_sent,
+            message_ids: previewed_ids(&result, is_preview),
+            uncompared_subjects: result.uncompared_subjects,
         }))
     }
 
@@ -232,9 +239,15 @@ impl OperatorService for OperatorApi {
         let (actor, pb::ConfirmMessagesRequest { selection, dry_run, note }) = split_actor(request);
         let request = BulkRequest { dry_run, ..BulkRequest::new(messages::read_selection(selection)?) };
         let skipped = self.operator().not_confirmable(&request).await.or_status()?;
+        let is_preview = request.is_preview_of_ids();
         let result = self.operator().confirm(&actor, request, &note).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
-        Ok(Response::new(pb::ConfirmMessagesResponse { count: result.messages, skipped }))
+        Ok(Response::new(pb::ConfirmMessagesResponse {
+            count: result.messages,
+            skipped,
+            message_ids: previewed_ids(&result, is_preview),
+            uncompared_subjects: result.uncompared_subjects,
+        }))
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
@@ -470,11 +483,14 @@ impl OperatorService for OperatorApi {
         let selection =
             if selection.is_some() { messages::read_selection(selection)? } else { Selection::Filter(Box::default()) };
         let request = BulkRequest { dry_run, include_outcome_unknown, ..BulkRequest::new(selection) };
+        let is_preview = request.is_preview_of_ids();
         let result = self.operator().release(&actor, request).await.or_status()?;
         Ok(Response::new(pb::ReleaseRestoredMessagesResponse {
             count: result.messages.try_into().unwrap_or(i64::MAX),
             still_held: result.skipped,
             too_old: result.too_old,
+            message_ids: previewed_ids(&result, is_preview),
+            uncompared_subjects: result.uncompared_subjects,
         }))
     }
 }
@@ -484,6 +500,10 @@ impl OperatorService for OperatorApi {
 fn split_actor<T>(request: Request<T>) -> (Actor, T) {
     let client = client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT));
     (Actor { client, source: AuditSource::Grpc }, request.into_inner())
+}
+
+fn previewed_ids(result: &BulkCounts, is_preview: bool) -> Vec<String> {
+    result.changed.iter().filter(|_| is_preview).map(ToString::to_string).collect()
 }
 
 /// Reads a page size. Returns `None` for 0, which means "not set".

@@ -36,7 +36,7 @@ pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool)
         Some(_) if extra => return Err(errors::invalid_field("extra", "cannot be combined with in_place_of")),
         Some(address) => InPlaceOf::Recipient(address),
         None if extra => InPlaceOf::Nobody,
-        None => InPlaceOf::Obvious,
+        None => InPlaceOf::Unstated,
     };
     let not_through = read_provider(&not_through);
     Ok(ResendRequest { id, to, in_place_of, not_through, idempotency_key, remove_suppression, dry_run, may_operate })

@@ -64,6 +64,9 @@ pub(super) fn read_entry_removal(request: &pb::RemoveSuppressionsRequest) -> Res
     Ok(EntryRemoval { filter, only_for_all_clients: request.only_for_all_clients, dry_run: request.dry_run })
 }
 
+/// Each condition of an import takes a pass through the file.
+const MAX_CONDITIONS: usize = 20;
+
 pub(super) fn read_import(request: pb::ImportSuppressionsRequest) -> Result<ImportRequest, Status> {
     let date_order = match pb::DateOrder::try_from(request.date_order) {
         Ok(pb::DateOrder::Unspecified) => None,
@@ -73,8 +76,16 @@ pub(super) fn read_import(request: pb::ImportSuppressionsRequest) -> Result<Impo
     };
     let client = input::client("client", &request.client).or_status()?;
     let reason = read_reason("reason", request.reason)?;
-    let pb::ImportSuppressionsRequest { csv, import_id, skip_invalid, dry_run, .. } = request;
-    Ok(ImportRequest { csv, options: ImportOptions { client, reason, date_order }, import_id, skip_invalid, dry_run })
+    let pb::ImportSuppressionsRequest { csv, import_id, skip_invalid, dry_run, conditions, all_rows, .. } = request;
+    if all_rows && !conditions.is_empty() {
+        return Err(errors::invalid_field("all_rows", "cannot be combined with conditions"));
+    }
+    if conditions.len() > MAX_CONDITIONS {
+        return Err(errors::invalid_field("conditions", format!("has more than {MAX_CONDITIONS} entries")));
+    }
+    let chosen = (all_rows || !conditions.is_empty()).then_some(conditions);
+    let options = ImportOptions { client, reason, date_order, chosen };
+    Ok(ImportRequest { csv, options, import_id, skip_invalid, dry_run })
 }
 
 pub(super) fn read_reason(field: &str, value: i32) -> Result<Option<SuppressionReason>, Status> {

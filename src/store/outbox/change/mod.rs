@@ -138,6 +138,11 @@ impl Outbox {
         self.change_with(operation, ids, mode, Extent::History, decide).await
     }
 
+    /// Reads those of these messages that exist, without a lock, in the order of their IDs.
+    pub(crate) async fn read_stored(&self, operation: &'static str, ids: &[Uuid]) -> Result<Vec<Change>, StoreError> {
+        self.change(operation, ids, Mode::DryRun, |_| {}).await
+    }
+
     /// As [`change`](Self::change), for a decision that needs more or less of each message.
     pub(crate) async fn change_with(
         &self,

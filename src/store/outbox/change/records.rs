@@ -1,7 +1,7 @@
 //! Converts rows and entries to and from the JSON of `read.sql` and `write.sql`. The fields have the names of columns.
 
 use postrider_email::{
-    delivery::{HistoryEntry, HistoryKind, LastAttempt, ProviderName, Row, Status, WaitReason},
+    delivery::{HistoryEntry, HistoryKind, LastAttempt, OutcomeClass, ProviderName, Row, Status, WaitReason},
     message::UnknownOutcome,
 };
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,9 @@ impl RowRecord {
 
     pub(super) fn into_row(self, now: OffsetDateTime) -> Result<Row, StoreError> {
         let time = |time: Option<Timestamp>| time.map(|time| time.0);
-        let last_class = self.last_class.as_deref().map(parse_class).transpose()?;
+        // An outcome that only a later version knows may have sent the email.
+        let last_class =
+            self.last_class.as_deref().map(|name| parse_class(name).unwrap_or(OutcomeClass::OutcomeUnknown));
         Ok(Row {
             status: Status::parse(&self.status)
                 .ok_or_else(|| unreadable(format_args!("unknown status {}", self.status)))?,

@@ -53,6 +53,7 @@ pub fn encode_message(message: &Message) -> PlainContent {
         not_through: message.not_through.clone(),
         tracking_opt_outs: message.tracking_opt_outs.iter().cloned().collect(),
         marked_by: message.marked_by.clone(),
+        phrase: message.phrase.clone(),
         blanket_mark: from_blanket_mark(message.blanket_mark).into(),
         ..Default::default()
     };
@@ -97,7 +98,7 @@ fn encode_without_body(version: i16, content: Vec<u8>) -> Option<PlainContent> {
     if version > NEWEST_VERSION {
         return None;
     }
-    let marked_by = content.marked_by.take();
+    let (marked_by, phrase) = (content.marked_by.take(), content.phrase.take());
     let stored::Content { blanket_mark, scheduled_for_us, .. } = content;
     let email = into_email_without_body(content, ContentKind::from_version(version), None).ok()?;
     Some(encode(
@@ -105,6 +106,7 @@ fn encode_without_body(version: i16, content: Vec<u8>) -> Option<PlainContent> {
         stored::Content {
             sensitive: true,
             marked_by,
+            phrase,
             blanket_mark,
             scheduled_for_us,
             is_body_removed: true,

@@ -293,7 +293,7 @@ impl ContentRow {
         let expire_at = content.expire_at_us.map(encoding::into_time).transpose()?;
         // For a copy, this is the provider through which it must not be sent.
         let not_through = content.not_through.take();
-        let marked_by = content.marked_by.take();
+        let (marked_by, phrase) = (content.marked_by.take(), content.phrase.take());
         let blanket_mark = encoding::into_blanket_mark(content.blanket_mark());
         let tracking_opt_outs = content.tracking_opt_outs.drain(..).collect();
         let kind = ContentKind::from_version(self.content_version);
@@ -316,6 +316,7 @@ impl ContentRow {
             sensitive,
             marked_by,
             blanket_mark,
+            phrase,
             tracking_opt_outs,
             scheduled_for,
             expire_at,

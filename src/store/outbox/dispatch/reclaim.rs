@@ -61,8 +61,7 @@ impl Outbox {
         let mut ended = 0;
         loop {
             let found = self.find_for_reclaim(&request, Scope::Overdue).await?;
-            ended +=
-                self.reclaim_found(&found, &request).await?.iter().filter(|change| change.is_applied()).count() as u64;
+            ended += self.reclaim_found(&found, &request).await?.len() as u64;
             if found.len() < END_BATCH_SIZE {
                 return Ok(ended);
             }

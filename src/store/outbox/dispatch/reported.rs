@@ -42,14 +42,14 @@ impl Outbox {
     /// its attempt has ended with an unknown outcome. Runs one SQL statement if there is no event.
     #[boxed]
     pub async fn is_reported(&self, id: MessageId, open: &[RecipientIndex]) -> Result<bool, StoreError> {
-        let found = self.change("recover", &self.with_reports(&[id.as_uuid()]).await?, Mode::DryRun, |_| {}).await?;
+        let found = self.read_stored("recover", &self.with_reports(&[id.as_uuid()]).await?).await?;
         Ok(found.iter().any(|change| change.message.is_reported(open)))
     }
 
     /// Reads the record of a message's attempts. Runs one transaction.
     #[boxed]
     pub async fn earlier_attempts(&self, id: MessageId) -> Result<EarlierAttempts, StoreError> {
-        let found = self.change("recover", &[id.as_uuid()], Mode::DryRun, |_| {}).await?.pop();
+        let found = self.read_stored("recover", &[id.as_uuid()]).await?.pop();
         let earlier = |change: Change| EarlierAttempts {
             lost_replies: change.message.history().silent_providers(),
             account: change.account,

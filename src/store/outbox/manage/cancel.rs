@@ -1,14 +1,16 @@
 //! Cancels messages. `delivery/change.rs` says what that does to each.
 
-use std::collections::HashSet;
-
 use postrider_email::{
     delivery::{Canceler, Event, Status},
     message::{ClientId, MessageId},
 };
 use postrider_primitives::boxed;
+use uuid::Uuid;
 
-use crate::{Change, Mode, Outbox, StoreError, outbox::change};
+use crate::{
+    Change, Extent, Mode, Outbox, StoreError,
+    outbox::{change, copy_links},
+};
 
 impl Outbox {
     /// Cancels messages as their application does, and returns the status of each, in input order. Returns `None` for
@@ -35,24 +37,37 @@ impl Outbox {
     }
 
     /// Cancels messages of any client as an operator does, and also their automatic copies that are still to be made.
-    /// Returns for each one that it changed whether it may have been sent. A retry after a lost reply returns only the
-    /// messages that the first try did not cancel.
+    /// Returns the messages that it has changed, each with whether it may have been sent. A retry after a lost reply
+    /// returns only those that the first try did not cancel.
     #[boxed]
-    pub async fn cancel_many(&self, ids: &[MessageId], mode: Mode) -> Result<Vec<bool>, StoreError> {
+    pub async fn cancel_many(&self, ids: &[MessageId], mode: Mode) -> Result<Vec<(Uuid, bool)>, StoreError> {
         self.hold_before_change().await?;
-        let awaiting: HashSet<_> = self.awaiting_copy(ids).await?.into_iter().map(|(id, _)| id.as_uuid()).collect();
-        let cancel = |change: &mut Change| {
-            if awaiting.contains(&change.id) {
+        let mut canceled = Vec::new();
+        for ids in change::distinct(&change::uuids(ids)).chunks(change::MAX_LOCKED) {
+            let changes = self.database.general_pool.with_retries("cancel", || self.try_cancel(ids, mode)).await?;
+            if mode == Mode::Write {
+                self.trace_ends(&changes);
+            }
+            // Of a finished message, only the automatic copy was canceled.
+            let may_be_sent = |one: &Change| !one.before.status.is_finished() && one.message.may_have_been_sent();
+            canceled.extend(changes.iter().filter(|one| one.is_applied()).map(|one| (one.id, may_be_sent(one))));
+        }
+        Ok(canceled)
+    }
+
+    async fn try_cancel(&self, ids: &[Uuid], mode: Mode) -> sqlx::Result<Vec<Change>> {
+        let (mut tx, mut changes) = change::begin(&self.database, ids, mode, Extent::History).await?;
+        let reported = Vec::from_iter(changes.iter().filter(|one| !one.message.reports.is_empty()).map(|one| one.id));
+        let mut awaiting = copy_links::awaiting(&mut tx, &reported).await?;
+        // The job may have made its copy just before the lock. That copy is then canceled like any message.
+        let links = copy_links::read(&mut tx, &Vec::from_iter(awaiting.iter().map(|(id, _)| *id))).await?;
+        awaiting.retain(|(id, recipient)| !links.is_sent_again(*id, *recipient));
+        for change in &mut changes {
+            if awaiting.iter().any(|(id, _)| id.as_uuid() == change.id) {
                 change.apply(Event::AutomaticCopyCanceled);
             }
             change.apply(Event::Canceled(Canceler::Operator));
-        };
-        let changes = self.change("cancel", &change::uuids(ids), mode, cancel).await?;
-        if mode == Mode::Write {
-            self.trace_ends(&changes);
         }
-        let canceled = changes.iter().filter(|change| change.is_applied());
-        // Of a finished message, only the automatic copy was canceled.
-        Ok(canceled.map(|change| !change.before.status.is_finished() && change.message.may_have_been_sent()).collect())
+        self.commit(tx, &changes, mode).await.map(|()| changes)
     }
 }

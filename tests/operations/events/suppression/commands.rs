@@ -89,9 +89,6 @@ async fn an_unsubscribe_from_only_some_emails_is_not_imported() {
         ("", "address,tags,created_at", &*format!("newsletter,{at}"), &*format!("*,{at}")),
         (" --reason unsubscribe", "address,tags", "newsletter", "\"offers,*\""),
         ("", "address,tags,created_at", "newsletter,2026-03-14", "*,2026-03-14"),
-        ("", "email,group_id,group_name,created_at", "7,News,1773523800", ",,1773523800"),
-        (" --reason unsubscribe", "email,group_id", "7", ""),
-        ("", "email,event,tags", "group_unsubscribe,news", "unsubscribe,news"),
         ("", postmark, "ManualSuppression,Recipient", "ManualSuppression,Customer"),
         ("", postmark, "ManualSuppression,Recipient", "SpamComplaint,Recipient"),
     ] {
@@ -102,8 +99,15 @@ async fn an_unsubscribe_from_only_some_emails_is_not_imported() {
         let removed = command(&app, &format!("suppressions remove {GONE}"), "").await;
         assert_eq!(removed.expect_success(), "entries removed: 1\n");
     }
-    let contacts = format!("email,address,tags\n{ADA},1 Main Street,customer\n");
-    let imported = command(&app, "suppressions import - --reason unsubscribe", &contacts).await;
-    assert_eq!(imported.expect_success(), "1 found, 1 added, 0 skipped, 0 invalid\n");
+    let contacts = format!("email,unsubscribed\n{ADA},false\n{GONE},true\n");
+    let refused = command(&app, "suppressions import - --reason unsubscribe", &contacts).await;
+    assert!(refused.code == 2 && refused.err.contains(r#"unsubscribed: "false" (1), "true" (1)"#), "{refused:?}");
+    assert_eq!(app.database.count("suppression").await, 0);
+    let imported =
+        command(&app, "suppressions import - --reason unsubscribe --where unsubscribed=true", &contacts).await;
+    assert_eq!(imported.expect_success(), "1 found, 1 added, 1 skipped, 0 invalid\n");
+    assert_eq!(app.database.scalar::<String>("select address from suppression").await, GONE);
+    let imported = command(&app, "suppressions import - --reason manual --all-rows", &contacts).await;
+    assert_eq!(imported.expect_success(), "2 found, 1 added, 0 skipped, 0 invalid\n");
     app.finish().await;
 }

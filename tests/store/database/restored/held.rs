@@ -203,7 +203,7 @@ async fn the_remedy_for_a_marker_that_stays_missing_holds_the_emails() {
     let canceled = [ids[1].parse().unwrap()];
     outbox.cancel_many(&canceled, Mode::Write).await.expect_err("nobody can tell whether it was sent");
     site.execute(ORIGINAL, problem.next_step.split('`').nth(1).unwrap()).await;
-    assert_eq!(outbox.cancel_many(&canceled, Mode::Write).await.unwrap(), [true]);
+    assert_eq!(outbox.cancel_many(&canceled, Mode::Write).await.unwrap(), [(canceled[0].as_uuid(), true)]);
     assert_holds(&process, &ids[..1], "later@example.org").await;
     process.finish().await;
 }

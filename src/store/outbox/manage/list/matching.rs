@@ -35,7 +35,8 @@ impl SearchText {
         }
         // A whole address names one person.
         if let Some(address) = &self.address_key {
-            let mut texts = message.subject.iter().chain(message.names.iter().flatten()).chain(&message.values);
+            let mut texts =
+                message.searched_subject().into_iter().chain(message.names.iter().flatten()).chain(&message.values);
             let is_recipient = message.recipients.iter().any(|own| address_key(own) == *address);
             return if is_recipient || texts.any(|text| has_address(text, address)) {
                 Fit::Whole
@@ -44,7 +45,7 @@ impl SearchText {
             };
         }
         let addresses: Vec<Folded> = message.recipients.iter().map(|address| Folded::address(address)).collect();
-        let phrases = message.subject.iter().chain(message.names.iter().flatten());
+        let phrases = message.searched_subject().into_iter().chain(message.names.iter().flatten());
         let phrases: Vec<Folded> = phrases.map(|text| Folded::new(text)).collect();
         let values: Vec<Folded> = message.values.iter().map(|value| Folded::new(value)).collect();
 

@@ -42,6 +42,8 @@ pub struct Page<T> {
     pub searched_since: Option<OffsetDateTime>,
     /// Whether it begins with exact matches of a search.
     pub has_exact_matches: bool,
+    /// How many messages in its part of the list match but for a subject that is hidden or masked.
+    pub uncompared_subjects: u64,
 }
 
 /// A page that is being filled, and the work spent on it.
@@ -54,6 +56,8 @@ pub(super) struct PageBuilder<T> {
     /// How far earlier pages have looked ahead.
     whole_below: Option<Uuid>,
     has_exact_matches: bool,
+    /// The position after each message whose subject could not be compared.
+    uncompared: Vec<PageCursor>,
     limit: usize,
     bytes: usize,
     /// The work done so far. The unit is examining one message with small content, as for [`MAX_WINDOW_WORK`].
@@ -71,6 +75,7 @@ impl<T: Listed> PageBuilder<T> {
             left_out: None,
             whole_below,
             has_exact_matches: false,
+            uncompared: Vec::new(),
             limit: limit.max(1),
             bytes: 0,
             work: 0,
@@ -87,6 +92,11 @@ impl<T: Listed> PageBuilder<T> {
     /// Adds a message, or breaks with where to continue if the page is full. A whole match displaces a partial one.
     pub(super) fn add(&mut self, phase: Phase, row: T) -> ControlFlow<PageCursor> {
         let message = row.summary();
+        if message.is_uncompared {
+            self.uncompared.push(PageCursor::new(phase, message.id.as_uuid()));
+            self.misses += 1;
+            return ControlFlow::Continue(());
+        }
         let is_full = self.messages.len() == self.limit || self.bytes > MAX_PAGE_BYTES;
         if is_full && let Some(end) = self.end {
             let last_partial = self.messages.iter().rposition(|listed| listed.summary().matched.is_partial);
@@ -110,7 +120,7 @@ impl<T: Listed> PageBuilder<T> {
 
     /// `stopped_at` is `None` if the page has looked as far as the end of the list.
     pub(super) fn finish(self, stopped_at: Option<PageCursor>) -> Page<T> {
-        let Self { mut messages, has_exact_matches, left_out, whole_below, .. } = self;
+        let Self { mut messages, has_exact_matches, left_out, whole_below, mut uncompared, .. } = self;
         let next = match left_out {
             Some(id) => {
                 let reached = stopped_at.map_or(Uuid::nil(), |cursor| cursor.below);
@@ -120,7 +130,10 @@ impl<T: Listed> PageBuilder<T> {
             None => stopped_at.map(|cursor| PageCursor { whole_below, ..cursor }),
         };
         messages.sort_by_key(|listed| listed.summary().matched.is_partial);
+        // The next page examines those again that follow its position.
+        uncompared.retain(|one| next.is_none_or(|next| one.phase != next.phase || one.below >= next.below));
         Page {
+            uncompared_subjects: uncompared.len() as u64,
             messages,
             next,
             searched_back_to: next.and_then(PageCursor::time),

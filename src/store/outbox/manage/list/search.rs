@@ -185,7 +185,8 @@ mod tests {
             labels: vec!["order-77".into(), "#rush".into()],
             values: Vec::new(),
             subject: Some("Your invoice 4711 (100%)".into()),
-            unmasked_subject: None,
+            privacy: Default::default(),
+            whole_subject: String::new(),
             is_sensitive: false,
             request: Default::default(),
         }

@@ -66,6 +66,8 @@ pub struct Summary {
     pub has_recipient_details: bool,
     /// Why a search has found it; empty without a search.
     pub matched: SearchMatch,
+    /// Whether it matches but for its subject, which is hidden or masked. A page only counts it.
+    pub(super) is_uncompared: bool,
 }
 
 /// The criteria that the messages of a window must match.
@@ -136,6 +138,12 @@ impl Outbox {
         if window.ids.is_empty() {
             return Ok((Vec::new(), window));
         }
+        let subject = criteria.query.filter.subject.as_deref().map(comparable);
+        let has_subject = |message: &MessageTexts| {
+            subject
+                .as_ref()
+                .is_none_or(|wanted| message.searched_subject().is_some_and(|own| comparable(own).contains(wanted)))
+        };
         let statement = || async {
             let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
             let mut window = window.clone();
@@ -144,14 +152,10 @@ impl Outbox {
 
             // A subject and the remaining matches of a search are compared here, not in SQL.
             let search = criteria.query.search.as_ref().filter(|_| criteria.phase == Phase::Remaining);
-            let subject = criteria.query.filter.subject.as_deref().map(comparable);
             if search.is_some() || subject.is_some() {
                 window.truncate_to_read_limit(|_| true);
                 message_texts = texts::read(&mut tx, window.ids.clone()).await?;
-                if let Some(wanted) = &subject {
-                    message_texts
-                        .retain(|message| message.subject.as_ref().is_some_and(|own| comparable(own).contains(wanted)));
-                }
+                message_texts.retain(|message| has_subject(message) || message.withholds_subject());
                 if let Some(search) = search {
                     message_texts.retain(|message| match search.fit(message) {
                         Fit::Whole => message.id < criteria.whole_below,
@@ -180,7 +184,8 @@ impl Outbox {
             let texts = by_id.remove(&row.id);
             let search = criteria.query.search.as_ref().zip(texts.as_ref());
             let matched = search.map(|(search, texts)| search.explain(texts, criteria.phase)).unwrap_or_default();
-            summaries.push(row.into_summary(texts, matched)?);
+            let is_uncompared = texts.as_ref().is_some_and(|texts| !has_subject(texts));
+            summaries.push(Summary { is_uncompared, ..row.into_summary(texts, matched)? });
         }
         Ok((summaries, examined))
     }
@@ -239,7 +244,8 @@ async fn read_matching(
         (!results.is_empty()).then_some(results.as_slice()) as _,
         required_event(filter).map(DeliveryEventKind::as_str),
         filter.is_held,
-        filter.is_by_result() && search.is_none() && filter.recipient.is_none() && filter.recipient_domain.is_none()
+        filter.is_by_result() && search.is_none() && filter.recipient.is_none() && filter.recipient_domain.is_none(),
+        filter.is_copy
     )
     .fetch_all(tx)
     .await
@@ -268,6 +274,7 @@ impl SummaryRow {
             has_copy: self.has_copy,
             has_recipient_details: self.has_recipient_details,
             matched,
+            is_uncompared: false,
         })
     }
 }

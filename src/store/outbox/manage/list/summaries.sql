@@ -39,7 +39,8 @@ with wanted as not materialized (
         $30::text[] as results,
         $31::text as event_kind,
         $32::boolean as only_held,
-        $33::boolean as skips_further_tries
+        $33::boolean as skips_further_tries,
+        $34::boolean as only_copies
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -138,6 +139,12 @@ state as not materialized (
         and status is not null
 ),
 
+copies as not materialized (
+    select message_id, first_id, copy_link.recipients
+    from idempotency
+    join copy_link on (copy_link.client, copy_link.idempotency_key) = (idempotency.client, idempotency.key)
+),
+
 -- The messages $1, with what delivery events and copies show about them. Each value is read only if it is needed.
 examined as not materialized (
     select
@@ -154,13 +161,7 @@ examined as not materialized (
         -- It has a copy, or is one.
         exists (select from copy_link) and (
             (select true from copy_link where first_id = id limit 1) is true
-            or (
-                select true
-                from idempotency
-                join copy_link on (copy_link.client, copy_link.idempotency_key) = (idempotency.client, idempotency.key)
-                where message_id = id
-                limit 1
-            ) is true
+            or (select true from copies where message_id = id limit 1) is true
         ) as has_relatives
     from unnest($1::uuid[]) with ordinality as given (id, ordinal), wanted
     -- Most messages lack the event that a filter requires, so this check avoids reading their rows.
@@ -180,13 +181,13 @@ examined as not materialized (
             not (skips_further_tries and exists (select from copy_link))
             or (
                 select (select true from message where message.id = first_id)
-                from idempotency
-                join copy_link on (copy_link.client, copy_link.idempotency_key) = (idempotency.client, idempotency.key)
+                from copies
                 where message_id = given.id
-                    and copy_link.recipients is distinct from '{}'
+                    and copies.recipients is distinct from '{}'
                 limit 1
             ) is not true
         )
+        and (not only_copies or (select true from copies where message_id = given.id limit 1))
 )
 
 select

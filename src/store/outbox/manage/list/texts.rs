@@ -1,7 +1,7 @@
 //! Reads the texts that a search compares. The sender, the subject, the recipients' names and the file names are in the
 //! head of the content.
 
-use postrider_email::message::{BlanketMark, MessageId, mask_codes};
+use postrider_email::message::{MessageId, SubjectPrivacy};
 use postrider_primitives::boxed;
 use postrider_proto::stored;
 use prost::{
@@ -43,12 +43,25 @@ pub(crate) struct MessageTexts {
     /// The texts that match in parts too: the key and the correlation ID if the client chose them, the metadata as
     /// `key: value`, the file names, and the sender.
     pub values: Vec<String>,
-    /// `None` if the content is gone. The codes in the subject of a sensitive email are masked.
+    /// The subject as it is shown; `None` if the content is gone.
     pub subject: Option<String>,
-    /// The subject with its codes, if `subject` masks them. It must be neither shown nor searched.
-    pub unmasked_subject: Option<String>,
+    pub privacy: SubjectPrivacy,
+    /// The subject as it was sent. It must be neither shown nor searched.
+    pub whole_subject: String,
     pub is_sensitive: bool,
     pub request: RequestFields,
+}
+
+impl MessageTexts {
+    /// The subject as searches and filters compare it.
+    pub(super) fn searched_subject(&self) -> Option<&String> {
+        self.subject.as_ref().filter(|_| self.privacy != SubjectPrivacy::Hidden)
+    }
+
+    /// Whether its subject is hidden, or has a masked word.
+    pub(super) fn withholds_subject(&self) -> bool {
+        self.subject.is_some() && self.searched_subject() != Some(&self.whole_subject)
+    }
 }
 
 /// What a list shows of the request, besides its subject and recipients.
@@ -66,7 +79,7 @@ struct TextsRow {
     id: Uuid,
     sender: String,
     recipients: Vec<String>,
-    labels: Vec<String>,
+    document_type: Option<String>,
     tags: Vec<String>,
     idempotency_key: Option<String>,
     correlation_id: String,
@@ -106,7 +119,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             TextsRow,
             r#"
             select
-                wanted.id as "id!", found.recipients as "recipients!", found.labels as "labels!",
+                wanted.id as "id!", found.recipients as "recipients!", found.document_type as "document_type?",
                 found.sender as "sender!", found.tags as "tags!",
                 found.idempotency_key as "idempotency_key?", found.correlation_id as "correlation_id!",
                 found.is_correlation_id_chosen as "is_correlation_id_chosen!", found.is_erased as "is_erased!",
@@ -116,7 +129,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             cross join lateral (
                 select
                     recipients, idempotency_key, correlation_id, metadata, greatest(accepted_at, send_at) as send_at,
-                    sender, tags, array_remove(tags || document_type, null) as labels,
+                    sender, tags, document_type,
                     correlation_id not in (substr(traceparent, 4, 32), id::text) as is_correlation_id_chosen,
                     $5::text = any (recipients || sender) as is_erased,
                     substring(content for $4::integer) as prefix
@@ -153,8 +166,7 @@ impl TextsRow {
     fn into_texts(self, head_length: usize) -> MessageTexts {
         // Damaged content has no texts, and does not fail the search.
         let head = stored::Content::decode(&self.prefix[..head_length]).unwrap_or_default();
-        let has_lapsed = head.blanket_mark() != stored::BlanketMark::Unspecified
-            && !BlanketMark::hides_codes(self.send_at, self.now);
+        let has_blanket_mark = head.blanket_mark() != stored::BlanketMark::Unspecified;
         // An erasure leaves the key and the correlation ID, which may have the person's name.
         let is_generated = |key: &String| GENERATED_KEY_PREFIXES.iter().any(|prefix| key.starts_with(prefix));
         let chosen_key = self.idempotency_key.clone().filter(|key| !self.is_erased && !is_generated(key));
@@ -169,16 +181,24 @@ impl TextsRow {
             None => address,
         }));
         let is_sensitive = head.sensitive || self.has_sensitive_body;
-        let unmasked_subject = (is_sensitive && !has_lapsed).then(|| head.subject.clone());
-        let subject = unmasked_subject.as_deref().map_or(head.subject, mask_codes);
+        let privacy = SubjectPrivacy::new(is_sensitive, has_blanket_mark, self.send_at, self.now);
+        let subject = privacy.show(&head.subject, head.phrase.as_deref().or(self.document_type.as_deref()));
         MessageTexts {
             id: self.id,
             recipients: self.recipients,
             names: head.to.into_iter().chain(head.cc).chain(head.bcc).map(|mailbox| mailbox.name).collect(),
-            labels: self.labels.into_iter().chain(self.idempotency_key).chain([self.correlation_id]).collect(),
+            labels: self
+                .tags
+                .iter()
+                .cloned()
+                .chain(self.document_type)
+                .chain(self.idempotency_key)
+                .chain([self.correlation_id])
+                .collect(),
             values,
             subject: (!self.prefix.is_empty()).then_some(subject),
-            unmasked_subject,
+            privacy,
+            whole_subject: head.subject,
             is_sensitive,
             request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles, tags: self.tags },
         }
@@ -209,10 +229,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_is_masked_even_if_the_mark_is_stored_after_the_body() {
+    fn a_subject_is_hidden_even_if_the_mark_is_stored_after_the_body() {
         for (original, sensitive, has_sensitive_body, expected) in [
-            ("\r\n", true, false, "Code ****"),
-            ("\r\nHello\r\n", true, true, "Code ****"),
+            ("\r\n", true, false, "(hidden)"),
+            ("\r\nHello\r\n", true, true, "(hidden)"),
             ("\r\n", false, false, "Code 482913"),
         ] {
             let (subject, original) = ("Code 482913".to_owned(), Bytes::from(original));
@@ -223,7 +243,7 @@ mod tests {
                 id: Uuid::nil(),
                 sender: String::new(),
                 recipients: Vec::new(),
-                labels: Vec::new(),
+                document_type: None,
                 tags: Vec::new(),
                 idempotency_key: None,
                 correlation_id: String::new(),

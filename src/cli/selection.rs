@@ -1,0 +1,253 @@
+//! The messages that a command changes, in batches of one call each, and the preview of them.
+
+use std::collections::{BTreeMap, HashSet};
+
+use postrider_email::delivery::Status;
+use postrider_monitoring::wording::SubjectCounts;
+use postrider_primitives::plural::counted;
+use postrider_proto::v1::{
+    DecidingMessage, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection, MessageSummary,
+    message_selection::Selection,
+};
+use postrider_server::contract::{
+    from_proto::{awaiting_copy, has_condition, is_by_result},
+    to_proto,
+};
+
+use super::{
+    CommandError,
+    bulk::BulkOptions,
+    confirmation,
+    connection::{ConnectionOptions, OperatorClient},
+    filter::{note_uncompared, print_hint, subject_counts_table},
+    output::{self, table},
+    values::time_text,
+};
+
+pub(super) fn id_selection(message_ids: Vec<String>) -> MessageSelection {
+    MessageSelection { selection: Some(Selection::Ids(MessageIds { message_ids })) }
+}
+
+/// The maximum number of messages per call, which keeps each call short.
+pub(super) const BATCH_SIZE: usize = 1_000;
+
+/// The selected messages that a command has not processed yet.
+#[derive(Clone, Default)]
+pub(super) struct SelectedMessages {
+    /// Those whose IDs are known.
+    found: Vec<Selected>,
+    /// Those that a preview has left out. They get only another dry run, which says why.
+    pub(super) skipped: Vec<Selected>,
+    /// The lists that have the others, the next one last.
+    lists: Vec<List>,
+    /// How many messages the lists have left out so far, because their subjects are hidden or masked.
+    pub(super) uncompared_subjects: u64,
+}
+
+/// The messages that match `filter`, starting at the page `page_token`.
+#[derive(Clone)]
+struct List {
+    filter: MessageFilter,
+    /// The statuses that the action takes.
+    eligible: Vec<i32>,
+    page_token: String,
+}
+
+#[derive(Clone)]
+pub(super) struct Selected {
+    id: String,
+    client: String,
+    /// `None` if the command names the message by its ID.
+    subject: Option<String>,
+}
+
+/// What a call has done to a batch.
+pub(super) struct Changed {
+    pub count: u64,
+    /// In a dry run, the messages that would change.
+    pub ids: Vec<String>,
+}
+
+impl Selected {
+    /// The messages that an action takes for a row of a list.
+    fn of_row(row: MessageSummary, eligible: &[i32]) -> Vec<Self> {
+        let own = DecidingMessage { message_id: row.message_id, status: row.status };
+        let messages = if row.deciding_messages.is_empty() { vec![own] } else { row.deciding_messages };
+        let selected = |id| Self { id, client: row.client.clone(), subject: Some(row.subject.clone()) };
+        messages.into_iter().filter(|one| eligible.contains(&one.status)).map(|one| selected(one.message_id)).collect()
+    }
+
+    pub(super) fn selection(batch: &[Self]) -> MessageSelection {
+        id_selection(batch.iter().map(|one| one.id.clone()).collect())
+    }
+}
+
+impl Changed {
+    /// Splits a batch into the messages that would change, and the others.
+    fn split(&self, batch: Vec<Selected>) -> (Vec<Selected>, Vec<Selected>) {
+        let ids: HashSet<&String> = self.ids.iter().collect();
+        batch.into_iter().partition(|one| ids.contains(&one.id))
+    }
+
+    pub(super) fn add_subjects(&self, batch: Vec<Selected>, subjects: &mut SubjectCounts) {
+        subjects.add(self.split(batch).0.into_iter().filter_map(|one| one.subject));
+    }
+}
+
+impl SelectedMessages {
+    /// Selects the messages with these IDs. Without IDs, selects those that match the filter and whose status
+    /// `is_eligible`. Fails without IDs, a filter or `--all`, so that no command changes every message by mistake.
+    pub(super) fn read(
+        options: &BulkOptions,
+        ids: &[String],
+        all: bool,
+        is_eligible: fn(Status) -> bool,
+    ) -> Result<Self, CommandError> {
+        if ids.is_empty() {
+            options.filter.check_mistakes(&options.service)?;
+        }
+        let mut filter = options.filter.read()?;
+        if !ids.is_empty() {
+            if all || filter != MessageFilter::default() {
+                return Err(CommandError::usage("use either message IDs or filter options, not both"));
+            }
+            return Ok(Self::ids(ids));
+        }
+        if !all && !has_condition(&filter) {
+            return Err(CommandError::usage("select messages by their IDs, by filter options, or with --all"));
+        }
+
+        if !is_by_result(&filter) {
+            let is_wanted = |status: &i32| filter.statuses.is_empty() || filter.statuses.contains(status);
+            filter.statuses = statuses(is_eligible).into_iter().filter(is_wanted).collect();
+            if filter.statuses.is_empty() {
+                return Ok(Self::default());
+            }
+        }
+        Ok(Self::default().preceded_by(filter, is_eligible))
+    }
+
+    pub(super) fn ids(ids: &[String]) -> Self {
+        let found = ids.iter().map(|id| Selected { id: id.clone(), client: String::new(), subject: None });
+        Self { found: found.collect(), ..Self::default() }
+    }
+
+    /// Puts the messages first that match a filter and whose status `is_eligible`.
+    pub(super) fn preceded_by(mut self, filter: MessageFilter, is_eligible: fn(Status) -> bool) -> Self {
+        self.lists.push(List { filter, eligible: statuses(is_eligible), page_token: String::new() });
+        self
+    }
+
+    /// Puts the emails of a filter first whose automatic copy is still to be made.
+    pub(super) fn preceded_by_awaiting_copies(self, filter: &MessageFilter) -> Self {
+        match awaiting_copy(filter).filter(|_| self.found.is_empty()) {
+            Some(awaiting) => self.preceded_by(awaiting, |status| status == Status::SuccessSent),
+            None => self,
+        }
+    }
+
+    /// The filter of the next list, if there is one.
+    pub(super) fn filter(&mut self) -> Option<&mut MessageFilter> {
+        self.lists.last_mut().map(|list| &mut list.filter)
+    }
+
+    /// A table of the most frequent subjects. It is empty if nothing matches.
+    pub(super) async fn subjects_table(
+        mut self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+    ) -> Result<String, CommandError> {
+        let mut counts = SubjectCounts::default();
+        while let Some(batch) = self.next_batch(service, client).await?
+            && !counts.stop_at_limit()
+        {
+            counts.add(batch.into_iter().filter_map(|one| one.subject));
+        }
+        output::clear_progress();
+        Ok(subject_counts_table("MATCHING", &counts))
+    }
+
+    /// Shows the subjects and clients of the messages that would change, and asks for confirmation. `verb` starts the
+    /// question, as in "Cancel 3 messages?". `dry_run` runs the action. Returns the messages that were shown, so that
+    /// no other is changed. Asks nothing if none would change.
+    pub(super) async fn confirm(
+        mut self,
+        verb: &str,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+        dry_run: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<Changed, CommandError>,
+    ) -> Result<Self, CommandError> {
+        if self.lists.is_empty() {
+            return Ok(self);
+        }
+        let mut confirmed = Self::default();
+        while let Some(batch) = self.next_batch(service, client).await? {
+            let changed = dry_run(client, Selected::selection(&batch)).await?;
+            if changed.count > 0 && changed.ids.is_empty() {
+                return Err(CommandError::Other(
+                    "the server is too old for a preview: upgrade it, or add --yes".into(),
+                ));
+            }
+            let (changed, skipped) = changed.split(batch);
+            confirmed.found.extend(changed);
+            confirmed.skipped.extend(skipped);
+            output::show_progress(&format!("{} counted …", confirmed.found.len()));
+        }
+        output::clear_progress();
+        note_uncompared(self.uncompared_subjects)?;
+        if !confirmed.found.is_empty() {
+            let messages = counted(confirmed.found.len() as u64, "message", "messages");
+            confirmation::ask(service, &confirmed.preview(), &format!("{verb} {messages}?"))?;
+        }
+        Ok(confirmed)
+    }
+
+    /// Tables of the subjects and the clients of the messages that were found.
+    fn preview(&self) -> String {
+        let mut subjects = SubjectCounts::default();
+        subjects.add(self.found.iter().filter_map(|one| one.subject.clone()));
+        let mut by_client = BTreeMap::<&str, u64>::new();
+        self.found.iter().for_each(|one| *by_client.entry(&one.client).or_default() += 1);
+        let rows = by_client.into_iter().map(|(name, count)| [name.to_owned(), count.to_string()]);
+        subject_counts_table("MESSAGES", &subjects) + "\n" + &table(["CLIENT", "MESSAGES"], rows)
+    }
+
+    /// The messages for the next call; `None` at the end.
+    pub(super) async fn next_batch(
+        &mut self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+    ) -> Result<Option<Vec<Selected>>, CommandError> {
+        // A page may be empty although more pages follow.
+        while self.found.is_empty() {
+            let Some(list) = self.lists.pop() else { return Ok(None) };
+            let request = ListMessagesRequest {
+                filter: Some(list.filter.clone()),
+                page_size: i32::try_from(BATCH_SIZE).unwrap_or(i32::MAX),
+                page_token: list.page_token,
+                ..Default::default()
+            };
+            let page = client.list_messages(service.request(request)).await?.into_inner();
+            if self.lists.is_empty() {
+                print_hint(&page)?;
+            }
+            self.uncompared_subjects += page.uncompared_subjects;
+            self.found.extend(page.messages.into_iter().flat_map(|row| Selected::of_row(row, &list.eligible)));
+            if self.found.is_empty() && page.searched_back_to.is_some() {
+                output::show_progress(&format!("searched back to {} …", time_text(page.searched_back_to)));
+            }
+            if !page.next_page_token.is_empty() {
+                self.lists.push(List { page_token: page.next_page_token, ..list });
+            }
+        }
+        Ok(Some(self.found.drain(..self.found.len().min(BATCH_SIZE)).collect()))
+    }
+}
+
+fn statuses(is_eligible: fn(Status) -> bool) -> Vec<i32> {
+    Status::ALL
+        .into_iter()
+        .filter(|status| is_eligible(*status))
+        .map(|status| to_proto::status(status).into())
+        .collect()
+}
