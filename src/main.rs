@@ -83,7 +83,8 @@
 //! - **check:** a test of a provider that sends no email, or a test of the content store.
 //! - **rehearsal:** asking the chain whether another provider would have taken an email that was sent.
 //! - **first provider:** the provider in a chain's first position; if several share it, the heaviest.
-//! - **takeover:** an acceptance by another provider than the one that order and weights chose for the message.
+//! - **stand-in:** an acceptance by another provider than the one that order and weights chose for the message. The
+//!   statistics count it under the released name `taken_over`.
 //! - **reroute:** an email that one provider refuses or defers at its first attempt, and another then takes. Many of
 //!   them raise a warning.
 //! - **witness:** a receiver whose failed emails count against a provider: a registrable domain, or a public mailbox

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use postrider_email::{
     delivery::{BlockReason, DemotionWait, LimitDemand, ProviderName, Skip},
-    message::Priority,
+    message::{Priority, Urgency},
 };
 use postrider_shared_health::UnavailableReason;
 use time::OffsetDateTime;
@@ -72,7 +72,7 @@ impl Chain {
         let demand = LimitDemand {
             recipients: call.recipients,
             is_bulk: call.priority == Priority::Bulk,
-            is_awaited: offer.is_awaited(self.clock.now()),
+            is_awaited: offer.urgency(self.clock.now()) == Urgency::Awaited,
         };
         let is_ignored = |name: &&ProviderName| !offer.copy_limit.copies.awaits_signs_from(name);
         let mut ignored = Vec::from_iter(self.provider_names().filter(is_ignored).cloned());
@@ -80,7 +80,7 @@ impl Chain {
         let awaits_sign_after = self.awaits_sign_after(offer, candidates, &ignored);
         BlockReason {
             chain: self.name().to_owned(),
-            bound_to: offer.try_first.clone().filter(|_| offer.only_first),
+            bound_to: offer.earlier.try_first.clone().filter(|_| offer.earlier.only_first),
             left_out,
             awaits_sign_after,
             ignores_signs_from: awaits_sign_after.map(|_| ignored).unwrap_or_default(),
@@ -216,10 +216,7 @@ mod tests {
     use tokio::time::advance;
 
     use super::*;
-    use crate::{
-        Offer,
-        test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes},
-    };
+    use crate::test_support::{MockProvider, TestChain, answer, mailbox, message, offer, offer_of, takes};
 
     fn name(provider: &str) -> ProviderName {
         ProviderName::new(provider)
@@ -295,7 +292,7 @@ mod tests {
     async fn a_message_bound_to_a_provider_waits_for_it_until_it_leaves_the_chain() {
         let test = TestChain::with_names(["a", "b"]);
         test.set_mode("a", ProviderMode::Off, 1);
-        let bound = Offer { try_first: Some(name("a")), only_first: true, ..offer(1) };
+        let bound = offer(1).only_at("a");
         let block_reason = test.send(bound).await.block_reason.unwrap();
         assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
         assert_eq!(test.check_block(&block_reason), BlockState::Blocked);

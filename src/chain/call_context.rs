@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use postrider_email::message::{ClientId, EmailAddress, Message, MessageId, Priority};
+use postrider_email::message::{ClientId, EmailAddress, Message, MessageId, Priority, Urgency};
 
 /// The facts about a message that decide whether a provider admits a call for it.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +23,9 @@ pub(crate) struct CallContext<'a> {
     pub(crate) gets_half_of_plan: bool,
     /// Whether this provider is to be tried again before any other, because it may already have the message.
     pub(crate) is_retry: bool,
-    pub(crate) is_urgent: bool,
+    pub(crate) urgency: Urgency,
+    /// Whether the message is to find out if a gateway still answers with JSON of its own.
+    pub(crate) is_probe: bool,
     pub(crate) content_bytes: u64,
     /// Whether the message stops waiting for our own limits if the provider turns out to be failing.
     pub(crate) has_alternative: bool,
@@ -44,7 +46,8 @@ impl<'a> CallContext<'a> {
         leaves_reserve: false,
         gets_half_of_plan: false,
         is_retry: false,
-        is_urgent: false,
+        urgency: Urgency::Ordinary,
+        is_probe: false,
         content_bytes: 0,
         has_alternative: false,
         has_backup: false,
@@ -61,6 +64,14 @@ impl<'a> CallContext<'a> {
             content_bytes: message.email.content_bytes(),
             ..Self::ANY_MESSAGE
         }
+    }
+
+    pub(crate) fn is_urgent(self) -> bool {
+        self.urgency >= Urgency::Urgent
+    }
+
+    pub(crate) fn is_awaited(self) -> bool {
+        self.urgency == Urgency::Awaited
     }
 }
 

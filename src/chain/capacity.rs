@@ -9,7 +9,7 @@ use std::sync::Arc;
 use postrider_config::WhenBusy;
 use postrider_email::{
     delivery::ProviderName,
-    message::{Message, MessageId, Priority, Urgency},
+    message::{Message, MessageId, Urgency},
 };
 use postrider_shared_health::{Rank, UnavailableReason, open_calls::ClaimLimit};
 use tokio::time::Instant;
@@ -19,8 +19,8 @@ use super::{
     reservations::CapacityReservation,
 };
 
-/// How many urgent messages may exceed the capacity of a provider with a rate limit, on their way to another one.
-const MAX_PASSING_RATE_LIMIT: usize = 32;
+/// How many urgent messages may exceed the capacity of a busy provider, since another one could take them.
+const MAX_BEYOND_CAPACITY: usize = 32;
 
 /// Whether a chain takes messages, and how many.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,35 +96,41 @@ impl Chain {
         provider.calls_left().is_some() || self.overflows(provider)
     }
 
-    /// Whether a message need not wait behind the messages that queue for a rate limit.
-    pub fn may_pass_rate_limit(&self, message: &Message) -> bool {
+    /// Whether a message need not wait behind the messages that queue for the first provider.
+    pub fn may_overtake(&self, message: &Message) -> bool {
         let urgency = message.urgency(message.expire_at, message.accepted_at);
         if urgency < Urgency::PassesRateLimit {
             return false;
         }
-        let call = CallContext { leaves_reserve: urgency < Urgency::Awaited, ..CallContext::for_message(message) };
-        self.room_past_rate_limit(self.provider_order(message.id), call) > 0
+        let leaves_reserve = urgency < Urgency::Awaited;
+        let call = CallContext { urgency, leaves_reserve, ..CallContext::for_message(message) };
+        self.room_beyond_capacity(self.provider_order(message.id), call) > 0
     }
 
     /// How many messages of the priority `HIGH` the chain takes although it is full.
     pub fn room_for_high(&self) -> usize {
-        self.room_past_rate_limit(self.providers(), CallContext::ANY_MESSAGE)
+        self.room_beyond_capacity(
+            self.providers(),
+            CallContext { urgency: Urgency::Awaited, ..CallContext::ANY_MESSAGE },
+        )
     }
 
-    /// How many urgent messages can pass the rate limit of the first provider, since a working one has room for them.
-    fn room_past_rate_limit<'a>(
+    /// How many such messages may exceed the capacity of the first provider, since a working one has room for them.
+    fn room_beyond_capacity<'a>(
         &self,
         providers: impl Iterator<Item = &'a Arc<ManagedProvider>>,
         call: CallContext<'_>,
     ) -> usize {
         let mut ready = providers.filter(|provider| self.should_claim_for(provider));
-        let Some(first) = ready.next().filter(|first| self.is_limited_by_rate(first)) else { return 0 };
-        let call = CallContext { is_urgent: true, ..call };
+        let Some(first) = ready.next().filter(|first| call.is_awaited() || self.is_limited_by_rate(first)) else {
+            return 0;
+        };
         let working = ready.filter(|other| {
             other.rank(other.health.rank(call), None) == Rank::Working && other.admission.plan.fits(call).is_ok()
         });
         let room: usize = working.map(|other| other.free_capacity()).sum();
-        room.min((first.capacity() + MAX_PASSING_RATE_LIMIT).saturating_sub(first.admission.load()))
+        let held = first.admission.load() + first.admission.beyond_capacity.get();
+        room.min((first.capacity() + MAX_BEYOND_CAPACITY).saturating_sub(held))
     }
 
     /// Allows claiming extra messages for providers that answer fast, up to `limit` claimed messages in total.
@@ -157,9 +163,9 @@ impl Chain {
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
     /// since it then counts as waiting for a slot or as in flight.
-    pub fn reserve(&self, provider: &ProviderName, priority: Priority) -> Option<CapacityReservation> {
+    pub fn reserve(&self, provider: &ProviderName) -> Option<CapacityReservation> {
         let provider = self.provider(provider)?;
-        Some(provider.admission.reservations.for_priority(priority).add_one())
+        Some(provider.admission.reservations.add_one())
     }
 }
 
@@ -258,6 +264,6 @@ impl ManagedProvider {
     fn unreserved(&self, calls: usize) -> usize {
         let admission = &self.admission;
         let free = admission.capacity().saturating_sub(admission.load());
-        calls.saturating_sub(admission.reservations.total()).min(free)
+        calls.saturating_sub(admission.reservations.get()).min(free)
     }
 }

@@ -45,8 +45,8 @@ const TIMEOUT_AFTER_CONTENT: Duration = Duration::from_secs(60);
 /// With the delay before the next round, that is less than 30 seconds.
 pub(crate) const TIMEOUT_AT_LAST_PROVIDER: Duration = Duration::from_secs(21);
 
-/// For how long after it was accepted an urgent email waits for a rate limit, if a working provider could take it.
-pub(crate) const TIMEOUT_AT_RATE_LIMIT: Duration = Duration::from_secs(3);
+/// For how long an awaited email waits for our own limits, if a working provider could take it.
+pub(crate) const TIMEOUT_AT_BUSY_PROVIDER: Duration = Duration::from_secs(3);
 
 /// How often a round retries at a provider that keeps refusing because of too many connections. The provider is not
 /// down in that case: it still takes messages over the connections that are open.
@@ -77,8 +77,8 @@ pub(crate) struct EmailConstraints {
     pub(crate) preference: Preference,
     /// Whether the provider may have sent the email already.
     pub(crate) has_possible_copy: bool,
-    /// If the email may pass the provider's rate limit, until when it waits rather than take a working provider.
-    pub(crate) rate_wait_end: Option<Instant>,
+    /// If the email may leave a busy provider for a working one, until when it waits instead.
+    pub(crate) busy_wait_end: Option<Instant>,
     /// If the provider is blocked or slow, until when the email waits for a better one.
     pub(crate) wait_end: Option<Instant>,
 }
@@ -97,7 +97,7 @@ pub(crate) struct ProviderSnapshot {
     pub(crate) down_for: Duration,
     /// For how long its emails have failed in a row, for whatever reason.
     pub(crate) failing_for: Duration,
-    /// Whether it fails for every email.
+    /// Whether its circuit is not closed. A failure is then not the email's fault.
     pub(crate) is_down: bool,
     /// If it is being probed and this email has just failed there, until when other emails go first.
     pub(crate) yields_until: Option<Instant>,
@@ -412,8 +412,8 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Round
         Some(demoted) => situation.wait_end_of(demoted),
         None => situation.deadline,
     };
-    let rate_wait_end = candidate.email.rate_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
-    let until = rate_wait_end.map_or(until, |end| end.min(until));
+    let busy_wait_end = candidate.email.busy_wait_end.filter(|_| may_leave_for_working(candidates, index, situation));
+    let until = busy_wait_end.map_or(until, |end| end.min(until));
     let mut providers = vec![(index, failover_timeouts)];
     // An email that would wait here to the end keeps its turn at the busy ones that work, which may be free sooner.
     if until == situation.deadline && !has_demotions(candidates) {
@@ -471,21 +471,10 @@ fn has_demotions(candidates: &[Candidate]) -> bool {
 }
 
 /// How long the email waits for a silent provider: briefly if another could take it, and otherwise as long as the
-/// provider's timeouts allow (but see [`is_worth_another_try`]). Beside a provider that is known to be failing, even
-/// one that has failed in this round counts as able to take the email, if that failure may have been transient.
+/// provider's timeouts allow (but see [`is_worth_another_try`]).
 fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> FailoverTimeouts {
-    let is_failing = candidates[index].rank() == Rank::Failing;
     let is_alternative = |&(other_index, other): &(usize, &Candidate)| {
-        let may_be_asked = match other.round.turn {
-            Turn::Open | Turn::Busy => true,
-            Turn::Over => {
-                is_failing
-                    && !other.provider.is_down
-                    && !situation.has_lasting_failure_at(other)
-                    && situation.may_be_transient(other)
-            }
-            Turn::Withheld => false,
-        };
+        let may_be_asked = matches!(other.round.turn, Turn::Open | Turn::Busy);
         other_index != index && may_be_asked && answer(candidates, other_index, situation) == Answer::Yes
     };
     let is_promising = |other: &Candidate| other.provider.failing_for.is_zero() && !situation.has_waited_for(other);

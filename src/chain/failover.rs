@@ -17,7 +17,7 @@ use std::{
 
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use postrider_email::{
-    delivery::{Attempt, HoldBack, OutcomeClass, ProviderName, Round, Skip, SkipEnd},
+    delivery::{Attempt, Conclusion, HoldBack, OutcomeClass, ProviderName, Round, Skip, SkipEnd},
     message::{RecipientIndex, UnknownOutcome, Urgency, mime::MimeCache},
 };
 use postrider_monitoring::telemetry;
@@ -97,7 +97,7 @@ impl AsRef<ManagedProvider> for ProviderProgress {
 
 impl FailoverRound {
     fn new(chain: Chain, mut offer: Offer) -> Self {
-        offer.earlier_refusals.retain(|skip| skip.until.time().is_some_and(|until| chain.clock.now() < until));
+        offer.earlier.refusals.retain(|skip| skip.until.time().is_some_and(|until| chain.clock.now() < until));
         let demoted = DemotedProviders::find(&chain, &offer);
         let (order, passed_over) = chain.order_for(&offer, &demoted);
         let meant_for = chain
@@ -126,7 +126,7 @@ impl FailoverRound {
 
     /// Takes one step after another, until no recipient is open or no provider is left.
     async fn run(mut self) -> Round {
-        if let Some(first) = self.offer.try_first.clone().filter(|first| self.chain.provider(first).is_none()) {
+        if let Some(first) = self.offer.earlier.try_first.clone().filter(|first| self.chain.provider(first).is_none()) {
             self.skip(&first, "not in this chain", SkipEnd::Never);
         }
         self.offer_as_trial().await;
@@ -201,28 +201,30 @@ impl FailoverRound {
                 Fit::AfterRepair(missing) if self.passed_over.providers.is_empty() => Some(missing),
                 _ => None,
             },
-            preference: self.offer.preference(provider.name()),
+            preference: self.offer.earlier.preference(provider.name()),
             has_possible_copy: self.offer.copy_limit.copies.last_at(provider.name()).is_some(),
-            rate_wait_end: self.rate_wait_end(provider),
+            busy_wait_end: self.busy_wait_end(provider),
             wait_end,
         }
     }
 
-    /// See [`EmailConstraints::rate_wait_end`]. A person who asks again is not sent back to the provider that failed
+    /// See [`EmailConstraints::busy_wait_end`]. A person who asks again is not sent back to the provider that failed
     /// them.
-    fn rate_wait_end(&self, provider: &ManagedProvider) -> Option<Instant> {
-        if !self.chain.is_limited_by_rate(provider)
-            || self.offer.urgency(provider.now()) < Urgency::PassesRateLimit
-            || !self.passed_over.providers.is_empty()
-        {
-            return None;
-        }
-        // Emails that waited beyond the provider's capacity would keep all others from being claimed.
-        if provider.free_capacity() == 0 {
-            return Some(Instant::now());
-        }
-        let waited = Duration::try_from(provider.now() - self.offer.message.accepted_at).unwrap_or_default();
-        Some(Instant::now() + decision::TIMEOUT_AT_RATE_LIMIT.saturating_sub(waited))
+    fn busy_wait_end(&self, provider: &ManagedProvider) -> Option<Instant> {
+        let now = provider.now();
+        let is_limited_by_rate = || self.chain.is_limited_by_rate(provider);
+        let waited = Duration::try_from(now - self.offer.times.due_since).unwrap_or_default();
+        let time_left = match self.offer.urgency(now) {
+            _ if !self.passed_over.providers.is_empty() => return None,
+            Urgency::Ordinary | Urgency::Urgent => return None,
+            Urgency::PassesRateLimit if !is_limited_by_rate() => return None,
+            // Such emails may be a mailing. Beyond the provider's capacity, they would keep others from being claimed.
+            Urgency::PassesRateLimit if provider.free_capacity() == 0 => Duration::ZERO,
+            // Its time in the outbox does not count here, or a burst would spill over from a provider that is fast.
+            Urgency::Awaited if !is_limited_by_rate() => decision::TIMEOUT_AT_BUSY_PROVIDER,
+            Urgency::PassesRateLimit | Urgency::Awaited => decision::TIMEOUT_AT_BUSY_PROVIDER.saturating_sub(waited),
+        };
+        Some(Instant::now() + time_left)
     }
 
     fn situation(&self) -> RoundSituation<'_> {
@@ -231,7 +233,9 @@ impl FailoverRound {
         RoundSituation {
             attempts: &self.round.attempts,
             may_continue: !self.offered.is_empty(),
-            prefers_duplicate_to_delay: may_resend && self.offer.is_urgent(now) && !self.offer.unknown_before,
+            prefers_duplicate_to_delay: may_resend
+                && self.offer.urgency(now) >= Urgency::Urgent
+                && !self.offer.earlier.has_unknown_outcome,
             expires_in: self.offer.times.expire_at.map(|at| (at - now).try_into().unwrap_or_default()),
             slow_after: self.offer.demotion_policy.slow_after,
             deadline: self.offer.deadline,
@@ -241,15 +245,18 @@ impl FailoverRound {
 
     /// What the provider's admission needs to know about this message.
     fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
+        let urgency = self.offer.urgency(provider.now());
+        let may_be_doubled = self.offer.message.unknown_outcome == UnknownOutcome::Resend;
         let call = CallContext {
-            is_retry: self.offer.preference(provider.name()) == Preference::First,
-            is_urgent: self.offer.is_urgent(provider.now()),
+            is_retry: self.offer.earlier.preference(provider.name()) == Preference::First,
+            urgency,
+            is_probe: urgency == Urgency::Ordinary && may_be_doubled && provider.is_due_for_probe(),
             recipients: self.offered.len().max(1) as u64,
             was_tried: self.attempts_at(provider).next().is_some(),
             ..CallContext::for_message(&self.offer.message)
         };
         let keeps_reserve = self.chain.keeps_reserve(provider, call, |first| self.has_passed_without_fault(first));
-        CallContext { leaves_reserve: keeps_reserve && !self.offer.is_awaited(provider.now()), ..call }
+        CallContext { leaves_reserve: keeps_reserve && !call.is_awaited(), ..call }
     }
 
     /// Whether the message has gone past a provider that could send it, and that has at most throttled it.
@@ -376,9 +383,10 @@ impl FailoverRound {
     /// Calls the provider, unless a plan limit has no room or the attempt log ends the round.
     async fn attempt(&mut self, position: usize, permits: Permits, failover_timeouts: FailoverTimeouts) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
+        let counts = self.offer.shared_counts.clone();
         let heavier = self.chain.heavier_after(&self.providers, position, &self.passed_over);
         let call = CallContext { gets_half_of_plan: heavier.is_some(), ..self.call_context(&provider) };
-        let receipt = match (provider.admission.plan.charge(call, &*log).await, heavier) {
+        let receipt = match (provider.admission.plan.charge(call, &*counts).await, heavier) {
             (Ok(receipt), _) => receipt,
             (Err(Some(_)), Some(heavier)) => return self.move_behind(position, heavier),
             (Err(Some(unavailable)), None) => return self.skip_unavailable(position, &unavailable),
@@ -388,13 +396,13 @@ impl FailoverRound {
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         if log.before_attempt(&self.round.attempts, &open, provider.name()).await == Proceed::Stop {
-            provider.admission.plan.refund(receipt, None, &*log).await;
+            provider.admission.plan.refund(receipt, None, &*counts).await;
             return self.stop(provider.name(), "the round was ended");
         }
 
         // The deadline of a retry that must not be a duplicate is the end of the provider's memory of its key.
         let progress =
-            if self.offer.only_first { CallProgress::with_fixed_deadline() } else { CallProgress::default() };
+            if self.offer.earlier.only_first { CallProgress::with_fixed_deadline() } else { CallProgress::default() };
         let request = SendRequest {
             message: self.offer.message.clone(),
             conversion: self.conversion.clone(),
@@ -402,7 +410,7 @@ impl FailoverRound {
             recipients: self.offered.clone(),
             deadline: self.offer.deadline,
             failover_timeouts,
-            follows_lost_reply: self.offer.lost_replies.contains(provider.name()),
+            follows_lost_reply: self.offer.earlier.lost_replies.contains(provider.name()),
             progress: progress.clone(),
             traceparent: String::new(),
         };
@@ -414,7 +422,7 @@ impl FailoverRound {
             never = self.watch_other_providers(position, &progress), if is_last_of_several => match never {},
         };
         self.add_attempt(position, attempt);
-        provider.admission.plan.refund(receipt, self.round.attempts.last(), &*log).await;
+        provider.admission.plan.refund(receipt, self.round.attempts.last(), &*counts).await;
     }
 
     /// Makes a provider whose share by weight is used up the backup of the heavier one. It keeps its turn.
@@ -475,8 +483,8 @@ impl FailoverRound {
 
         if attempt.has_class(OutcomeClass::Accepted) {
             self.log_failover(provider.name());
-            if self.takes_over(&self.providers[position]) {
-                self.offer.attempt_log.after_takeover(&attempt);
+            if self.stands_in(&self.providers[position]) {
+                self.round.conclusions.push((Conclusion::StoodIn, attempt.clone()));
             }
         }
         self.offer.copy_limit.copies = self.offer.copy_limit.copies.with_attempts(slice::from_ref(&attempt));
@@ -494,7 +502,7 @@ impl FailoverRound {
     }
 
     /// Whether this provider has got the message in place of another. A trial goes to its provider on purpose.
-    fn takes_over(&self, ProviderProgress { provider, trial, .. }: &ProviderProgress) -> bool {
+    fn stands_in(&self, ProviderProgress { provider, trial, .. }: &ProviderProgress) -> bool {
         self.meant_for.as_ref() != Some(provider.name()) && *trial != Some(Trial::Claimed)
     }
 

@@ -96,7 +96,7 @@ fn availability(
         // The shared reason includes the mode.
         ..ProviderFacts::new(ProviderMode::On, provider.unavailable.clone().map(lasting))
     };
-    let purpose = RankPurpose::Send { is_urgent, is_occupied: false };
+    let purpose = RankPurpose::Send { is_urgent };
     Availability {
         unavailable: facts.unavailable(now),
         rank: provider.evidence.rank(purpose, provider.demotion, provider.read_at),

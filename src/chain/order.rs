@@ -34,12 +34,14 @@ impl Chain {
         demoted: &DemotedProviders,
     ) -> (Vec<Arc<ManagedProvider>>, PassedOver) {
         let mut order: Vec<_> = self.provider_order(offer.message.id).cloned().collect();
-        if let Some(last) = order.iter().position(|provider| offer.try_last.as_ref() == Some(provider.name())) {
+        if let Some(last) = order.iter().position(|provider| offer.earlier.try_last.as_ref() == Some(provider.name())) {
             order.rotate_left(last + 1);
         }
         self.take_turns(&mut order, &offer.copy_limit);
-        order.sort_by_key(|provider| offer.preference(provider.name()));
-        order.retain(|provider| !offer.only_first || offer.preference(provider.name()) == Preference::First);
+        order.sort_by_key(|provider| offer.earlier.preference(provider.name()));
+        order.retain(|provider| {
+            !offer.earlier.only_first || offer.earlier.preference(provider.name()) == Preference::First
+        });
         let passed_over = self.pass_over_undelivered(&mut order, offer, demoted);
         (order, passed_over)
     }

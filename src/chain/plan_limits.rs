@@ -16,7 +16,7 @@ use postrider_shared_health::{
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{AttemptLog, call_context::CallContext, health::Unavailable};
+use super::{SharedCounts, call_context::CallContext, health::Unavailable};
 
 /// Applies the plan limits of one provider.
 pub(crate) struct PlanLimiter {
@@ -64,13 +64,13 @@ impl PlanLimiter {
     pub(crate) async fn charge(
         &self,
         call: CallContext<'_>,
-        log: &dyn AttemptLog,
+        counts: &dyn SharedCounts,
     ) -> Result<Receipt, Option<Unavailable>> {
         if self.limits.is_empty() {
             return Ok(Receipt(None));
         }
         let charge = LimitCharge { recipients: call.recipients, limits: self.limits, max: self.max_for(call) };
-        let count = log.charge_limits(&self.provider, charge).await.ok_or(None)?;
+        let count = counts.charge_limits(&self.provider, charge).await.ok_or(None)?;
         self.registry.set_limit_usage(&self.provider, count.usage.clone());
         match count.granted_at {
             Some(at) => Ok(Receipt(Some((charge, at)))),
@@ -79,12 +79,12 @@ impl PlanLimiter {
     }
 
     /// Subtracts the recipients that the provider has not accepted, or all of them if there was no attempt.
-    pub(crate) async fn refund(&self, receipt: Receipt, attempt: Option<&Attempt>, log: &dyn AttemptLog) {
+    pub(crate) async fn refund(&self, receipt: Receipt, attempt: Option<&Attempt>, counts: &dyn SharedCounts) {
         let Some((charge, granted_at)) = receipt.0 else { return };
         let recipients = attempt.map_or(charge.recipients, |attempt| unaccepted_recipients(&attempt.outcome));
         let unsent = LimitCharge { recipients, ..charge };
         if recipients > 0
-            && let Some(usage) = log.refund_limits(&self.provider, unsent, granted_at).await
+            && let Some(usage) = counts.refund_limits(&self.provider, unsent, granted_at).await
         {
             self.registry.set_limit_usage(&self.provider, usage);
         }

@@ -23,8 +23,8 @@ impl Chain {
         let is_excluded = self.excludes(provider, call);
         let facts =
             ProviderFacts { is_excluded, by_plan_limit: provider.admission.plan.fits(call).err(), ..health.facts };
-        // An urgent email asks a provider that announces delays as late as one that fails.
-        let yields_to_backup = call.is_urgent && health.announces_delays && self.has_prompt_backup(call);
+        // An awaited email asks a slow provider as late as one that fails.
+        let yields_to_backup = call.is_awaited() && health.slowness.is_some() && self.has_prompt_backup(call);
         let best_rank = if yields_to_backup { Rank::Failing } else { Rank::Working };
         ProviderSnapshot {
             availability: Availability {
@@ -41,11 +41,11 @@ impl Chain {
         }
     }
 
-    /// Whether a provider is known to work, and announces no delays.
+    /// Whether a provider is known to work, and is not slow.
     fn has_prompt_backup(&self, call: CallContext<'_>) -> bool {
         self.providers().any(|other| {
             let health = other.health.view(call);
-            !health.announces_delays && health.is_proven_backup && health.is_on && !self.excludes(other, call)
+            health.slowness.is_none() && health.is_proven_backup && health.is_on && !self.excludes(other, call)
         })
     }
 }

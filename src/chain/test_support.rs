@@ -33,7 +33,8 @@ use tokio::time::{Instant, sleep};
 use tower::ServiceExt;
 
 use super::{
-    AttemptLog, BlockState, Chain, ChainCapacity, DemotionPolicy, ManagedProviders, MessageTimes, Offer, Proceed,
+    AttemptLog, BlockState, Chain, ChainCapacity, DemotionPolicy, EarlierRounds, ManagedProviders, MessageTimes, Offer,
+    Proceed, SharedCounts,
 };
 
 pub(crate) fn first_ready(chain: &Chain) -> Option<ProviderName> {
@@ -302,8 +303,6 @@ pub(crate) fn shared(provider: &str, known: SharedHealth, version: i64) -> Provi
 #[derive(Default)]
 pub(crate) struct MockAttemptLog {
     steps: Mutex<Vec<String>>,
-    /// The providers that have taken over.
-    pub(crate) takeovers: Mutex<Vec<ProviderName>>,
     stop_before: Option<&'static str>,
     grants_trials: bool,
     /// The count of all providers and periods, in place of the database.
@@ -339,15 +338,13 @@ impl AttemptLog for MockAttemptLog {
         Box::pin(async move { if stop { Proceed::Stop } else { Proceed::Continue } })
     }
 
-    fn after_takeover(&self, attempt: &Attempt) {
-        self.takeovers.lock().extend(attempt.provider.clone());
-    }
-
     fn after_attempt(&self, finished: &[Attempt]) {
         let last = finished.last().unwrap();
         self.steps.lock().push(format!("{} answered", last.provider.as_ref().unwrap()));
     }
+}
 
+impl SharedCounts for MockAttemptLog {
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, _: &'a DemotionScope) -> BoxFuture<'a, bool> {
         self.steps.lock().push(format!("trial of {provider}"));
         Box::pin(std::future::ready(self.grants_trials))
@@ -404,18 +401,34 @@ pub(crate) fn offer_of(message: Message) -> Offer {
         open: message.email.recipients().map(|(recipient, _)| recipient).collect(),
         times: MessageTimes { due_since: message.accepted_at, expire_at: None, wait_ends_at: None },
         message: Arc::new(message),
-        unknown_before: false,
-        lost_replies: Vec::new(),
-        is_untried: true,
-        try_first: None,
-        try_last: None,
-        only_first: false,
-        earlier_refusals: Vec::new(),
+        earlier: EarlierRounds::default(),
         copy_limit: CopyLimit::new(&state, &policy),
         may_hand_over: false,
         demotion_policy: DEMOTION_POLICY,
         deadline: Instant::now() + Duration::from_secs(3600),
         attempt_log: Arc::new(MockAttemptLog::default()),
+        shared_counts: Arc::new(MockAttemptLog::default()),
+    }
+}
+
+impl Offer {
+    pub(crate) fn with_log(self, log: Arc<MockAttemptLog>) -> Self {
+        Self { attempt_log: log.clone(), shared_counts: log, ..self }
+    }
+
+    pub(crate) fn first_at(mut self, provider: &str) -> Self {
+        self.earlier.try_first = Some(ProviderName::new(provider));
+        self
+    }
+
+    pub(crate) fn last_at(mut self, provider: &str) -> Self {
+        self.earlier.try_last = Some(ProviderName::new(provider));
+        self
+    }
+
+    pub(crate) fn only_at(mut self, provider: &str) -> Self {
+        self.earlier.only_first = true;
+        self.first_at(provider)
     }
 }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use postrider_email::{
     delivery::{EventCause, ProviderName},
-    message::Message,
+    message::{Message, Urgency},
 };
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{Rank, undelivered::UndeliveredEmail};
@@ -79,11 +79,10 @@ impl Chain {
         }
         // `None` sorts first: a provider without an undelivered email is the best.
         let failed_at = |provider: &ManagedProvider| undelivered(provider).map(|email| email.at);
-        let sort_key =
-            |provider: &ManagedProvider| (!self.can_take_over(provider, offer, demoted), failed_at(provider));
+        let sort_key = |provider: &ManagedProvider| (!self.can_stand_in(provider, offer, demoted), failed_at(provider));
         let mut sorted = order.to_vec();
         sorted.sort_by_cached_key(|provider| sort_key(provider));
-        let Some(backup) = sorted.first().filter(|first| self.can_take_over(first, offer, demoted)) else {
+        let Some(backup) = sorted.first().filter(|first| self.can_stand_in(first, offer, demoted)) else {
             return PassedOver::default();
         };
 
@@ -101,13 +100,13 @@ impl Chain {
     }
 
     /// Whether a provider is known to work, takes the email, and has a diversion slot for it.
-    fn can_take_over(&self, provider: &ManagedProvider, offer: &Offer, demoted: &DemotedProviders) -> bool {
-        let call = CallContext { is_urgent: true, ..CallContext::for_message(&offer.message) };
+    fn can_stand_in(&self, provider: &ManagedProvider, offer: &Offer, demoted: &DemotedProviders) -> bool {
+        let call = CallContext { urgency: Urgency::Urgent, ..CallContext::for_message(&offer.message) };
         let availability = self.snapshot(provider, call, demoted, offer.demotion_policy).availability;
         availability.unavailable.is_none()
             && availability.rank == Rank::Working
             && provider.health.view(call).is_proven_backup
-            && offer.preference(provider.name()) != Preference::Last
+            && offer.earlier.preference(provider.name()) != Preference::Last
             && !offer.avoids(provider.name())
             && provider.free_diversion_slots(demoted, offer.message.priority, offer.demotion_policy) > 0
     }

@@ -21,7 +21,7 @@ use super::{
     round_rules::{Recorded, RoundRules},
     sender::Sender,
 };
-use postrider_chain::{AttemptLog, Chain, Proceed};
+use postrider_chain::{AttemptLog, Chain, Proceed, SharedCounts};
 
 /// If a message has waited longer since its claim, as at a rate limit or for memory, its first attempt is preceded by a
 /// look for a cancellation.
@@ -177,19 +177,9 @@ impl AttemptLog for LeasedAttemptLog {
     fn record_set_aside(&self, skips: &[Skip]) {
         self.progress.0.lock().set_aside = skips.to_vec();
     }
+}
 
-    fn after_takeover(&self, attempt: &Attempt) {
-        self.sender.statistics.count_takeover(attempt);
-    }
-
-    fn after_judgment(&self, attempt: &Attempt) {
-        self.sender.statistics.record_failure(self.lease.lease.id, attempt);
-    }
-
-    fn after_refusal_of_all(&self, attempt: &Attempt) {
-        self.sender.statistics.record_refusal_of_all(attempt);
-    }
-
+impl SharedCounts for LeasedAttemptLog {
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
         Box::pin(self.sender.trials.claim(provider, scope, self.lease.lease.id))
     }

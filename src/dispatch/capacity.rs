@@ -145,7 +145,7 @@ impl ChainCapacities {
         capacities
     }
 
-    /// Opens the full chains for their `HIGH` lanes, where those messages can pass a rate limit.
+    /// Opens the full chains for their `HIGH` lanes, where another provider could take those messages.
     pub(crate) fn with_room_for_high(mut self, chains: &BTreeMap<String, Chain>) -> Self {
         for (name, ready) in self.open.iter_mut().filter(|(_, ready)| ready.free == 0) {
             ready.free = chains.get(name).map_or(0, Chain::room_for_high);

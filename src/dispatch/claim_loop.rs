@@ -366,7 +366,7 @@ impl<'a> ClaimLoop<'a> {
         for (message, slot) in claimed.messages.into_iter().zip(slots) {
             let priority = priorities.get(&message.lane).copied().unwrap_or(Priority::Normal);
             let slot = self.sender.slots.assign_claimed(slot, priority);
-            jobs.push((self.sender.job(message, priority, slot), priority));
+            jobs.push((self.sender.job(message, slot), priority));
         }
         if !jobs.is_empty() {
             self.sender.tasks.spawn(self.sender.clone().send_all(jobs));

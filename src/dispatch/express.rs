@@ -3,7 +3,7 @@
 //! It is used only if no message has been waiting in the lane for long, and both a provider and this process have
 //! capacity. If the backlog of other lanes takes all of the provider's capacity, a few express messages may exceed that
 //! capacity, but only within the fair share of their lanes. An urgent message also overtakes a backlog that waits for a
-//! rate limit, if another provider can take it. Claims do that only for the `HIGH` lanes, and an email that expires
+//! busy provider, if another provider can take it. Claims do that only for the `HIGH` lanes, and an email that expires
 //! soon can be in any lane.
 
 use std::{sync::Arc, time::Duration};
@@ -116,7 +116,7 @@ impl ExpressPath {
 
         let chains = self.chains.get();
         let chain = chains.get(&new.chain)?;
-        let overtakes = chain.may_pass_rate_limit(&new.message)
+        let overtakes = chain.may_overtake(&new.message)
             && self.slots.free() > MAX_OVER_CAPACITY
             && self.lane_index.lock().is_running(lane);
         if !overtakes && self.notifier.unread_since().is_some_and(|since| since.elapsed() >= MAX_OVERTAKEN_WAIT) {
@@ -139,7 +139,7 @@ impl ExpressPath {
         let slot = self.slots.take(1).pop()?;
         let over_capacity = if free == 0 && !overtakes { Some(self.exceed_capacity(chain, lane)?) } else { None };
         let slot = self.slots.assign(slot);
-        let reservation = chain.reserve(&provider, new.message.priority);
+        let reservation = chain.reserve(&provider);
         let permits = ExpressPermits { slot, reservation, memory, over_capacity };
         Some(ExpressSlot { provider, permits, channel: self.channel.clone() })
     }

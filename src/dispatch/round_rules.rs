@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use postrider_chain::{AttemptLog, Chain, DemotionPolicy, MessageTimes, Offer};
+use postrider_chain::{AttemptLog, Chain, DemotionPolicy, EarlierRounds, MessageTimes, Offer, SharedCounts};
 use postrider_email::{
     delivery::{
         self, Attempt, CopyLimit, DeliveryState, Next, PartialReports, PossibleCopies, ProviderName, RetryPolicy,
@@ -33,6 +33,7 @@ pub struct RoundSetup {
     pub started_at: Instant,
     pub round_timeout: Duration,
     pub attempt_log: Arc<dyn AttemptLog>,
+    pub shared_counts: Arc<dyn SharedCounts>,
 }
 
 /// What a round has written to the outbox, and learned from it.
@@ -79,19 +80,22 @@ impl RoundRules {
         Ok(Offer {
             message: self.message.clone(),
             open: self.recipients.allowed.clone(),
-            is_untried: state.untried,
-            unknown_before: state.unknown_since.is_some(),
-            lost_replies: earlier.lost_replies,
-            try_first: state.try_first.clone(),
-            try_last: state.unknown_provider.clone(),
-            only_first: state.is_bound(),
-            earlier_refusals: state.set_aside().cloned().collect(),
+            earlier: EarlierRounds {
+                has_attempt: !state.untried,
+                has_unknown_outcome: state.unknown_since.is_some(),
+                lost_replies: earlier.lost_replies,
+                try_first: state.try_first.clone(),
+                try_last: state.unknown_provider.clone(),
+                only_first: state.is_bound(),
+                refusals: state.set_aside().cloned().collect(),
+            },
             copy_limit: CopyLimit::new(state, &self.retry),
             may_hand_over: setup.may_hand_over,
             times: MessageTimes { due_since: self.due_since(), expire_at: state.expire_at, wait_ends_at },
             demotion_policy: setup.demotion_policy,
             deadline: setup.started_at + setup.round_timeout.min(time_left),
             attempt_log: setup.attempt_log,
+            shared_counts: setup.shared_counts,
         })
     }
 

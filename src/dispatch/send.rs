@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use postrider_email::{
-    delivery::{Next, Round, Status, SuppressedRecipients},
+    delivery::{Conclusion, Next, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority},
 };
 use postrider_monitoring::telemetry;
@@ -42,13 +42,13 @@ pub(crate) struct SendJob {
 
 impl Sender {
     /// Creates the job for a claimed message, and reserves capacity of its first provider.
-    pub(crate) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
+    pub(crate) fn job(&self, claimed: ClaimedMessage, slot: SendSlot) -> SendJob {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
             // message's id decides which is first. With `try_first`, the claim instead names the provider that may have
             // the message, and that choice stands.
             let first_provider = claimed.state.try_first.clone().or_else(|| chain.first_for(claimed.lease.id));
-            chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
+            chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider))
         });
         self.reserved_job(claimed, slot, reservation)
     }
@@ -233,6 +233,7 @@ impl Sender {
             started_at: Instant::now(),
             round_timeout: self.round_timeout,
             attempt_log: log.clone(),
+            shared_counts: log.clone(),
         };
         let offer = match log.rules.offer(earlier, setup, self.outbox.clock().now()) {
             Ok(offer) => offer,
@@ -285,8 +286,15 @@ impl Sender {
         if was_interrupted && round.attempts.is_empty() { None } else { Some(round) }
     }
 
-    /// Records which providers have accepted or refused the sender, for the rehearsals of later emails.
-    fn record_sender_answers(&self, chain: &Chain, message: &Message, round: &Round) {
+    /// Records the round's conclusions, and which providers have accepted or refused the sender.
+    fn record_statistics(&self, chain: &Chain, message: &Message, round: &Round) {
+        for (conclusion, attempt) in &round.conclusions {
+            match conclusion {
+                Conclusion::StoodIn => self.statistics.count_stand_in(attempt),
+                Conclusion::ProviderAtFault => self.statistics.record_failure(message.id, attempt),
+                Conclusion::RefusesAll => self.statistics.record_refusal_of_all(attempt),
+            }
+        }
         for attempt in &round.attempts {
             if let Some(provider) = &attempt.provider
                 && let Some(answer) = SenderAnswer::from_outcome(&attempt.outcome)
@@ -303,7 +311,7 @@ impl Sender {
         let id = claimed.lease.id;
         self.hanging_calls.record(&round);
         self.refusals.record(id, &round);
-        self.record_sender_answers(chain, message, &round);
+        self.record_statistics(chain, message, &round);
         if !claimed.state.accepted_before
             && let Some(rehearsal) = chain.rehearse(message, &recipients.allowed, &round)
         {

@@ -76,11 +76,7 @@ pub enum RankPurpose<'a> {
     Show(&'a SharedHealth),
     /// To order a chain for an email. It is failing only if the email should avoid it (see `avoidance.rs`), so some
     /// emails still reach a provider that is shown as failing, and find out when it has recovered.
-    Send {
-        is_urgent: bool,
-        /// Whether the email would wait behind calls that may hang: a probe, or calls that hold all slots.
-        is_occupied: bool,
-    },
+    Send { is_urgent: bool },
 }
 
 impl<T> Default for Availability<T> {
@@ -153,7 +149,7 @@ impl Evidence {
         }
         let is_failing = match purpose {
             RankPurpose::Show(health) => self.assess(health, &[], now).condition == Condition::Failing,
-            RankPurpose::Send { is_urgent, is_occupied } => is_occupied || self.is_avoided(is_urgent, now),
+            RankPurpose::Send { is_urgent } => self.is_avoided(is_urgent, now),
         };
         if is_failing { Rank::Failing } else { Rank::Working }
     }

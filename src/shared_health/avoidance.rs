@@ -8,8 +8,9 @@
 //! | --- | --- | --- |
 //! | an immediate failure | urgent emails | it is shown as working |
 //! | a costly check | all emails | a check passes |
-//! | a costly email | all emails | it is shown as working; after a check has answered, one email probes it earlier |
+//! | a costly email | all emails | it is shown as working; after a check has answered, emails probe it earlier |
 //! | an email that it dropped for its quota | all emails | midnight (UTC), since a probe could be lost too |
+//! | a gateway's answer in JSON of its own | all emails but a probe | it accepts an email |
 //! | a test email that was lost | all emails | a test email is delivered |
 //! | a check's 5xx, while it accepts emails | no email | |
 
@@ -33,6 +34,11 @@ const ACCEPTING_WINDOW: Duration = Duration::from_mins(5);
 /// Once a failure is old enough, a passed check ends it. So while hanging calls hold all of a provider's slots, its
 /// failure is recorded afresh this long before it reaches that age. Other processes need the time to read it.
 const RENEWAL_LEAD: Duration = Duration::from_secs(20);
+
+/// The first and the longest time between the probes of a gateway that answers with JSON of its own. Each may be a
+/// duplicate.
+const FIRST_PROBE_DELAY: Duration = Duration::from_mins(5);
+const MAX_PROBE_DELAY: Duration = Duration::from_hours(24);
 
 /// A check that has ended.
 #[derive(Clone, Copy)]
@@ -88,6 +94,10 @@ impl Evidence {
         if self.current_delivery_failure().is_some() || dropped.is_some_and(|email| email.at.date() == now.date()) {
             return true;
         }
+        // A site may have no email that can be a probe. Then any will do, a day later.
+        if self.probe_due_at(now).is_some_and(|at| now < at + MAX_PROBE_DELAY) {
+            return true;
+        }
         let is_recent = |failure: &&Failure| now < failure.at + MAX_AVOIDANCE;
         let failed_check = self.current_check_failure().filter(|check| !self.is_outweighed_by_emails(check));
         if failed_check.filter(is_recent).is_some_and(|check| is_urgent || check.is_costly) {
@@ -99,15 +109,18 @@ impl Evidence {
         is_urgent || (failure.is_costly && !is_probe_due)
     }
 
+    /// If it answers with JSON of its own, when an email is to find out whether it still does. The intervals double.
+    pub fn probe_due_at(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
+        let failure =
+            self.current_email_failure().filter(|failure| failure.cause == Some(HealthCause::FOREIGN_ANSWER))?;
+        (!self.has_just_accepted(now)).then(|| failure.at + MAX_PROBE_DELAY.min(self.failing_for() + FIRST_PROBE_DELAY))
+    }
+
     /// A free check reads another page than the one that takes emails. If that page has a server error while emails are
     /// accepted, the next email shows whether they are affected too.
     fn is_outweighed_by_emails(&self, check: &Failure) -> bool {
         let is_server_error = check.cause.as_ref().and_then(HealthCause::reply_class) == Some(ReplyClass::Any5xx);
         self.seen.is_check_free && is_server_error && self.accepted_since(check.at - ACCEPTING_WINDOW)
-    }
-
-    pub fn has_costly_outage(&self, now: OffsetDateTime) -> bool {
-        self.current_outage(now).is_some_and(|failure| failure.is_costly)
     }
 
     /// If the current failure is a call that is slow or hangs, when that was found. Such a failure has no attempt yet,
@@ -263,7 +276,7 @@ impl Failure {
     /// The failure of an attempt that had no accepted recipient; `None` if the provider is not known to be at fault.
     pub fn from_attempt(attempt: &Attempt) -> Option<(FailureKind, Self)> {
         let is_unread = attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_unread_answer());
-        let kind = if is_unread { Some(FailureKind::Outage) } else { FailureKind::from_outcome(&attempt.outcome) };
+        let kind = if is_unread { Some(FailureKind::Setup) } else { FailureKind::from_outcome(&attempt.outcome) };
         let kind = kind.filter(|_| !attempt.outcome.is_unconfirmed_refusal())?;
         let is_costly = kind == FailureKind::Outage
             && (attempt.duration >= COSTLY_AFTER || attempt.has_class(OutcomeClass::OutcomeUnknown));

@@ -363,12 +363,14 @@ impl Evidence {
     }
 
     /// Whether checks saw the same failure as this email, and then saw it end: a check failed around the time of the
-    /// email or later, but the most recent check did not fail. Checks detect neither a refusal nor calls that hang.
+    /// email or later, but the most recent check did not fail. Checks detect no refusal, no call that hangs and no
+    /// answer in a gateway's own JSON.
     pub(super) fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
         let check_also_failed =
             self.seen.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WINDOW);
         let is_checked_since = self.checked_at().is_some_and(|at| at > failure.at);
-        let is_detectable = kind != FailureKind::Refusal && failure.cause != Some(HealthCause::STUCK);
+        let is_detectable = kind != FailureKind::Refusal
+            && ![Some(HealthCause::STUCK), Some(HealthCause::FOREIGN_ANSWER)].contains(&failure.cause);
         is_detectable && check_also_failed && is_checked_since && !self.last_check_failed()
     }
 

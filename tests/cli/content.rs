@@ -146,9 +146,13 @@ async fn a_file_saved_by_another_editor_is_the_same_email() {
             let expected = (&json!("Grüße"), &json!("Köln\n"), &json!("ada@example.org"));
             assert_eq!(told, expected, "{option} {}", saved.escape_ascii());
         }
-        program.workspace.write("saved", text.replace('ü', "u").chars().map(|c| c as u8).collect::<Vec<u8>>());
-        let output = refusal(&program, &[option, "saved"]).await;
-        assert!(output.contains("saved: ") && output.contains("not UTF-8"), "{option}: {output}");
     }
+    let latin1 = |text: &str| text.chars().map(|c| c as u8).collect::<Vec<u8>>();
+    program.workspace.write("saved", latin1(json));
+    let output = refusal(&program, &["--request", "saved"]).await;
+    assert!(output.contains("saved: ") && output.contains("not UTF-8"), "{output}");
+    program.workspace.write("saved", latin1(eml));
+    let mail = arriving(&gateway, &program, &["--eml", "saved"]).await;
+    assert_eq!((&mail["subject"], &mail["text"]), (&json!("Grüße"), &json!("Köln\n")));
     program.stop().await;
 }

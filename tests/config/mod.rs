@@ -182,10 +182,13 @@ fn settings_do_not_depend_on_the_editor_that_saved_the_file() {
         |bytes: fn(u16) -> [u8; 2]| format!("\u{feff}{text}").encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
     let lines = |end: &str| text.replace('\n', end).into_bytes();
     let marked = [b"\xef\xbb\xbf", text.as_bytes()].concat();
-    for saved in [marked, utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), lines("\r\n"), lines("\r")] {
+    for saved in [marked, utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), lines("\r\n")] {
         fs::write(&file, &saved).unwrap();
         assert_eq!(load().unwrap().summary(), expected, "{}", saved.escape_ascii());
     }
+    fs::write(&file, lines("\r")).unwrap();
+    let refusal = load().unwrap_err().to_string();
+    assert!(refusal.contains("carriage return"), "{refusal}");
     let latin1: Vec<u8> = text.chars().map(|c| u8::try_from(u32::from(c)).unwrap()).collect();
     fs::write(&file, latin1).unwrap();
     let refusal = load().unwrap_err().to_string();

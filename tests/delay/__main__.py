@@ -69,7 +69,8 @@ def start_senders(
         if scenario.has_events:
             trial.providers[0].events_port = workspace.port()
         name = f"{scenario.name}-{index + 1}"
-        yield label, trial, Postrider(workspace, name, program, postgres, trial.providers, scenario.memory_bytes)
+        limits = scenario.memory_bytes, scenario.rate_per_second
+        yield label, trial, Postrider(workspace, name, program, postgres, trial.providers, *limits)
     if "direct" in peers:
         trial = Trial(workspace, scenario)
         yield "direct", trial, Direct(trial.providers)

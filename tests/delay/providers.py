@@ -32,6 +32,7 @@ Json = dict[str, Any]
 VERIFIED_SENDER = "shop@example.com"
 EVENT_KEY = b"a key that signs only mock events"
 SES_RATE_PER_SECOND = 14
+SLOW_ANSWER_SECONDS = 12
 LARGE_BYTES = 1_000_000
 
 
@@ -47,6 +48,7 @@ class Fault(Enum):
     QUOTA_REPLY = auto()
     QUOTA_EVENT_ONCE = auto()
     THROTTLES = auto()
+    ANSWERS_SLOWLY = auto()
     FORGETS_CONNECTIONS = auto()
     HANGS_IF_LARGE = auto()
     IS_BLOCKED = auto()
@@ -121,6 +123,8 @@ class Provider(ABC):
         # Where the provider posts its delivery events, if it does.
         self.events_port: int | None = None
         self.event_posts: list[Future[None]] = []
+        # A token bucket that holds the emails of one second.
+        self.tokens, self.refilled_at = float(SES_RATE_PER_SECOND), 0.0
         self.listen()
 
     def listen(self) -> None:
@@ -137,6 +141,15 @@ class Provider(ABC):
         # Postfix also sends its bounces here.
         if subject in self.emails:
             self.emails[subject].delivered_at.append(time.monotonic())
+
+    def take_token(self) -> bool:
+        now = time.monotonic()
+        self.tokens = min(SES_RATE_PER_SECOND, self.tokens + (now - self.refilled_at) * SES_RATE_PER_SECOND)
+        self.refilled_at = now
+        if self.tokens < 1:
+            return False
+        self.tokens -= 1
+        return True
 
     @abstractmethod
     def settings(self) -> Json:
@@ -237,7 +250,11 @@ class SmtpSession(Session):
         if relay.fault is Fault.HANGS or (relay.fault is Fault.HANGS_IF_LARGE and size > LARGE_BYTES):
             self.rfile.read()
             return False
-        time.sleep(relay.queue_time)
+        with relay.lock:
+            is_throttled = relay.fault is Fault.THROTTLES and not relay.take_token()
+        if is_throttled:
+            return self.reply("454 Throttling failure: Maximum sending rate exceeded.")
+        time.sleep(SLOW_ANSWER_SECONDS if relay.fault is Fault.ANSWERS_SLOWLY else relay.queue_time)
         is_accepted = self.reply("250 2.0.0 Ok: queued")
         if is_accepted:
             relay.deliver(subject)
@@ -331,8 +348,6 @@ class Postmark(Api):
 
 class Ses(Api):
     kind, path, account = "ses", "/v2/email/outbound-emails", {"SendingEnabled": True, "ProductionAccessEnabled": True}
-    # A token bucket that holds the emails of one second.
-    tokens, refilled_at = float(SES_RATE_PER_SECOND), 0.0
 
     def settings(self) -> Json:
         return super().settings() | {"region": "eu-central-1", "access_key_id": "AKIDEXAMPLE"}
@@ -346,15 +361,6 @@ class Ses(Api):
             return Response(429, {"message": "Maximum sending rate exceeded."}, headers)
         self.deliver(message_from_bytes(base64.b64decode(request["Content"]["Raw"]["Data"]))["Subject"])
         return Response(200, {"MessageId": str(uuid.uuid4())})
-
-    def take_token(self) -> bool:
-        now = time.monotonic()
-        self.tokens = min(SES_RATE_PER_SECOND, self.tokens + (now - self.refilled_at) * SES_RATE_PER_SECOND)
-        self.refilled_at = now
-        if self.tokens < 1:
-            return False
-        self.tokens -= 1
-        return True
 
 
 class Resend(Api):

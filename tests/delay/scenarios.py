@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from network import Line
 from processes import Workspace, spawn
-from providers import SES_RATE_PER_SECOND, Email, Fault, Kind, Postmark, Provider, Relay, Resend, Ses
+from providers import SES_RATE_PER_SECOND, SLOW_ANSWER_SECONDS, Email, Fault, Kind, Postmark, Provider, Relay, Resend, Ses
 from router import Router
 from senders import Sender
 
@@ -36,6 +36,8 @@ class Background:
     lead: float = 0
     # Until then a relay takes so many seconds for each, so that a sender opens several connections.
     queue_time: float = 0
+    # The seconds between two of them.
+    interval: float = 0
 
 
 @dataclass(frozen=True)
@@ -57,6 +59,8 @@ class Scenario:
     uplink_bits_per_second: int | None = None
     router_bits_per_second: int | None = None
     memory_bytes: int | None = None
+    # Postrider's setting for the first provider.
+    rate_per_second: int | None = None
     # So many seconds after the fault began, the run stops waiting at the latest.
     max_wait: float = math.inf
 
@@ -86,6 +90,24 @@ WITH_BACKUP = [
     Scenario("421", "relay answers 421", Relay, Fault.UNAVAILABLE, has_backup=True),
     Scenario("data", "relay hangs after the data", Relay, Fault.HANGS, has_backup=True),
     Scenario("codes", "… for 20 s, 5-minute codes", Relay, Fault.HANGS, has_backup=True, duration=20, kind=CODE),
+    Scenario(
+        "slow",
+        f"relay answers after {SLOW_ANSWER_SECONDS} s, 5-minute codes",
+        Relay,
+        Fault.ANSWERS_SLOWLY,
+        has_backup=True,
+        kind=CODE,
+    ),
+    Scenario(
+        "mailing",
+        f"5-minute codes beside a mailing of 2,000, {SES_RATE_PER_SECOND} a second allowed",
+        Relay,
+        Fault.THROTTLES,
+        has_backup=True,
+        kind=CODE,
+        background=Background(2000, Kind(priority="BULK"), interval=0.02),
+        rate_per_second=SES_RATE_PER_SECOND,
+    ),
     Scenario("503", "Postmark answers 503", Postmark, Fault.UNAVAILABLE, has_backup=True),
     Scenario("504", "Resend answers 504", Resend, Fault.GATEWAY_TIMEOUT, has_backup=True),
     Scenario("sent-504", "Resend sends, but answers 504", Resend, Fault.DELIVERS_AND_GATEWAY_TIMEOUT, has_backup=True),
@@ -204,7 +226,9 @@ class Trial:
             timeline.enterabs(start + slot * timing.interval, 0, self.send, [sender, self.healthy, Kind()])
         timeline.enterabs(fault_at, 0, self.begin_fault, [sender])
         if background := scenario.background:
-            timeline.enterabs(fault_at - background.lead, 1, self.send_background, [sender, background])
+            for number in range(background.count):
+                at = fault_at - background.lead + number * background.interval
+                timeline.enterabs(at, 1, self.send_background, [sender, background])
         for offset in self.offsets(timing):
             timeline.enterabs(start + HEALTHY_EMAILS * timing.interval + offset, 0, self.send_measured, [sender])
         # A rate limit does not end.
@@ -238,8 +262,7 @@ class Trial:
         first = self.providers[0]
         if isinstance(first, Relay):
             first.queue_time = background.queue_time
-        for _ in range(background.count):
-            self.send(sender, self.background, background.kind)
+        self.send(sender, self.background, background.kind)
 
     def send_measured(self, sender: Sender) -> None:
         if not self.scenario.asks_again:

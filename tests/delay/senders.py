@@ -8,6 +8,7 @@ import signal
 import subprocess
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
+from itertools import batched
 from pathlib import Path
 from typing import Protocol
 
@@ -43,7 +44,7 @@ class Direct:
 
 
 class Postrider:
-    """A process with a database of its own. Only addresses, credentials and the memory of its host are set."""
+    """A process with a database of its own. Only addresses, credentials, and limits of its host and plan are set."""
 
     def __init__(
         self,
@@ -53,6 +54,7 @@ class Postrider:
         postgres: Postgres,
         providers: list[Provider],
         memory_bytes: int | None,
+        rate_per_second: int | None,
     ) -> None:
         self.port = workspace.port()
         self.subjects_by_id: dict[str, str] = {}
@@ -66,6 +68,8 @@ class Postrider:
             settings |= {f"providers.{provider_name}.{key}": value for key, value in provider.settings().items()}
         if memory_bytes:
             settings["process.memory_bytes"] = memory_bytes
+        if rate_per_second:
+            settings["providers.first.rate_per_second"] = rate_per_second
         if events_port := providers[0].events_port:
             settings["events.listen"] = f"{LOOPBACK}:{events_port}"
             settings["providers.first.events.secret"] = f"whsec_{base64.b64encode(EVENT_KEY).decode()}"
@@ -105,9 +109,9 @@ class Postrider:
         self.subjects_by_id[self.call("SendEmail", self.request(email))["messageId"]] = email.subject
 
     def queued(self) -> set[str]:
-        ids = list(self.subjects_by_id)
-        messages = self.call("BatchGetStatus", {"messageIds": ids})["messages"] if ids else []
-        for message in messages:
+        batches = batched(list(self.subjects_by_id), 100)
+        answers = [self.call("BatchGetStatus", {"messageIds": ids}) for ids in batches]
+        for message in (message for answer in answers for message in answer["messages"]):
             if message["status"] not in ("STATUS_NOT_YET_SENT", "STATUS_IN_PROCESS", "STATUS_REQUIRED_RESEND"):
                 del self.subjects_by_id[message["messageId"]]
         return set(self.subjects_by_id.values())

@@ -67,7 +67,7 @@ async fn providers_at_their_daily_limit_are_shown_as_unavailable_and_still_send_
 }
 
 #[tokio::test]
-async fn failed_checks_are_critical_only_while_an_email_waits() {
+async fn failed_checks_are_critical_from_the_first_email_until_a_provider_works() {
     let (database, (primary, backup, setup)) = (Database::new().await, relays().await);
     for relay in [&primary, &backup] {
         relay.set_fault("status:banner:421 4.3.2 down".parse().unwrap()).unwrap();
@@ -84,6 +84,10 @@ async fn failed_checks_are_critical_only_while_an_email_waits() {
     assert_eq!(critical().await, 3, "the chain and both providers");
     process.wait_for(&id, Status::RequiredResend).await;
     process.cancel(&id).await;
+    assert_eq!(critical().await, 3, "nothing waits, but the next email would");
+
+    primary.set_fault("none".parse().unwrap()).unwrap();
+    process.wait_for(&process.send(email_to("bob@example.net")).await, Status::SuccessSent).await;
     until("none is critical", || async { critical().await == 0 }).await;
     process.finish().await;
 }

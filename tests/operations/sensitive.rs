@@ -67,16 +67,18 @@ async fn submit(app: &TestApp) -> String {
     SmtpClient::connect(app.submission_address()).await.send("shop@example.com", &[ADA], mime).await
 }
 
-/// No call, command or page has the body, and each has the subject.
+/// No call, command or page has the body or the subject.
 async fn assert_hidden(app: &TestApp, visitor: &Visitor, id: &str) {
     let message = get_message(app, id).await;
     assert!(!format!("{message:?}").contains(SECRET) && message.mime.is_empty(), "{message:?}");
     let request = message.request.unwrap();
-    assert!(request.sensitive && request.email.unwrap().subject == "Reset");
+    assert!(request.sensitive && request.email.unwrap().subject == "(hidden)");
 
     let shown = command(app, &["show", id]).await;
     assert!(
-        shown.expect_success().contains("Reset") && shown.out.contains("is sensitive") && !shown.out.contains(SECRET)
+        shown.expect_success().contains("(hidden)")
+            && shown.out.contains("is sensitive")
+            && !shown.out.contains(SECRET)
     );
     let folder = tempfile::tempdir().unwrap();
     for option in ["--eml".to_owned(), format!("--attachments={}", folder.path().display())] {
@@ -85,7 +87,7 @@ async fn assert_hidden(app: &TestApp, visitor: &Visitor, id: &str) {
     }
 
     let page = visitor.get(&format!("message?id={id}&view=source")).await;
-    page.assert(200, &format!("Reset to {ADA}"));
+    page.assert(200, &format!("(hidden) to {ADA}"));
     page.assert(200, "nobody is shown its body");
     assert!(!page.body.contains(SECRET) && !page.body.contains("resend?"));
     for page in ["preview?", "download?", "attachment?index=0&"] {
@@ -129,7 +131,7 @@ async fn every_way_in_marks_an_email_whose_body_is_sent_and_then_removed() {
     assert_eq!(get_message(&app, &ids[0]).await.idempotency_key, "", "it is a hash of the body");
     assert_hidden(&app, &Visitor::signed_in(&app, "k3y").await, &ids[0]).await;
 
-    for (text, count) in [("reset", 5), (SECRET, 0)] {
+    for (text, count) in [(ADA, 5), ("reset", 0), (SECRET, 0)] {
         assert_eq!(
             command(&app, &["list", "--output=json", "--search", text]).await.expect_success().lines().count(),
             count,

@@ -104,7 +104,7 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
         "erase --dry-run",
         "confirm --dry-run",
     ];
-    for (version, refuses_sender, refuses_held) in
+    for (version, refuses_sender, refuses_copies) in
         [("99.0.0", false, false), (PREVIOUS, false, true), ("0.9.0", true, true)]
     {
         join(&app.database, version).await;
@@ -114,9 +114,9 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
                 refuses_sender,
                 "{version} {command}"
             );
-            assert_eq!(is_refused(&format!("{command} --held")).await, refuses_held, "{version} {command}");
+            assert_eq!(is_refused(&format!("{command} --copies")).await, refuses_copies, "{version} {command}");
         }
-        assert_eq!(is_refused("release --dry-run").await, refuses_held, "{version}");
+        assert_eq!(is_refused("release --dry-run").await, refuses_sender, "{version}");
         assert!(!is_refused("list").await);
     }
     app.finish().await;

@@ -119,7 +119,7 @@ fn provider(position: usize, words: &str, now: Instant, attempts: &mut Vec<Attem
         needs_repair: has("repairs").then_some(MissingCapability::InlineImages),
         preference: pick(words, [("first", Preference::First), ("last", Preference::Last)]).unwrap_or_default(),
         has_possible_copy: has("copied"),
-        rate_wait_end: has("limited").then_some(now + seconds(3)),
+        busy_wait_end: has("limited").then_some(now + seconds(3)),
         wait_end: (has("blocked") || has("slow")).then_some(if has("waited") { now } else { now + seconds(120) }),
     };
     let provider = ProviderSnapshot {

@@ -57,7 +57,7 @@ fn tried(round: &Round) -> String {
 /// An offer that gets every trial it asks for. In production, the attempt log asks the database, so that only one
 /// process runs a due trial.
 fn granting_trials(offer: Offer) -> Offer {
-    Offer { attempt_log: Arc::new(MockAttemptLog::granting_trials()), ..offer }
+    offer.with_log(Arc::new(MockAttemptLog::granting_trials()))
 }
 
 /// An offer of a copy that must not go through this provider.
@@ -128,9 +128,9 @@ async fn a_message_moves_if_the_demotion_covers_one_of_its_open_recipients() {
 #[tokio::test(start_paused = true)]
 async fn a_demoted_provider_keeps_its_retries_and_gets_those_that_another_cannot_finish() {
     let test = demoted_for_all(["a", "b"], &["a"]);
-    let lost_at_a = Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
+    let lost_at_a = offer(1).first_at("a");
     assert_eq!(summary(&test.send(lost_at_a).await), "a:ACCEPTED");
-    let given_up_by_b = Offer { try_last: Some(ProviderName::new("b")), ..offer(1) };
+    let given_up_by_b = offer(1).last_at("b");
     assert_eq!(summary(&test.send(given_up_by_b).await), "a:ACCEPTED");
 }
 
@@ -187,7 +187,7 @@ async fn no_message_that_must_arrive_soon_is_moved_for_a_trial() {
             times: MessageTimes { expire_at: Some(OffsetDateTime::now_utc() + time::Duration::DAY), ..offer(1).times },
             ..offer(1)
         },
-        Offer { try_first: Some(ProviderName::new("b")), ..offer(1) },
+        offer(1).first_at("b"),
         avoiding("c"),
     ];
     for offer in unsuited {
@@ -200,7 +200,7 @@ async fn no_message_that_must_arrive_soon_is_moved_for_a_trial() {
 async fn a_trial_is_claimed_only_by_a_message_that_the_provider_gets() {
     let claims_trial = async |test: &TestChain, offer: Offer| {
         let log = Arc::new(MockAttemptLog::granting_trials());
-        test.send(Offer { attempt_log: log.clone(), ..offer }).await;
+        test.send(offer.with_log(log.clone())).await;
         log.steps().contains(&"trial of a".to_owned())
     };
     let test = TestChain::new([MockProvider::for_one_recipient("a"), MockProvider::new("b")]);

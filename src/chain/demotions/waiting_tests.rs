@@ -13,7 +13,7 @@ use tokio::time::advance;
 
 use super::*;
 use crate::{
-    BlockState, Offer,
+    BlockState,
     test_support::{
         DEMOTION_POLICY, MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, having_waited,
         message, offer, offer_of, settings, shared, takes,
@@ -162,12 +162,11 @@ async fn only_a_few_diverted_messages_queue_for_a_busy_provider_and_an_urgent_on
 
 #[tokio::test(start_paused = true)]
 async fn a_suspended_provider_gets_no_retry_and_no_copy() {
-    let [a, b] = ["a", "b"].map(|name| Some(ProviderName::new(name)));
     let test = with_backup(Suspended, settings());
-    for offer in [Offer { try_first: a.clone(), ..offer(1) }, Offer { try_last: b, ..offer(1) }] {
+    for offer in [offer(1).first_at("a"), offer(1).last_at("b")] {
         assert_eq!(tried(&test.send(offer).await), "b");
     }
-    let bound = Offer { try_first: a, only_first: true, ..offer(1) };
+    let bound = offer(1).only_at("a");
     let copy = offer_of(Message { not_through: Some("b".to_owned()), ..message(1) });
     for offer in [bound, copy] {
         let round = test.send(having_waited(offer)).await;
@@ -181,7 +180,7 @@ async fn any_waiting_message_is_the_trial_of_the_only_provider_but_ordinary_ones
     let test = TestChain::with_names(["a"]);
     let send = |priority| {
         let attempt_log = Arc::new(MockAttemptLog::granting_trials());
-        test.send(Offer { attempt_log, ..offer_of(Message { priority, ..message(1) }) })
+        test.send(offer_of(Message { priority, ..message(1) }).with_log(attempt_log))
     };
     // For how many seconds the trial has been due, and whether a normal and an urgent message may be it.
     for ((seconds, expected), version) in
@@ -209,7 +208,7 @@ async fn a_suspended_provider_gets_one_in_ten_messages_at_most_while_a_backup_wo
     set_demotions(&test, "a", vec![Demotion { next_trial_at, ..demotion(Suspended) }], 2);
     for number in 1..=19 {
         advance(Duration::from_secs(1)).await;
-        let round = test.send(Offer { attempt_log: Arc::new(MockAttemptLog::granting_trials()), ..offer(1) }).await;
+        let round = test.send(offer(1).with_log(Arc::new(MockAttemptLog::granting_trials()))).await;
         assert_eq!(tried(&round), if number == 10 { "a" } else { "b" }, "{number}");
     }
 }

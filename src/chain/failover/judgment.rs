@@ -1,6 +1,6 @@
 //! Decides at the end of a round whether a refusal was the fault of the provider or of the message.
 
-use postrider_email::delivery::{Attempt, OutcomeClass, ProviderSignal, Verdict};
+use postrider_email::delivery::{Attempt, Conclusion, OutcomeClass, ProviderSignal, Verdict};
 
 use super::{FailoverRound, ProviderProgress};
 use crate::{call_context::CallContext, health::FirstAttempt};
@@ -31,7 +31,7 @@ impl FailoverRound {
             // Record a possible fault of the account for operators, even if it is too uncertain to start a cooldown.
             let is_believed = judgment.outcome.signal != ProviderSignal::Refusing;
             if is_believed || (is_only_refusal && !judgment.is_message_specific) {
-                self.offer.attempt_log.after_judgment(attempt);
+                self.round.conclusions.push((Conclusion::ProviderAtFault, attempt.clone()));
             }
             attempt.outcome = judgment.outcome;
         }
@@ -50,12 +50,14 @@ impl FailoverRound {
     }
 
     /// Counts the email's first attempt at each provider, and whether a backup took what it refused (`reroutes.rs`).
-    pub(super) fn judge_accepted_elsewhere(&self) {
-        if !self.offer.is_untried || self.providers.len() == 1 {
+    pub(super) fn judge_accepted_elsewhere(&mut self) {
+        if self.offer.earlier.has_attempt || self.providers.len() == 1 {
             return;
         }
         for ProviderProgress { provider, .. } in &self.providers {
-            let Some(first) = self.attempts_at(provider).next() else { continue };
+            let Some(first) = self.round.attempts.iter().find(|one| one.used_provider(provider.name())) else {
+                continue;
+            };
             // Throttling is routine at a provider that takes other emails.
             let is_busy =
                 first.has_class(OutcomeClass::Throttled) && provider.health.view(CallContext::ANY_MESSAGE).is_sending;
@@ -67,7 +69,7 @@ impl FailoverRound {
                 FirstAttempt::Other
             };
             if provider.health.apply(|health, now| health.on_first_attempt(fate, now)) {
-                self.offer.attempt_log.after_refusal_of_all(first);
+                self.round.conclusions.push((Conclusion::RefusesAll, first.clone()));
             }
         }
     }
@@ -83,7 +85,7 @@ impl FailoverRound {
 
     /// Counts it against a provider if it called the email invalid. If a second provider refused the email too and none
     /// took it, the email really is invalid, and nothing is counted.
-    pub(super) fn judge_invalid(&self) {
+    pub(super) fn judge_invalid(&mut self) {
         let attempts = &self.round.attempts;
         for attempt in attempts.iter().filter(|attempt| attempt.outcome.claims_invalid()) {
             let has_failed_over = self.has_failed_over(attempt, |verdict| verdict.claims_invalid);
@@ -99,7 +101,7 @@ impl FailoverRound {
                     health.on_refusal_as_invalid(&self.offer.message, attempt, has_failed_over, now.instant)
                 })
             {
-                self.offer.attempt_log.after_judgment(&judged);
+                self.round.conclusions.push((Conclusion::ProviderAtFault, judged));
             }
         }
     }

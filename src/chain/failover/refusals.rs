@@ -12,7 +12,7 @@ use crate::set_aside::{self, Standing};
 impl FailoverRound {
     /// Takes the providers that are set aside out of the candidates, and returns a skip for each.
     pub(super) fn take_set_aside(&self, candidates: &mut Vec<Candidate>) -> Vec<Skip> {
-        if self.round.attempts.is_empty() && self.offer.earlier_refusals.is_empty() {
+        if self.round.attempts.is_empty() && self.offer.earlier.refusals.is_empty() {
             return Vec::new();
         }
         let open = self.round.still_open(&self.offer.open);
@@ -57,11 +57,9 @@ impl FailoverRound {
 
     /// The provider's refusal in an earlier round, unless it has been asked since, or may have been repaired.
     pub(super) fn remembered_refusal(&self, provider: &ManagedProvider) -> Option<&Skip> {
-        let skip = self.offer.earlier_refusals.iter().find(|skip| skip.provider == *provider.name())?;
+        let skip = self.offer.earlier.refusals.iter().find(|skip| skip.provider == *provider.name())?;
         let SkipEnd::AfterRefusal { refused_at, .. } = skip.until else { return None };
-        let may_concern_sender = matches!(skip.refusal(), Some(Refusal::Sender | Refusal::Unclear));
-        let repaired_at = if may_concern_sender { provider.senders_repaired_at() } else { provider.repaired_at() };
-        let is_repaired = repaired_at.is_some_and(|at| refused_at < at);
+        let is_repaired = provider.senders_repaired_at().is_some_and(|at| refused_at < at);
         (!is_repaired && self.attempts_at(provider).next().is_none()).then_some(skip)
     }
 

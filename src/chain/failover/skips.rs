@@ -90,10 +90,9 @@ impl FailoverRound {
                     let Some(missing) = earlier.email.needs_repair else { continue };
                     SkipReason::AskedLast(missing.to_string())
                 }
-                None if health.view(CallContext::ANY_MESSAGE).announces_delays => {
-                    SkipReason::AskedLast("announces delays".to_owned())
-                }
-                None => SkipReason::AskedLast("failing".to_owned()),
+                None => SkipReason::AskedLast(
+                    health.view(CallContext::ANY_MESSAGE).slowness.unwrap_or("failing").to_owned(),
+                ),
             };
             self.providers[earlier.position].has_failed |= next.rank() < earlier.rank();
             if !self.is_recorded(&earlier.name) {

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config as config;
 use postrider_email::{
-    delivery::{HealthCause, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict},
+    delivery::{Conclusion, HealthCause, Outcome, OutcomeScope, ProviderSignal, Skip, Verdict},
     message::{EmailAddress, Requirement},
 };
 use postrider_provider::{Capabilities, MissingCapability};
@@ -58,8 +58,7 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_tried() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_takeover_is_an_acceptance_by_another_than_the_first_provider_in_any_round() {
-    let a = Some(ProviderName::new("a"));
+async fn a_stand_in_is_an_acceptance_by_another_than_the_first_provider_in_any_round() {
     let b = Some(ProviderName::new("b"));
     let mut copy = message(1);
     copy.not_through = Some("a".into());
@@ -67,18 +66,18 @@ async fn a_takeover_is_an_acceptance_by_another_than_the_first_provider_in_any_r
         ("the first accepts", offer(1), vec![], None),
         ("the first fails", offer(1), vec!["a"], b.clone()),
         ("both fail", offer(1), vec!["a", "b"], None),
-        ("the first has lost a reply", Offer { try_last: a.clone(), ..offer(1) }, vec![], b.clone()),
-        ("the backup may have it", Offer { try_first: b.clone(), ..offer(1) }, vec![], b),
-        ("back at the first", Offer { try_last: a, ..offer(1) }, vec!["b"], None),
+        ("the first has lost a reply", offer(1).last_at("a"), vec![], b.clone()),
+        ("the backup may have it", offer(1).first_at("b"), vec![], b),
+        ("back at the first", offer(1).last_at("a"), vec!["b"], None),
         ("a copy avoids the first", offer_of(copy), vec![], None),
     ] {
         let test = TestChain::with_names(["a", "b"]);
         for provider in failing {
             test.mock(provider).will([down()]);
         }
-        let log = Arc::new(MockAttemptLog::default());
-        test.send(Offer { attempt_log: log.clone(), ..offer }).await;
-        assert_eq!(*log.takeovers.lock(), expected.as_slice(), "{name}");
+        let conclusions = test.send(offer).await.conclusions;
+        let stand_in = conclusions.into_iter().find(|(conclusion, _)| *conclusion == Conclusion::StoodIn);
+        assert_eq!(stand_in.and_then(|(_, attempt)| attempt.provider), expected, "{name}");
     }
 }
 
@@ -230,7 +229,7 @@ async fn each_round_starts_with_the_first_provider_and_tries_each_at_most_once()
 async fn the_provider_to_try_first_comes_before_the_chains_order() {
     let test = TestChain::with_names(["a", "b", "c"]);
     test.mock("c").will([answer(Declined, HEALTHY)]);
-    let first = Offer { try_first: Some(ProviderName::new("c")), ..offer(1) };
+    let first = offer(1).first_at("c");
     assert_eq!(summary(&test.send(first).await), "c:UNFIT_HERE a:ACCEPTED");
 }
 
@@ -238,11 +237,11 @@ async fn the_provider_to_try_first_comes_before_the_chains_order() {
 async fn the_others_are_tried_if_the_first_is_unavailable_unless_only_it_may_be_tried() {
     let test = TestChain::with_names(["a", "b"]);
     test.open_circuit("a").await;
-    let first = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
+    let first = || offer(1).first_at("a");
     assert_eq!(summary(&test.send(first()).await), "b:ACCEPTED a(circuit is open)");
 
     let b_before = test.mock("b").calls();
-    let round = test.send(Offer { only_first: true, ..first() }).await;
+    let round = test.send(offer(1).only_at("a")).await;
     assert_eq!(summary(&round), "a(circuit is open)");
     assert_eq!(seconds_until(round.skipped[0].until.time()), 10);
     assert_eq!(seconds_until(round.ready_at), 10, "the other provider does not count");
@@ -253,7 +252,7 @@ async fn the_others_are_tried_if_the_first_is_unavailable_unless_only_it_may_be_
 async fn with_only_first_no_other_provider_is_tried_after_a_failure() {
     let test = TestChain::with_names(["a", "b"]);
     test.mock("a").will([down()]);
-    let only = |name| Offer { try_first: Some(ProviderName::new(name)), only_first: true, ..offer(1) };
+    let only = |name| offer(1).only_at(name);
     assert_eq!(summary(&test.send(only("a")).await), "a:UNAVAILABLE");
     assert_eq!(summary(&test.send(only("gone")).await), "gone(not in this chain)");
     assert_eq!(test.mock("b").calls(), 0);
@@ -262,13 +261,13 @@ async fn with_only_first_no_other_provider_is_tried_after_a_failure() {
 #[tokio::test(start_paused = true)]
 async fn the_provider_to_try_last_is_tried_if_the_others_fail() {
     let test = TestChain::with_names(["a", "b", "c"]);
-    let last = || Offer { try_last: Some(ProviderName::new("a")), ..offer(1) };
+    let last = || offer(1).last_at("a");
     assert_eq!(summary(&test.send(last()).await), "b:ACCEPTED");
     test.mock("b").will([down()]);
     test.mock("c").will([down()]);
     assert_eq!(summary(&test.send(last()).await), "b:UNAVAILABLE c:UNAVAILABLE a:ACCEPTED");
     // The provider that may have the message still goes first.
-    let both = Offer { try_first: Some(ProviderName::new("c")), ..last() };
+    let both = last().first_at("c");
     test.mock("c").will([down()]);
     test.mock("b").will([down()]);
     assert_eq!(summary(&test.send(both).await), "c:UNAVAILABLE b:UNAVAILABLE a:ACCEPTED");
@@ -278,7 +277,7 @@ async fn the_provider_to_try_last_is_tried_if_the_others_fail() {
 async fn the_order_starts_behind_the_provider_to_try_last() {
     let test = TestChain::with_names(["a", "b", "c"]);
     for (last, first) in [("a", "b"), ("b", "c"), ("c", "a"), ("gone", "a")] {
-        let offer = Offer { try_last: Some(ProviderName::new(last)), ..offer(1) };
+        let offer = offer(1).last_at(last);
         assert_eq!(summary(&test.send(offer).await), format!("{first}:ACCEPTED"), "{last}");
     }
 }
@@ -320,7 +319,7 @@ async fn a_shared_position_takes_no_more_than_its_weights_allow() {
     // `a` has room for four messages and gets three quarters of the traffic, so the position has room for five.
     let shared = sharing(&test, vec![config::Position::new([("a", 3), ("b", 1)])]);
     assert_eq!(capacity_of(&shared), (5, 68));
-    let _one = shared.reserve(&ProviderName::new("a"), postrider_email::message::Priority::Normal).unwrap();
+    let _one = shared.reserve(&ProviderName::new("a")).unwrap();
     assert_eq!(capacity_of(&shared), (4, 68));
 
     small.when_busy = config::WhenBusy::Next;
@@ -347,7 +346,7 @@ async fn each_attempt_is_recorded_before_and_after() {
     let attempt_log = Arc::new(MockAttemptLog::default());
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Deferred, Unavailable])]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
-    test.send(Offer { attempt_log: attempt_log.clone(), ..offer(3) }).await;
+    test.send(offer(3).with_log(attempt_log.clone())).await;
     // Before each attempt the mock records: the providers tried so far / the open recipients / the next provider.
     let expected = [" / 0,1,2 / a", "a answered", "a / 1,2 / b", "b answered", "a,b / 1,2 / c", "c answered"];
     assert_eq!(attempt_log.steps(), expected);
@@ -630,7 +629,8 @@ async fn after_two_refusals_of_its_content_a_message_waits_only_for_a_provider_b
 
 /// The offer of the round after this one.
 fn after(round: &Round, offer: &Offer) -> Offer {
-    Offer { is_untried: false, earlier_refusals: round.set_aside().cloned().collect(), ..offer.clone() }
+    let refusals = round.set_aside().cloned().collect();
+    Offer { earlier: crate::EarlierRounds { has_attempt: true, refusals, ..offer.earlier.clone() }, ..offer.clone() }
 }
 
 #[tokio::test(start_paused = true)]

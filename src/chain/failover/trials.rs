@@ -8,14 +8,18 @@ impl FailoverRound {
     /// trial, since it has had trouble already. So only a suspended provider, which gets no other emails, may use one.
     pub(super) fn due_trial(&self, provider: &ManagedProvider) -> Trial {
         let Some(demotion) = self.demoted.get(provider.name()) else { return Trial::No };
-        let is_suitable = if demotion.is_suspension() { !self.offer.only_first } else { !self.offer.has_preference() };
+        let is_suitable = if demotion.is_suspension() {
+            !self.offer.earlier.only_first
+        } else {
+            !self.offer.earlier.has_preference()
+        };
         let is_due = self.offer.demotion_policy.wants_as_trial(provider, demotion, tolerates_trial(&self.offer));
         if is_suitable && is_due { Trial::Due } else { Trial::No }
     }
 
     /// Moves the message to a demoted provider as its trial, if one is due and the message may be moved for it.
     pub(super) async fn offer_as_trial(&mut self) {
-        if self.demoted.is_empty() || self.offer.has_preference() {
+        if self.demoted.is_empty() || self.offer.earlier.has_preference() {
             return;
         }
         let candidates = self.candidates();
@@ -44,7 +48,7 @@ impl FailoverRound {
         let is_claimed = candidates[index].is_capable()
             && self.prepare(&provider).await
             && provider.trial_pacing.reserve_claim(&demotion.scope)
-            && self.offer.attempt_log.claim_trial(name, &demotion.scope).await;
+            && self.offer.shared_counts.claim_trial(name, &demotion.scope).await;
         if !is_claimed {
             return;
         }

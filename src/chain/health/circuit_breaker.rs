@@ -35,14 +35,8 @@ pub(super) struct CircuitBreaker {
     generation: Generation,
     /// How often the circuit has reopened since it was last closed.
     reopened: u32,
-    /// When a call last succeeded, regardless of the state in which it started.
-    succeeded_at: Option<Instant>,
-    opened_at: Instant,
     /// When the circuit opened after it was last closed; `None` while it is closed.
     down_since: Option<Instant>,
-    /// Whether every call seems to fail: it is set when a closed circuit opens. When the circuit reopens, it is set
-    /// only if no call has succeeded since the previous opening.
-    fails_for_all: bool,
 }
 
 #[derive(Debug)]
@@ -110,16 +104,7 @@ impl CallResult {
 impl CircuitBreaker {
     pub(super) fn new(settings: config::Breaker, now: Instant) -> Self {
         let state = closed_state(&settings, now);
-        Self {
-            settings,
-            state,
-            generation: Generation(0),
-            reopened: 0,
-            succeeded_at: None,
-            opened_at: now,
-            down_since: None,
-            fails_for_all: false,
-        }
+        Self { settings, state, generation: Generation(0), reopened: 0, down_since: None }
     }
 
     /// Changes with each change of state.
@@ -134,12 +119,6 @@ impl CircuitBreaker {
             State::Open { until } if until > now => CircuitState::Open,
             State::Open { .. } | State::HalfOpen { .. } => CircuitState::HalfOpen,
         }
-    }
-
-    /// Whether the provider fails for every message: the circuit is not closed, and no call succeeds. A failure is then
-    /// not the fault of the message.
-    pub(super) fn is_down(&self) -> bool {
-        !matches!(self.state, State::Closed { .. }) && self.fails_for_all
     }
 
     pub(super) fn down_since(&self) -> Option<Instant> {
@@ -183,9 +162,6 @@ impl CircuitBreaker {
     /// waited nearly as long count as failed too. So the circuit opens when the first call to a silent provider times
     /// out, not many calls later.
     pub(super) fn finish_call(&mut self, call: BreakerCall, result: CallResult, now: Instant) {
-        if result == CallResult::Success {
-            self.succeeded_at = Some(now);
-        }
         if call.generation != self.generation {
             return;
         }
@@ -205,7 +181,7 @@ impl CircuitBreaker {
                         window.add(true, now);
                         *consecutive_failures = consecutive_failures.saturating_add(1);
 
-                        let is_silent = !has_succeeded_since(*succeeded_at, call.started_at);
+                        let is_silent = succeeded_at.is_none_or(|at| at <= call.started_at);
                         let stuck_calls =
                             if is_silent { count_waiting_as_long(in_flight, now - call.started_at, now) } else { 0 };
                         let failures_in_a_row = consecutive_failures.saturating_add(stuck_calls);
@@ -262,7 +238,7 @@ impl CircuitBreaker {
             (State::HalfOpen { .. }, Some(remote)) if remote.until <= now => {}
             (State::Closed { .. } | State::HalfOpen { .. }, Some(remote)) => {
                 self.reopened = remote.reopened;
-                self.record_opening(now);
+                self.down_since.get_or_insert(now);
                 self.enter(State::Open { until: remote.until });
             }
             (State::Open { until }, Some(remote)) => {
@@ -280,7 +256,7 @@ impl CircuitBreaker {
     /// could keep the circuit open far longer than the provider asked for.
     fn open(&mut self, retry_after: Option<Duration>, backoff_from: Instant, now: Instant) {
         let until = retry_after.map_or(backoff_from + self.backoff(), |delay| now + delay);
-        self.record_opening(now);
+        self.down_since.get_or_insert(now);
         self.enter(State::Open { until: until.max(now) });
     }
 
@@ -288,13 +264,6 @@ impl CircuitBreaker {
     fn reopen(&mut self, retry_after: Option<Duration>, probe: BreakerCall, now: Instant) {
         self.reopened = self.reopened.saturating_add(1);
         self.open(retry_after, probe.started_at, now);
-    }
-
-    fn record_opening(&mut self, now: Instant) {
-        let was_closed = matches!(self.state, State::Closed { .. });
-        self.fails_for_all = was_closed || !has_succeeded_since(self.succeeded_at, self.opened_at);
-        self.opened_at = now;
-        self.down_since.get_or_insert(now);
     }
 
     fn close(&mut self, now: Instant) {
@@ -326,10 +295,6 @@ fn closed_state(settings: &config::Breaker, now: Instant) -> State {
         succeeded_at: None,
         in_flight: BTreeMap::new(),
     }
-}
-
-fn has_succeeded_since(succeeded_at: Option<Instant>, since: Instant) -> bool {
-    succeeded_at.is_some_and(|at| at > since)
 }
 
 fn remove_in_flight(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {

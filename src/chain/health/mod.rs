@@ -9,7 +9,7 @@
 //! | [`circuit_breaker`] | the results of recent calls | whether calls are refused, or only probes admitted |
 //! | [`cooldown`] | Retry-After, quotas, misconfigurations, and the slow start after them | the same |
 //! | [`Evidence`] | the last accepted and failed emails and checks | whether emails ask other providers first |
-//! | [`announced_delays`] | answers that announce a delay | whether urgent emails do so |
+//! | [`slowness`] | answers that take long, or announce a delay | whether awaited emails do so |
 //! | [`foreign_answers`], [`reroutes`] | what operators are warned of | nothing |
 //!
 //! [`ProviderHealth::on_call_end`] gives each result to the parts. This is all that a 503 changes:
@@ -26,9 +26,8 @@
 //! 6. After any change in steps 4 and 5, the calls that queue for the provider are woken, so that they can leave.
 //! 7. If it was the email's first attempt and a backup takes the email, the round later counts a reroute.
 //!
-//! The throttle, the announced delays and the foreign answers stay as they are.
+//! The throttle, the slowness and the foreign answers stay as they are.
 
-mod announced_delays;
 mod blame;
 mod circuit_breaker;
 mod cooldown;
@@ -36,6 +35,7 @@ mod foreign_answers;
 mod reroutes;
 mod sharing;
 mod slow_start;
+mod slowness;
 mod throttle;
 mod view;
 
@@ -44,7 +44,7 @@ use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 use postrider_config as config;
 use postrider_email::{
     delivery::{Attempt, HealthCause, Outcome, ProviderSignal},
-    message::{EmailAddress, Message},
+    message::{EmailAddress, Message, Urgency},
 };
 use postrider_shared_health::{
     Demotion, Evidence, Failure, FailureKind, FinishedCheck, HealthChange, ProviderMode, ProviderStatus, Rank,
@@ -54,13 +54,13 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use self::{
-    announced_delays::AnnouncedDelays,
     blame::{Blame, BlameBySender, Judgment},
     circuit_breaker::{BreakerCall, CallResult, CircuitBreaker},
-    cooldown::{CallReport, CooldownCall, Cooldowns, being_probed, jitter},
+    cooldown::{CallReport, CooldownCall, Cooldowns, jitter},
     foreign_answers::ForeignAnswers,
     reroutes::Reroutes,
     sharing::Sharing,
+    slowness::Slowness,
     throttle::Throttle,
 };
 pub(crate) use self::{
@@ -99,7 +99,7 @@ pub(crate) struct ProviderHealth {
     called_at: Option<Instant>,
     /// How long the last successful call took.
     success_duration: Duration,
-    announced_delays: AnnouncedDelays,
+    slowness: Slowness,
     foreign_answers: ForeignAnswers,
     reroutes: Reroutes,
     sharing: Sharing,
@@ -153,7 +153,7 @@ impl ProviderHealth {
             sender_cleared_at: None,
             called_at: None,
             success_duration: Duration::ZERO,
-            announced_delays: AnnouncedDelays::default(),
+            slowness: Slowness::default(),
             foreign_answers: ForeignAnswers::default(),
             reroutes: Reroutes::default(),
             sharing: Sharing::default(),
@@ -198,22 +198,19 @@ impl ProviderHealth {
         self.throttle.take_turn(may_pass, now)
     }
 
-    /// A call wants to start. `less_urgent` is the number of messages of lower priority that are about to be offered.
-    ///
-    /// While the provider is being probed, those messages should take the risk of a failure. So this call is refused
-    /// if they can fill every probe slot.
+    /// A call wants to start.
     pub(crate) fn on_call_start(
         &mut self,
         call: CallContext<'_>,
-        less_urgent: usize,
-        now: Instant,
+        clocks: ClockPair,
     ) -> Result<StartedCall, Unavailable> {
-        let leaves_probes = self.probe_capacity().is_some_and(|capacity| less_urgent >= capacity);
+        let now = clocks.instant;
         let started = self.facts(call, now).unavailable(now).map_or(Ok(()), Err).and_then(|()| {
-            let breaker = if leaves_probes { Err(being_probed(now)) } else { self.breaker.start_call(now) }?;
+            let breaker = self.breaker.start_call(now)?;
             let sender = self.sender_of(call).unwrap_or(Sender::whole_domain("")).into_owned();
             let cooldown = self.cooldowns.start_call(sender.as_sender());
             self.called_at = Some(now);
+            self.slowness.record_call(clocks.time);
             Ok(StartedCall { sender, started_at: now, has_backup: call.has_backup, breaker: Some(breaker), cooldown })
         });
         self.announce(now);
@@ -245,6 +242,7 @@ impl ProviderHealth {
         let cause = outcome.health_cause();
         if outcome.is_acceptance() {
             self.success_duration = (now.instant - call.started_at).saturating_sub(upload_time);
+            self.slowness.record_acceptance(&outcome, self.success_duration, attempt.started_at);
             if call.breaker.is_none() {
                 self.evidence.record_slow_success(now.time);
                 // Probes that are this slow would keep a provider from its emails for minutes, though no other takes them.
@@ -267,7 +265,6 @@ impl ProviderHealth {
 
         let attempt = Attempt { outcome, ..attempt };
         self.evidence.record_attempt(&attempt);
-        self.announced_delays.record(&attempt.outcome, attempt.started_at);
         self.foreign_answers.record(message.id, &attempt.outcome, attempt.started_at);
         self.announce(now.instant);
         self.wake_if_failing(now);
@@ -559,6 +556,7 @@ impl ProviderHealth {
     }
 
     fn wake_if_failing(&mut self, now: ClockPair) {
-        self.effects.is_failing |= self.rank(true, now) == Rank::Failing;
+        self.effects.is_failing |=
+            self.rank(CallContext { urgency: Urgency::Urgent, ..CallContext::ANY_MESSAGE }, now) == Rank::Failing;
     }
 }

@@ -48,8 +48,8 @@ pub(crate) struct HealthView {
     pub(crate) has_fault: bool,
     /// Whether it has accepted an email lately, and nothing but throttling keeps it from taking more.
     pub(crate) is_sending: bool,
-    /// Whether it has lately said that it may deliver late.
-    pub(crate) announces_delays: bool,
+    /// What it does, if it is [slow](super::slowness).
+    pub(crate) slowness: Option<&'static str>,
     /// Whether the call's sender is known to be refused, even if it is being probed.
     pub(crate) refuses_sender: bool,
     /// Why checks say that its account cannot send the email.
@@ -83,16 +83,16 @@ impl ProviderHealth {
         let sender = self.sender_of(call);
         HealthView {
             facts: self.facts(call, now.instant),
-            rank: self.rank(call.is_urgent, now),
+            rank: self.rank(call, now),
             down_for: self.breaker.down_since().map(|since| now.instant - since).unwrap_or_default(),
             failing_for: self.evidence.failing_for(),
-            is_down: self.breaker.is_down(),
+            is_down: self.breaker.down_since().is_some(),
             yields_until: self.yields_until(call).filter(|until| *until > now.instant),
             is_on: self.mode == ProviderMode::On,
             is_proven_backup: self.evidence.is_proven(now.time),
             has_fault: self.has_fault(),
             is_sending: self.is_sending(now),
-            announces_delays: self.announced_delays.are_recent(now.time),
+            slowness: self.slowness.symptom(now.time),
             refuses_sender: sender.is_some_and(|sender| self.cooldowns.refuses(sender)),
             finding: match sender {
                 Some(sender) => self.evidence.finding_for(sender.domain, |address| sender.is(address)),
@@ -115,11 +115,13 @@ impl ProviderHealth {
         ProviderFacts::new(if is_retry_while_draining { ProviderMode::On } else { self.mode }, ending_last)
     }
 
-    /// Its rank for an email, leaving demotions aside. After a costly failure, one email at a time probes the provider.
-    pub(crate) fn rank(&self, is_urgent: bool, now: ClockPair) -> Rank {
-        let is_occupied = self.evidence.has_costly_outage(now.time)
-            && self.called_at.is_some_and(|at| now.instant - at <= self.slow_after());
-        self.evidence.rank(RankPurpose::Send { is_urgent, is_occupied }, None, now.time)
+    /// Its rank for an email, leaving demotions aside. One email at a time is a probe.
+    pub(crate) fn rank(&self, call: CallContext<'_>, now: ClockPair) -> Rank {
+        let is_called = self.called_at.is_some_and(|at| now.instant - at <= self.slow_after());
+        if call.is_probe && !is_called {
+            return Rank::Working;
+        }
+        self.evidence.rank(RankPurpose::Send { is_urgent: call.is_urgent() }, None, now.time)
     }
 
     /// When an operator last set it to `on`, or a reload changed it. Its earlier refusals of emails do not count.
@@ -186,7 +188,7 @@ impl ProviderHealth {
     /// The problems that only this process knows of.
     pub(crate) fn problems(&self, name: &ProviderName, now: OffsetDateTime) -> [Option<Problem>; 3] {
         let reroutes = self.reroutes.problem(name, now);
-        [self.announced_delays.problem(name, now), self.foreign_answers.problem(name, now), reroutes]
+        [self.slowness.problem(name, now), self.foreign_answers.problem(name, now), reroutes]
     }
 
     /// The state for readers in this process. Its cooldown ends when this process will call again. Because of jitter,

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use postrider_config as config;
 use postrider_email::{
     delivery::ProviderName,
-    message::{ClientId, Priority},
+    message::{ClientId, Priority, Urgency},
 };
 use postrider_shared_health::{LimitShare, ProviderFacts, Rank, UnavailableReason, open_calls::OpenCall};
 use tokio::{
@@ -24,16 +24,12 @@ use tokio::{
 use super::{
     concurrency_limit::{ConcurrencyLimit, ConcurrencyPermit},
     health_tracker::{HealthPermit, HealthTracker, TrackerContext},
+    line::Line,
     prefetch::Prefetch,
     rate_limit::RateLimit,
     upload_limit::{UploadLimit, is_large},
 };
-use crate::{
-    call_context::CallContext,
-    health::Unavailable,
-    plan_limits::PlanLimiter,
-    reservations::{Counter, Reservations},
-};
+use crate::{call_context::CallContext, health::Unavailable, plan_limits::PlanLimiter, reservations::Counter};
 
 /// With a rate limit, this process claims only as many messages as it can send in this time. Other processes may send
 /// the rest.
@@ -52,8 +48,8 @@ pub(crate) struct Admission {
     pub(super) health: HealthTracker,
     rate: RateLimit,
     pub(crate) plan: PlanLimiter,
-    /// Held by the first call that waits for its turn after a throttle, so that calls start in order.
-    head_of_line: tokio::sync::Mutex<()>,
+    /// The calls that wait for their turn after a throttle.
+    line: Line,
     /// The calls in progress that have become slow.
     pub(super) slow_calls: Counter,
     pub(super) uploads: UploadLimit,
@@ -62,17 +58,19 @@ pub(crate) struct Admission {
     account_concurrency: usize,
     account_rate: Option<f64>,
     /// Messages that were claimed for the provider and not offered yet.
-    pub(crate) reservations: Reservations,
+    pub(crate) reservations: Counter,
     /// Calls that wait for a slot.
     waiting: Counter,
+    /// Awaited emails that have found the capacity used up, and wait all the same.
+    pub(crate) beyond_capacity: Counter,
     /// Messages that a demotion has diverted to this provider, and that wait for a slot or are in flight.
     pub(crate) diverted: Counter,
     lane_queues: Mutex<LaneQueues>,
     prefetch: Mutex<Prefetch>,
 }
 
-/// One single-permit semaphore for each client, priority and `is_large`. Only its holder may wait for a slot.
-type LaneQueues = HashMap<(Option<ClientId>, Priority, bool), Arc<Semaphore>>;
+/// One single-permit semaphore for each client, priority, urgency and `is_large`. Only its holder may wait for a slot.
+type LaneQueues = HashMap<(Option<ClientId>, Priority, Urgency, bool), Arc<Semaphore>>;
 
 impl Admission {
     pub(super) fn new(
@@ -88,14 +86,15 @@ impl Admission {
             health,
             rate: RateLimit::new(settings.rate_per_second),
             plan: PlanLimiter::new(provider, settings, &context.registry, &context.clock),
-            head_of_line: tokio::sync::Mutex::new(()),
+            line: Line::default(),
             slow_calls: Counter::default(),
             uploads: UploadLimit::default(),
             concurrency: ConcurrencyLimit::new(provider.clone(), concurrency),
             account_concurrency: concurrency,
             account_rate: settings.rate_per_second,
-            reservations: Reservations::default(),
+            reservations: Counter::default(),
             waiting: Counter::default(),
+            beyond_capacity: Counter::default(),
             diverted: Counter::default(),
             lane_queues: Mutex::default(),
             prefetch: Mutex::new(Prefetch::new()),
@@ -112,6 +111,7 @@ impl Admission {
             concurrency: self.concurrency.clone(),
             reservations: self.reservations.clone(),
             waiting: self.waiting.clone(),
+            beyond_capacity: self.beyond_capacity.clone(),
             diverted: self.diverted.clone(),
             ..Self::new(&self.provider, health, settings, &self.context)
         };
@@ -197,9 +197,11 @@ impl Admission {
         slow_calls > 0 && slow_calls >= self.concurrency.local_slots()
     }
 
-    /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet.
+    /// How many messages the provider has: in flight, waiting for a slot, or claimed and not offered yet. Those beyond
+    /// its capacity are left out, so that the other lanes are still claimed for.
     pub(crate) fn load(&self) -> usize {
-        self.concurrency.in_flight() + self.waiting.get() + self.reservations.total()
+        let all = self.concurrency.in_flight() + self.waiting.get() + self.reservations.get();
+        all.saturating_sub(self.beyond_capacity.get())
     }
 
     /// Whether the provider's health and its plan limits would admit a call.
@@ -215,6 +217,7 @@ impl Admission {
     /// is up to date however long the call waited for the limits. During that wait, each change of the provider's
     /// health is examined too.
     pub(crate) async fn admit(&self, call: CallContext<'_>, deadline: Instant) -> Result<Permits, Unavailable> {
+        let _beyond = (call.is_awaited() && self.load() >= self.capacity()).then(|| self.beyond_capacity.add_one());
         let waiting = self.waiting.add_one();
         // Statuses and traces say by this entry what the call waits for.
         let open_call = self.context.registry.calls.open(call.message, &self.provider);
@@ -223,11 +226,9 @@ impl Admission {
         drop(waiting);
         let turn = open_call.wait(UnavailableReason::Throttled, self.acquire_turn(call));
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
-        let turn = open_call.wait(UnavailableReason::RateLimit, self.rate.acquire());
+        let turn = open_call.wait(UnavailableReason::RateLimit, self.rate.acquire(call.is_awaited()));
         self.wait_for(turn, UnavailableReason::RateLimit, call, deadline).await?;
-        // Pass the number of claimed messages of lower priority: if the provider is being probed, they go first as
-        // probes.
-        let health = self.health.start_call(call, self.reservations.below(call.priority))?;
+        let health = self.health.start_call(call)?;
         self.prefetch.lock().count_call();
         Ok(Permits { health, concurrency, open_call })
     }
@@ -237,7 +238,7 @@ impl Admission {
         if self.health.apply(|health, now| health.on_turn_request(!call.was_tried, now.instant)).is_ok() {
             return;
         }
-        let _first = self.head_of_line.lock().await;
+        let _head = self.line.reach_head(call.is_awaited()).await;
         while let Err(turn_at) = self.health.apply(|health, now| health.on_turn_request(false, now.instant)) {
             sleep_until(turn_at).await;
         }
@@ -264,7 +265,7 @@ impl Admission {
         let mut queues = self.lane_queues.lock();
         // Remove the queues in which no call waits: only the map still refers to them.
         queues.retain(|_, queue| Arc::strong_count(queue) > 1);
-        let lane = (call.client.cloned(), call.priority, is_large(call));
+        let lane = (call.client.cloned(), call.priority, call.urgency, is_large(call));
         queues.entry(lane).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
     }
 

@@ -100,7 +100,7 @@ impl HealthTracker {
     /// The rank of [`Self::view`] alone.
     pub(crate) fn rank(&self, call: CallContext<'_>) -> Rank {
         let now = ClockPair::now(&self.0.context.clock);
-        self.read(|health| health.rank(call.is_urgent, now))
+        self.read(|health| health.rank(call, now))
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&ProviderHealth) -> T) -> T {
@@ -144,8 +144,8 @@ impl HealthTracker {
     }
 
     /// Admits a call. See [`ProviderHealth::on_call_start`].
-    pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
-        let started = self.apply(|health, now| health.on_call_start(call, less_urgent, now.instant))?;
+    pub(super) fn start_call(&self, call: CallContext<'_>) -> Result<HealthPermit, Unavailable> {
+        let started = self.apply(|health, now| health.on_call_start(call, now))?;
         Ok(HealthPermit { tracker: self.clone(), call: Some(started) })
     }
 

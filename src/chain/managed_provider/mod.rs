@@ -6,6 +6,7 @@ mod concurrency_limit;
 mod health_log;
 mod health_tracker;
 mod layers;
+mod line;
 mod prefetch;
 mod provider_refusals;
 mod rate_limit;
@@ -43,6 +44,9 @@ use self::{
     trial_pacing::TrialPacing,
 };
 use crate::call_context::CallContext;
+
+/// The first process probes this much earlier than the others, so that they learn of its result and need not probe.
+const PROBE_LEAD: time::Duration = time::Duration::seconds(30);
 
 /// All providers with their admission and layers, by name. Clones share them, so every clone sees a reload.
 ///
@@ -202,6 +206,13 @@ impl ManagedProvider {
     /// Whether the provider admits a call at the moment, leaving aside misconfigured sender domains.
     pub(super) fn is_ready(&self) -> bool {
         self.admission.admits(CallContext::ANY_MESSAGE).is_ok()
+    }
+
+    /// Whether this process may probe a gateway that answers with JSON of its own.
+    pub(super) fn is_due_for_probe(&self) -> bool {
+        let now = self.now();
+        let due_at = self.health.read(|health| health.evidence().probe_due_at(now));
+        due_at.is_some_and(|at| at + PROBE_LEAD <= now || (at <= now && self.admission.concurrency.share().is_first()))
     }
 
     pub(super) fn repaired_at(&self) -> Option<OffsetDateTime> {

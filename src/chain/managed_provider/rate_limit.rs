@@ -10,11 +10,11 @@ use governor::{
 };
 use postrider_email::message::Clock as DatabaseClock;
 use tokio::{
-    sync::{Mutex, watch},
+    sync::watch,
     time::{Instant, sleep},
 };
 
-use super::rate_turns::RateTurns;
+use super::{line::Line, rate_turns::RateTurns};
 
 /// Below this rate of a process, one call of each process is more than the burst that all may make together.
 const TURNS_BELOW_PER_SECOND: f64 = 10.0;
@@ -25,8 +25,7 @@ pub(super) struct RateLimit(Option<Arc<SharedLimiter>>);
 struct SharedLimiter {
     /// The current limiter. Replacing it wakes the waiting call, which then uses the changed rate.
     limiter: watch::Sender<Arc<Limiter>>,
-    /// Held by the first waiting call, so that calls start in order.
-    head_of_line: Mutex<()>,
+    line: Line,
 }
 
 struct Limiter {
@@ -45,7 +44,7 @@ impl RateLimit {
     pub(super) fn new(per_second: Option<f64>) -> Self {
         let Some(rate) = per_second else { return Self(None) };
         let limiter = watch::Sender::new(Arc::new(Limiter::new(rate)));
-        Self(Some(Arc::new(SharedLimiter { limiter, head_of_line: Mutex::new(()) })))
+        Self(Some(Arc::new(SharedLimiter { limiter, line: Line::default() })))
     }
 
     /// The limit for reloaded settings. If the old and the reloaded settings both have a rate, they share one limiter.
@@ -82,9 +81,9 @@ impl RateLimit {
     }
 
     /// Waits until one call may start. The call counts against the rate even if it is then not made.
-    pub(super) async fn acquire(&self) {
+    pub(super) async fn acquire(&self, is_awaited: bool) {
         let Some(shared) = &self.0 else { return };
-        let _first = shared.head_of_line.lock().await;
+        let _head = shared.line.reach_head(is_awaited).await;
         let mut limiters = shared.limiter.subscribe();
         loop {
             let limiter = limiters.borrow_and_update().clone();
@@ -157,7 +156,7 @@ mod tests {
         let started_at = Instant::now();
         let mut starts = Vec::new();
         for _ in 0..60 {
-            limit.acquire().await;
+            limit.acquire(false).await;
             starts.push(started_at.elapsed());
         }
         let within =
@@ -171,9 +170,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_limit_and_its_successor_share_one_rate() {
         let limit = RateLimit::new(Some(1.0));
-        limit.acquire().await;
-        assert!(limit.successor(Some(1.0)).acquire().now_or_never().is_none());
-        assert!(limit.successor(None).acquire().now_or_never().is_some());
+        limit.acquire(false).await;
+        assert!(limit.successor(Some(1.0)).acquire(false).now_or_never().is_none());
+        assert!(limit.successor(None).acquire(false).now_or_never().is_some());
         assert_eq!(RateLimit::new(None).successor(Some(3.0)).calls_within(Duration::from_secs(1)), Some(3));
     }
 
@@ -182,10 +181,10 @@ mod tests {
         for limit in [RateLimit::new(None), RateLimit::new(Some(1.0)).successor(None)] {
             let started_at = Instant::now();
             for _ in 0..1000 {
-                limit.acquire().await;
+                limit.acquire(false).await;
             }
             limit.set_rate(0.5, None, &DatabaseClock::default());
-            limit.acquire().await;
+            limit.acquire(false).await;
             assert_eq!(started_at.elapsed(), Duration::ZERO);
             assert_eq!(limit.calls_within(Duration::from_secs(1)), None);
         }
@@ -197,7 +196,7 @@ mod tests {
         limit.set_rate(0.25, None, &DatabaseClock::default());
         let started_at = Instant::now();
         for _ in 0..5 {
-            limit.acquire().await;
+            limit.acquire(false).await;
         }
         assert_eq!(started_at.elapsed().as_millis() / 100, 200);
         assert_eq!(limit.calls_within(Duration::from_secs(2)), Some(1));
@@ -207,7 +206,7 @@ mod tests {
     async fn waiting_calls_use_the_new_rate_and_a_change_allows_no_burst() {
         let limit = RateLimit::new(Some(1.0));
         limit.set_rate(0.01, None, &DatabaseClock::default());
-        let mut waiting = Box::pin(limit.acquire());
+        let mut waiting = Box::pin(limit.acquire(false));
         assert!(poll!(&mut waiting).is_pending());
         limit.set_rate(50.0, None, &DatabaseClock::default());
         assert!(poll!(&mut waiting).is_pending());
@@ -216,7 +215,7 @@ mod tests {
         for _ in 0..100 {
             limit.set_rate(49.0, None, &DatabaseClock::default());
             limit.set_rate(50.0, None, &DatabaseClock::default());
-            assert!(limit.acquire().now_or_never().is_none());
+            assert!(limit.acquire(false).now_or_never().is_none());
         }
     }
 }

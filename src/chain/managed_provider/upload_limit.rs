@@ -25,7 +25,7 @@ const QUICK_UPLOAD: Duration = Duration::from_secs(2);
 
 /// Whether a call needs a permit. A sign-in code with a logo must not wait behind invoices.
 pub(super) fn is_large(call: CallContext<'_>) -> bool {
-    call.content_bytes > if call.is_urgent { 400_000 } else { 100_000 }
+    call.content_bytes > if call.is_urgent() { 400_000 } else { 100_000 }
 }
 
 /// The permits of the current burst. It ends when no call holds a permit or waits for one.

@@ -9,7 +9,7 @@ use postrider_shared_health::ProviderMode;
 use time::{Duration, OffsetDateTime};
 
 use crate::{
-    BlockState, ChainCapacity, Offer,
+    BlockState, ChainCapacity,
     test_support::{
         MockAnswer, MockAttemptLog, MockProvider, TestChain, answer, attachment, down, first_ready, message, offer_of,
         settings, summary,
@@ -35,7 +35,7 @@ impl Limited {
 
     async fn send(&self, recipients: u16, priority: Priority) -> Round {
         let offer = offer_of(Message { priority, ..message(recipients) });
-        self.test.send(Offer { attempt_log: self.log.clone(), ..offer }).await
+        self.test.send(offer.with_log(self.log.clone())).await
     }
 
     fn count(&self) -> u64 {
@@ -264,7 +264,7 @@ async fn an_unmarked_email_is_repaired_before_it_takes_the_reserve() {
     for (priority, sent_by) in [(Priority::Normal, "backup"), (Priority::Normal, "first"), (Priority::High, "backup")] {
         let mut message = Message { priority, ..message(1) };
         message.email.attachments.push(attachment(10, Some("logo")));
-        let round = summary(&test.send(Offer { attempt_log: log.clone(), ..offer_of(message) }).await);
+        let round = summary(&test.send(offer_of(message).with_log(log.clone())).await);
         assert!(round.starts_with(&format!("{sent_by}:ACCEPTED")), "{round}");
     }
 }

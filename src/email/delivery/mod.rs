@@ -52,7 +52,8 @@ pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use refusal::refusal;
 pub use retry::RetryPolicy;
 pub use round::{
-    Attempt, BlockReason, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since, wait_end,
+    Attempt, BlockReason, Conclusion, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since,
+    wait_end,
 };
 pub use settlement::{Lease, Settlement};
 pub use skip_reason::{Refusal, SkipReason, UnavailableReason};

@@ -247,7 +247,9 @@ impl<'a> History<'a> {
         let provider = &report.event.provider;
         let is_later = attempt.at <= report.received_at;
         if attempt.is_restore() {
-            let mut calls = self.at(provider).filter(|other| other.code.as_deref() != Some(HistoryEntry::REPORTED));
+            let is_offered = |call: &HistoryEntry| report.recipient_index.is_none_or(|to| call.class_for(to).is_some());
+            let is_call = |entry: &&HistoryEntry| entry.code.as_deref() != Some(HistoryEntry::REPORTED);
+            let mut calls = self.at(provider).filter(is_call).filter(|call| is_offered(call));
             return !calls.any(|other| attempt.at <= other.at || !is_later);
         }
         is_later && attempt.provider.as_ref() == Some(provider)

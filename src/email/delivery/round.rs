@@ -135,6 +135,19 @@ pub struct Round {
     pub is_reported: bool,
     /// Whether other processes get their turn at a provider that refuses our account.
     pub may_hand_over: bool,
+    /// What it has concluded from its attempts, for the statistics of their providers.
+    pub conclusions: Vec<(Conclusion, Attempt)>,
+}
+
+/// What a round has concluded from an attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Conclusion {
+    /// Its provider has accepted recipients in place of the one that order and weights chose.
+    StoodIn,
+    /// Its refusal has turned out to be the provider's fault.
+    ProviderAtFault,
+    /// All recent emails of its provider were rerouted.
+    RefusesAll,
 }
 
 impl Round {

@@ -20,14 +20,15 @@ pub enum BlanketMark {
 }
 
 /// How much a delay would harm. Each level also has the effects of those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Urgency {
     Ordinary,
     /// It avoids a failing provider, and waits less for a silent one.
     Urgent,
     /// It takes another provider rather than wait for a rate limit.
     PassesRateLimit,
-    /// Somebody waits for it. It may use the last fifth of a plan limit even without an outage.
+    /// Somebody waits for it. It goes ahead of the others at a busy provider, avoids a slow one, and may use the last
+    /// fifth of a plan limit even without an outage.
     Awaited,
 }
 

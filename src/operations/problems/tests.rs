@@ -408,6 +408,14 @@ fn many_failed_attempts_are_no_problem_if_they_are_those_of_an_outage_that_is_ov
 }
 
 #[test]
+fn an_outage_of_all_providers_stays_critical_after_the_waiting_emails_have_expired() {
+    let providers = ["main", "backup"].map(|name| Provider::working(name).down("503", "503 Service Unavailable"));
+    let problems = Incident::new(providers, 0).notice().begun;
+    let outage = problems.iter().find(|problem| problem.code == ProblemCode::NothingSent).unwrap();
+    assert_eq!(outage.severity, postrider_monitoring::problem::Severity::Critical);
+}
+
+#[test]
 fn a_refused_address_is_only_in_the_reply() {
     for (name, incident) in incidents() {
         let text = incident.text();

@@ -77,7 +77,7 @@ impl StatisticsStore {
     }
 
     /// Counts the recipients that this attempt's provider has accepted in place of another provider.
-    pub fn count_takeover(&self, attempt: &Attempt) {
+    pub fn count_stand_in(&self, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
             minute.providers.entry(provider.clone()).or_default().taken_over += accepted_recipients(attempt);

@@ -9,9 +9,8 @@ use std::{
 };
 
 use axum::{Json, Router, http::Uri};
-use futures_util::future::join_all;
 use postrider_devtools::sandbox::http::Fault;
-use postrider_proto::v1::{Priority, ProviderMode, SendEmailRequest, Status};
+use postrider_proto::v1::{ProviderMode, Status};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
@@ -301,39 +300,4 @@ async fn a_misconfigured_account_is_unavailable_to_all_processes_for_the_same_ti
     }
     one.finish().await;
     other.finish().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn a_provider_is_probed_with_a_message_of_the_lowest_priority() {
-    let gateway = gateway().await;
-    gateway.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();
-    let setup = Setup::new().http("gateway", &gateway.url()).set("retry.pause", "10ms");
-    let at = |key: &str| format!("providers.gateway.breaker.{key}");
-    let setup = setup.set(&at("min_calls"), 2).set(&at("probes"), 1);
-    let app = TestApp::start(&setup.set(&at("open_for"), "300ms").set(&at("open_longest"), "300ms")).await;
-    let of = |name: &str, priority: Priority, count| {
-        let set = move |request| SendEmailRequest { priority: priority.into(), ..request };
-        emails(name, count).into_iter().map(set).collect::<Vec<_>>()
-    };
-    let mut ids = app.send_all(of("high", Priority::High, 5)).await;
-    let open = "provider_state where open_until is not null";
-    until("its circuit has opened", || async { app.database.count(open).await == 1 }).await;
-    // A message that has just failed lets others go first, so some of these must stay untried.
-    let bulk = app.send_all(of("bulk", Priority::Bulk, 40)).await;
-    let normal = app.send_all(of("normal", Priority::Normal, 5)).await;
-    until("five messages have been probes", || async {
-        let statuses = join_all(bulk.iter().map(|id| app.status(id))).await;
-        statuses.iter().filter(|status| !status.events.is_empty()).count() >= 5
-    })
-    .await;
-    for id in &normal {
-        assert!(app.status(id).await.events.is_empty(), "a message of lower priority was waiting");
-    }
-    gateway.set_fault(Fault::None).unwrap();
-    ids.extend(bulk.into_iter().chain(normal));
-    app.wait_for_all(&ids, Status::SuccessSent).await;
-    let first = gateway.inbox().all().into_iter().min_by_key(|mail| mail.number).unwrap();
-    assert!(first.recipients[0].starts_with("bulk"), "{:?}", first.recipients);
-    app.finish().await;
 }

@@ -24,6 +24,8 @@ pub struct Account {
     pub kind: Kind,
     pub incidents: Vec<(Fault, Range<Duration>)>,
     pub limits: PlanLimits,
+    /// The setting `rate_per_second`.
+    pub rate: Option<f64>,
     /// How much of each limit is used when the history begins.
     pub sent_before: u64,
     /// It refuses the emails with this feature, which the other providers take.
@@ -74,6 +76,8 @@ pub enum Fault {
     },
     /// It accepts each email after 25 seconds.
     Slow,
+    /// It accepts each email after this time, which is too short to count as a failure.
+    AnswersAfter(Duration),
     /// A relay greets after this time. This is not generated.
     GreetsLate(Duration),
     /// A relay sends each email, and confirms it after 70 seconds. This is not generated.
@@ -250,6 +254,7 @@ impl Account {
             kind,
             incidents: Vec::new(),
             limits: PlanLimits::default(),
+            rate: None,
             sent_before: 0,
             refuses: None,
             refuses_until: Duration::MAX,

@@ -7,6 +7,7 @@
 //! `make fingerprints` writes a hash of the calls and results of each of 2,000 histories to a file. To show that a
 //! change keeps the behaviour, run it before and after, and compare the two files with `diff`.
 
+mod codes;
 mod comparisons;
 mod copies;
 mod history;
@@ -431,5 +432,38 @@ fn a_provider_with_two_faults_at_once_keeps_every_promise() {
     for seed in [800_658, 800_776, 801_249] {
         let history = History::generate(seed);
         assert_eq!(promises::check(&history, &world::run(&history, seed)).breaches, [""; 0], "seed {seed}");
+    }
+}
+
+#[test]
+fn an_email_whose_acceptance_is_lost_in_a_crash_ends_although_its_relay_then_defers_it_for_days() {
+    let (seed, history) = (7_300_033, History::generate_in_production(7_300_033));
+    assert_eq!(check_promises(&history, seed).breaches, [""; 0]);
+    assert!(world::run_for(&history, seed, 4 * DAY).fates.iter().all(|fate| fate.end.is_some()));
+}
+
+/// Each of these breaks a promise without the rule beside it.
+#[test]
+#[ignore = "slow"]
+fn histories_that_need_a_rare_rule_keep_every_promise() {
+    for (seed, rule) in [
+        (157, "an urgent email leaves a relay that does not confirm it, and avoids a failing provider"),
+        (163, "a retry under a key is quick during an outage"),
+        (3122, "a provider that has dropped an email for its quota is avoided"),
+        (4230, "a call is slow only if it takes twice as long as the last success"),
+        (4257, "a slow provider is probed 270 s after its latest call"),
+    ] {
+        assert_eq!(check_promises(&History::generate(seed), seed).breaches, [""; 0], "{rule}");
+    }
+    for (seed, rule) in [
+        (126, "an email with HOLD is retried only while its key is valid"),
+        (150, "a provider that may have sent an email is held back"),
+        (152, "a gateway with a foreign answer is not asked again"),
+        (165, "a gateway with foreign answers is avoided"),
+        (170, "a provider that has declined an email is set aside for long"),
+        (3264, "the first repeated refusal of an email starts no cooldown"),
+        (4024, "failures in a row open the circuit"),
+    ] {
+        assert_eq!(check_promises(&History::generate_in_production(seed), seed).breaches, [""; 0], "{rule}");
     }
 }

@@ -9,9 +9,10 @@ use postrider_operations::{
     routes::{ChainRoute, Way},
 };
 use postrider_shared_health::DemotionScope;
+use time::OffsetDateTime;
 
 use super::{
-    history::Email,
+    history::{Email, SECOND},
     promises::{Finding, require},
     provider::Call,
 };
@@ -26,7 +27,7 @@ pub struct Overview {
 }
 
 impl Overview {
-    pub fn read(settings: &Settings, providers: &[ProviderSummary], priority: Priority) -> Self {
+    pub fn read(settings: &Settings, providers: &[ProviderSummary], priority: Priority, now: OffsetDateTime) -> Self {
         let route = ChainRoute::all(settings, providers).remove(0);
         let Way { tried_first, senders, .. } = route.way(priority, &DemotionScope::default());
         let mut first = [tried_first, senders].concat();
@@ -40,7 +41,9 @@ impl Overview {
             first: indexes(&|provider| first.contains(&provider.name)),
             tested: indexes(&|provider| {
                 let is_probed = provider.availability.unavailable.as_ref().is_some_and(|why| !why.has_known_end);
-                is_probed || !provider.demotions.is_empty()
+                is_probed
+                    || provider.evidence.probe_due_at(now).is_some_and(|at| at <= now + SECOND)
+                    || !provider.demotions.is_empty()
             }),
         }
     }

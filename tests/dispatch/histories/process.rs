@@ -39,7 +39,10 @@ impl Process {
         let configured = adapters.iter().zip(&history.providers).map(|(adapter, account)| {
             let url = format!("http://127.0.0.1:1/{}", adapter.state.lock().account);
             let defaults = config::Provider::new(ProviderKind::Http(HttpProvider::new(&url)));
-            (adapter.clone() as Arc<dyn Provider>, config::Provider { limits: account.limits, ..defaults })
+            (
+                adapter.clone() as Arc<dyn Provider>,
+                config::Provider { limits: account.limits, rate_per_second: account.rate, ..defaults },
+            )
         });
         let providers = ManagedProviders::with_jitter(configured.clone(), &ProviderRegistry::default(), &clock, jitter);
         let settings = Settings {

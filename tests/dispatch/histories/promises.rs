@@ -62,11 +62,15 @@ pub fn check(history: &History, run: &Run) -> Report {
     let mut report = Report::default();
     for (index, email) in history.emails.iter().enumerate().take(run.fates.len()) {
         let case = Case::new(index, history, run);
-        let overview = run.overviews.get(&index).filter(|_| !case.follows_start() && !case.follows_refused_probe());
+        let overview = run
+            .overviews
+            .get(&index)
+            .filter(|_| !case.follows_start() && !case.follows_refused_probe() && !case.may_avoid_slow_provider());
         let checks = [
             ("every email ends", case.ends()),
             ("it leaves in time", case.leaves_in_time()),
             ("a failing provider is avoided", case.avoids_failing_provider()),
+            ("a slow provider is avoided", case.avoids_slow_provider()),
             ("no needless duplicate", case.is_not_doubled()),
             ("its possible copies are limited", case.copies.are_limited()),
             ("a retry is recognized", case.retries_under_its_key()),
@@ -182,7 +186,7 @@ pub fn impairments(account: &Account) -> Vec<Range<Duration>> {
     account.incidents.iter().map(impairment).collect()
 }
 
-fn works(account: &Account, during: Range<Duration>) -> bool {
+pub fn works(account: &Account, during: Range<Duration>) -> bool {
     impairments(account).iter().all(|fault| fault.end <= during.start || during.end <= fault.start)
 }
 
@@ -291,8 +295,9 @@ impl<'a> Case<'a> {
     fn ends(&self) -> Finding {
         let Some((status, at)) = self.fate.end else {
             // A history ends long before `retry.longest_wait`.
-            let is_deferred =
-                self.is_deferred_by_all() && (self.left_at().is_none() || self.email.recipients().count() > 1);
+            // A crash can lose an acceptance, and the email then waits to be sent again.
+            let is_open = self.left_at().is_none() || !self.fate.interruptions.is_empty();
+            let is_deferred = self.is_deferred_by_all() && (is_open || self.email.recipients().count() > 1);
             let is_refused = (0..self.history.providers.len()).any(|index| self.refusals_by(index).next().is_some());
             return require(is_deferred || (is_refused && (self.has_no_provider() || self.is_held())), || {
                 "it has not ended".to_owned()
@@ -569,6 +574,15 @@ impl<'a> Case<'a> {
         let is_hanging =
             |call: &&Call| call.provider == 0 && call.fault.is_some() && (call.start..call.end).contains(&at);
         let is_full = self.run.calls.iter().filter(is_hanging).count() >= CONCURRENCY;
+        // Each probe of a gateway that answers with JSON of its own may be a duplicate, so they are ever rarer.
+        let last_answer = self
+            .run
+            .calls
+            .iter()
+            .rfind(|call| call.provider == 0 && call.end < at && (call.delivers || is_foreign(call)));
+        if last_answer.is_some_and(is_foreign) {
+            return None;
+        }
         if !is_due || is_demoted || is_full || is_in_burst || self.has_flawed_company() {
             return None;
         }

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{
-        Check, CheckStep, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName,
+        Check, CheckStep, HealthCause, Outcome, OutcomeClass as Class, OutcomeScope as Scope, ProviderName,
         ProviderSignal as Signal, SenderDomains, StepResult, Verdict,
     },
     message::{RecipientIndex, UnknownOutcome},
@@ -225,6 +225,7 @@ impl Adapter {
                 after(LOST, request.failover_timeouts.after_content.unwrap())
             }
             Fault::Slow => after(ACCEPTED, 25 * SECOND),
+            Fault::AnswersAfter(delay) => after(ACCEPTED, delay),
             Fault::GreetsLate(delay) => match request.failover_timeouts.before_content.filter(|time| *time < delay) {
                 Some(time) => after(UNAVAILABLE, time),
                 None => after(ACCEPTED, delay),
@@ -363,6 +364,7 @@ impl Provider for Adapter {
             for ((_, verdict), own_verdict) in outcome.verdicts.iter_mut().zip(own_verdicts) {
                 *verdict = own_verdict.unwrap_or(verdict.clone());
             }
+            outcome.cause = matches!(fault, Some(Fault::AnswersForeign { .. })).then_some(HealthCause::FOREIGN_ANSWER);
             outcome
         })
     }

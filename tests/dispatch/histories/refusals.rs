@@ -121,7 +121,8 @@ fn a_code_reaches_a_backup_that_is_repaired_in_the_first_half_of_its_time() {
     assert_eq!(run.fates[0].end.unwrap().0, Status::SuccessSent);
 }
 
-/// The first provider is down, and the backup refuses a sender. Either is repaired first.
+/// The first provider is down, and the backup refuses a sender. Either is repaired first. In every other history, another
+/// sender of the same domain keeps sending, which singles the refused emails out.
 #[test]
 fn the_emails_of_a_refused_sender_leave_as_soon_as_any_of_them_gets_through() {
     let mut first_repairs = [0; 2];
@@ -133,12 +134,23 @@ fn the_emails_of_a_refused_sender_leave_as_soon_as_any_of_them_gets_through() {
         let mut emails = vec![email_with(Feature::OtherSender); generator.pick(&[1, 3])];
         let later = (0..4).map(|n| recovery.min(verified) + SECOND + 40 * SECOND * n);
         emails.extend(later.map(|at| Email { at, ..emails[0] }).collect::<Vec<_>>());
+        let others = (1..)
+            .map(|n| Email::ordinary(MINUTE + 170 * SECOND * n))
+            .take_while(|email| email.at < recovery.min(verified));
+        emails.extend(others.filter(|_| seed % 2 == 1));
+        emails.sort_by_key(|email| email.at);
         let providers = vec![first, Account { refuses_until: verified, ..backup }];
-        let run = world::run(&History { providers, emails }, seed);
+        let run = world::run(&History { providers, emails: emails.clone() }, seed);
 
-        let through = run.calls.iter().filter(|call| call.delivers).min_by_key(|call| call.end).unwrap();
+        let is_refused = |index: usize| emails[index].feature.is_some();
+        let through = run
+            .calls
+            .iter()
+            .filter(|call| call.delivers && is_refused(call.email))
+            .min_by_key(|call| call.end)
+            .unwrap();
         first_repairs[through.provider] += 1;
-        for fate in &run.fates[..2] {
+        for fate in (0..emails.len()).filter(|index| is_refused(*index)).take(2).map(|index| &run.fates[index]) {
             let (status, at) = fate.end.unwrap();
             let is_soon = at < through.end + 20 * SECOND;
             assert!(

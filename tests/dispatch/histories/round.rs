@@ -10,7 +10,7 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use postrider_chain::{AttemptLog, DemotionPolicy, Proceed};
+use postrider_chain::{AttemptLog, DemotionPolicy, Proceed, SharedCounts};
 use postrider_config::Dispatch;
 use postrider_dispatch::{Recorded, RoundRules, RoundSetup};
 use postrider_email::{
@@ -60,8 +60,9 @@ impl RoundLog {
         }
         let earlier = rules.needs_earlier_attempts().then(|| self.slot.stored.lock().earlier_attempts());
         let round_timeout = Dispatch::default().attempt_timeout;
-        let attempt_log = self.clone();
-        let setup = RoundSetup { may_hand_over: false, demotion_policy, started_at, round_timeout, attempt_log };
+        let (attempt_log, shared_counts) = (self.clone(), self.clone());
+        let setup =
+            RoundSetup { may_hand_over: false, demotion_policy, started_at, round_timeout, attempt_log, shared_counts };
         let offer = match rules.offer(earlier.unwrap_or_else(EarlierAttempts::default), setup, now) {
             Ok(offer) => offer,
             Err(failure) => return Ending::Settlement(failure),
@@ -132,7 +133,9 @@ impl AttemptLog for RoundLog {
         self.records.record_attempt(self.rules.message.id, finished.last().unwrap());
         self.records.record_sender_answer(&self.rules.message, finished.last().unwrap());
     }
+}
 
+impl SharedCounts for RoundLog {
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, _: &'a DemotionScope) -> BoxFuture<'a, bool> {
         Box::pin(async move { self.records.claim_trial(self.rules.message.id, provider) })
     }

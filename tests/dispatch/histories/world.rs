@@ -13,7 +13,7 @@ use postrider_config::{Dispatch, Events, Retry};
 use postrider_dispatch::{CheckedRecipients, RoundRules};
 use postrider_email::{
     delivery::{BlockReason, Canceler, EmailResult, Event, OutcomeClass, RetryPolicy, Status, SuppressionReason},
-    message::{self, ClientId, Clock, Message, MessageId, RecipientIndex},
+    message::{self, ClientId, Clock, Message, MessageId, Priority, RecipientIndex},
 };
 use postrider_shared_health::ProviderMode;
 use postrider_test_support::specimen::mailbox;
@@ -291,7 +291,7 @@ impl<'a> World<'a> {
         let summaries = Vec::from_iter((0..self.history.providers.len()).map(|index| records.summary(index)));
         let is_idle = rounds.is_empty() && self.waiting.first().is_none_or(|(due_at, _)| *due_at > now + SECOND);
         if is_idle && !records.may_wait_for_jitter() {
-            self.run.overviews.insert(index, Overview::read(settings, &summaries, email.priority));
+            self.run.overviews.insert(index, Overview::read(settings, &summaries, email.priority, now));
         }
         let shown = summaries.iter().map(|summary| Shown::new(summary, now)).collect();
         self.run.fates.push(Fate { shown, ..Fate::default() });
@@ -347,6 +347,8 @@ impl<'a> World<'a> {
             } else if free > 0 {
                 free -= 1;
                 self.start_round(index);
+            } else if self.history.emails[index].priority == Priority::High && self.has_room_for_high() {
+                self.start_round(index);
             }
         }
         match self.waiting.first() {
@@ -355,6 +357,10 @@ impl<'a> World<'a> {
             Some(_) => SECOND,
             None => 24 * HOUR,
         }
+    }
+
+    fn has_room_for_high(&self) -> bool {
+        self.process.rounds.len() < self.policy.send_slots && self.process.chain().room_for_high() > 0
     }
 
     /// Whether time alone may unblock a message. One for which all providers are held back needs a sign, which wakes the
@@ -377,7 +383,7 @@ impl<'a> World<'a> {
             let Stored { message, state, suppressed, .. } = &*slot.stored.lock();
             (message.clone(), CheckedRecipients::new(state.open(), suppressed.clone(), &[], now))
         };
-        let reservation = chain.first_for(message.id).and_then(|first| chain.reserve(&first, message.priority));
+        let reservation = chain.first_for(message.id).and_then(|first| chain.reserve(&first));
         let rules = RoundRules { claimed, message, recipients, chain, retry };
         let log = Arc::new(RoundLog { rules, records: self.process.records.clone(), slot, recorded: 0.into() });
         let round = log.clone().run(self.policy, reservation);

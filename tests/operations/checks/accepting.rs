@@ -105,7 +105,7 @@ async fn a_slow_server_error_of_the_check_counts_while_no_email_is_accepted() {
 }
 
 #[tokio::test]
-async fn urgent_emails_prefer_a_working_backup_while_postmark_announces_delays() {
+async fn awaited_emails_prefer_a_working_backup_while_postmark_announces_delays() {
     let (vendor, backup) = (Vendor::start().await, gateway().await);
     let app = vendor.serve("postmark", &backup.url()).await;
     vendor.state.lock().1 = true;
@@ -115,7 +115,7 @@ async fn urgent_emails_prefer_a_working_backup_while_postmark_announces_delays()
     test(&app, "backup", "", "").await.unwrap();
     assert_eq!(send(&app, Priority::High).await, BACKUP);
     assert_eq!(send(&app, Priority::Normal).await, MAIN);
-    listed(&app, "PROVIDER_SLOW", |problem| problem.detail.contains("may be delayed")).await;
+    listed(&app, "PROVIDER_SLOW", |problem| problem.detail.contains("announces delays")).await;
 
     vendor.state.lock().1 = false;
     assert_eq!(send(&app, Priority::Normal).await, MAIN);

@@ -132,7 +132,8 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
     app.wait_for(&inheriting, Status::SuccessSent).await;
     assert!(backup.inbox().all().iter().any(|mail| mail.id() == inheriting.as_str()));
     let through_relay = ResendMessageRequest { not_through: "backup".into(), ..again(&inheriting, "") };
-    for request in [through_relay, again(&first, "new@example.com")] {
+    let extra = ResendMessageRequest { extra: true, ..again(&first, "new@example.com") };
+    for request in [through_relay, extra] {
         system.received(&resend(app, "", request).await.unwrap().message_id).await;
     }
     system.app.finish().await;

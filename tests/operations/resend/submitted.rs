@@ -1,5 +1,6 @@
 //! Copies of emails that were submitted by SMTP.
 
+use postrider_proto::v1::ResendMessageRequest;
 use postrider_test_support::smtp_client::SmtpClient;
 
 use super::{ADA, BOB, HIDDEN, OTHER, System, again, headers, resend};
@@ -28,7 +29,9 @@ async fn a_copy_has_the_same_body_its_own_id_and_date_and_fitting_recipients() {
         (BOB, &[BOB], bob, &[]),
         (OTHER, &[OTHER], OTHER, &[]),
     ] {
-        let copy = resend(&system.app, "", again(&latest, to)).await.unwrap().message_id;
+        let in_place_of = if to == OTHER { BOB } else { "" }.into();
+        let request = ResendMessageRequest { in_place_of, ..again(&latest, to) };
+        let copy = resend(&system.app, "", request).await.unwrap().message_id;
         latest.clone_from(&copy);
         let (recipients, mime) = system.received(&copy).await;
         assert_eq!(recipients, envelope);

@@ -400,7 +400,7 @@ async fn a_selected_message_is_erased_with_its_copies_once_none_is_to_be_sent() 
     assert_eq!(erase_selected(&service, by_ids(&[&first])).await, (0, 1));
     round(&service, "primary", OutcomeClass::Accepted, None).await;
 
-    let resend = ResendMessageRequest { message_id: first.clone(), to: ANNA.into(), ..Default::default() };
+    let resend = ResendMessageRequest { message_id: first.clone(), to: ANNA.into(), extra: true, ..Default::default() };
     let copy = operator(&service).await.resend_message(resend).await.expect("a copy").into_inner().message_id;
     assert_eq!(erase_selected(&service, by_ids(&[&first])).await, (0, 1));
     round(&service, "primary", OutcomeClass::Accepted, None).await;

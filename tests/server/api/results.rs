@@ -325,7 +325,8 @@ impl Outbox {
             let retry =
                 pb::RetryMessagesRequest { selection: selection(selected), dry_run: true, ..Default::default() };
             let canceled = operator.cancel_messages(cancel).await.unwrap().into_inner();
-            previews.push((canceled, operator.retry_messages(retry).await.unwrap().into_inner()));
+            let retried = operator.retry_messages(retry).await.unwrap().into_inner();
+            previews.push([canceled.count, canceled.may_have_been_sent, retried.count, retried.may_have_arrived]);
         }
         assert_eq!(previews[0], previews[1], "{name}");
 

@@ -56,7 +56,7 @@ async fn cancel(service: &Service, selection: Option<MessageSelection>) -> (u64,
     assert_eq!(service.database.count("event").await, before, "the dry run changed something");
     let request = CancelMessagesRequest { dry_run: false, ..request };
     let did = operator.cancel_messages(request).await.expect("done").into_inner();
-    assert_eq!(did, would);
+    assert_eq!((did.count, did.may_have_been_sent), (would.count, would.may_have_been_sent));
     service.database.tally_is_exact().await;
     (did.count, did.may_have_been_sent)
 }

@@ -36,7 +36,10 @@ async fn an_answer_has_names_in_camel_case_enums_by_name_and_default_values() {
         assert!(status["acceptedAt"].as_str().unwrap().ends_with('Z'), "{status}");
         let selection = json!({"selection": {"ids": {"messageIds": [id]}}});
         let canceled = caller.call("OperatorService/CancelMessages", &selection).await.ok();
-        assert_eq!(canceled, json!({"count": "1", "mayHaveBeenSent": "0"}));
+        assert_eq!(
+            canceled,
+            json!({"count": "1", "mayHaveBeenSent": "0", "messageIds": [], "uncomparedSubjects": "0"})
+        );
     }
 }
 

@@ -53,6 +53,7 @@ fn cases(middle: OffsetDateTime) -> Vec<Case> {
         case("cause", "ip", |filter| filter.set_cause(pb::EventCause::Ip)),
         case("scheduled", "only", |filter| filter.set_scheduled(pb::ScheduledFilter::Only)),
         case("held", "only", |filter| filter.held = true),
+        case("copies", "only", |filter| filter.copies = true),
         case("accepted_after", &in_berlin, move |filter| filter.accepted_after = at(middle)),
         case("accepted_after", "1h", move |filter| filter.accepted_after = at(hour_ago)),
         case("accepted_before", &in_berlin, move |filter| filter.accepted_before = at(middle)),
@@ -82,6 +83,7 @@ async fn send(system: &System, bits: u8, is_scheduled: bool) -> String {
     email.document_type = pick(4, ["INVOICE", ""]).to_owned();
     let send_at = is_scheduled.then(|| std::time::SystemTime::from(OffsetDateTime::now_utc() + Duration::HOUR).into());
     let request = SendEmailRequest { correlation_id: pick(5, ["order-1", "order-2"]).to_owned(), send_at, ..request };
+    let request = SendEmailRequest { idempotency_key: uuid::Uuid::now_v7().to_string(), ..request };
     let id = system.app.send_as(pick(6, ["shop", "billing"]), request).await;
     if !is_scheduled {
         system.reach(std::slice::from_ref(&id), Status::SuccessSent).await;
@@ -117,6 +119,8 @@ async fn a_filter_selects_the_same_emails_in_a_command_the_console_and_the_api()
     system.app.database.execute(&bounce).await;
     let hold = "update pending set obstacle = 'RESTORED', due_before_restore = due_at";
     system.app.database.execute(&format!("{hold} where id = '{}'", ids[5])).await;
+    let link = "insert into copy_link (client, idempotency_key, first_id) select client, key, gen_random_uuid()";
+    system.app.database.execute(&format!("{link} from idempotency where message_id = '{}'", ids[3])).await;
 
     let (cases, visitor) = (cases(middle), Visitor::signed_in(&system.app, KEY).await);
     let mut selections = Vec::from_iter(cases.iter().map(|case| vec![case]));

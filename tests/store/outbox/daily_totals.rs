@@ -15,13 +15,13 @@ fn set_clock(db: &Database, time: OffsetDateTime) {
     db.outbox.clock().correct(time - OffsetDateTime::now_utc());
 }
 
-/// Counts a failed attempt, and a takeover of two recipients.
+/// Counts a failed attempt, and a stand-in for two recipients.
 async fn write_attempts(store: &Store, started_at: OffsetDateTime) {
     let failed = Attempt { started_at, ..attempt("backup", &[Unavailable, Unavailable]) };
     let accepted = Attempt { started_at, ..attempt("backup", &[Accepted, RecipientRejected, Accepted]) };
     store.statistics.count_attempt(MessageId::new_at(started_at), &failed);
     store.statistics.count_attempt(MessageId::new_at(started_at), &accepted);
-    store.statistics.count_takeover(&accepted);
+    store.statistics.count_stand_in(&accepted);
     StatisticsWriter::new(store.statistics.clone()).write().await.unwrap();
 }
 

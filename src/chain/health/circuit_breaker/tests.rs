@@ -324,26 +324,6 @@ fn the_longer_open_time_applies_and_successful_probes_continue() {
     assert_eq!((test.circuit(), test.breaker.snapshot()), (CircuitState::Closed, None));
 }
 
-#[test]
-fn a_provider_is_down_until_a_call_succeeds() {
-    let mut test = BreakerTest::new(breaker_settings());
-    test.calls("FFF");
-    assert!(!test.breaker.is_down(), "its circuit is closed");
-    test.call(FAILURE);
-    for _ in 0..3 {
-        assert!(test.breaker.is_down());
-        test.advance(60);
-        test.call(FAILURE);
-    }
-    test.advance(60);
-    test.call(CallResult::Success);
-    test.call(FAILURE);
-    assert!(!test.breaker.is_down(), "another message was taken");
-    test.advance(60);
-    test.call(FAILURE);
-    assert!(test.breaker.is_down());
-}
-
 #[tokio::test(start_paused = true)]
 async fn calls_leave_the_window_as_it_slides() {
     let start = Instant::now();

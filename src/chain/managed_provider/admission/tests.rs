@@ -8,10 +8,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::{FutureExt, future::join_all, poll};
 use postrider_config::WhenBusy;
-use postrider_email::{
-    delivery::{OutcomeClass, ProviderName, ProviderSignal, Round},
-    message::Priority,
-};
+use postrider_email::delivery::{OutcomeClass, ProviderName, ProviderSignal, Round};
 use postrider_shared_health::{CircuitState, ProviderMode, ProviderStatus, SharedHealth};
 use tokio::time::advance;
 
@@ -149,7 +146,7 @@ async fn a_neutral_outcome_does_not_affect_health() {
 #[tokio::test(start_paused = true)]
 async fn a_provider_turned_off_gets_nothing_and_a_draining_one_only_retries() {
     let test = test_chain(|_| ());
-    let retry = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
+    let retry = || offer(1).first_at("a");
     test.set_mode("a", ProviderMode::Off, 1);
     for offer in [offer(1), retry()] {
         assert_eq!(summary(&test.send(offer).await), "b:ACCEPTED a(turned off by an operator)");
@@ -167,7 +164,7 @@ async fn a_provider_turned_off_gets_nothing_and_a_draining_one_only_retries() {
 #[tokio::test(start_paused = true)]
 async fn a_skip_names_a_time_only_if_its_reason_ends_by_itself() {
     let test = test_chain(|a| a.concurrency = 1);
-    let only_a = || Offer { only_first: true, try_first: Some(ProviderName::new("a")), ..offer(1) };
+    let only_a = || offer(1).only_at("a");
     let end = |round: &Round| (round.skipped[0].reason.to_string(), round.skipped[0].until.time().is_some());
 
     test.set_mode("a", ProviderMode::Off, 1);
@@ -402,7 +399,7 @@ async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_tried() {
 async fn the_provider_to_try_first_is_waited_for_even_with_when_busy_next() {
     let test = test_chain(|a| (a.concurrency, a.when_busy) = (1, WhenBusy::Next));
     test.mock("a").will([takes(5)]);
-    let first = || Offer { try_first: Some(ProviderName::new("a")), ..offer(1) };
+    let first = || offer(1).first_at("a");
     let (_, round) = tokio::join!(test.send(offer(1)), test.send(first()));
     assert_eq!(summary(&round), "a:ACCEPTED");
     assert_eq!(test.mock("b").calls(), 0);
@@ -531,50 +528,6 @@ async fn calls_just_fast_enough_keep_the_circuit_closed() {
     test.mock("a").will(vec![takes(19); 8]);
     send_concurrently(&test, 8).await;
     assert_eq!(test.circuit("a"), CircuitState::Closed);
-}
-
-async fn send_with_priority(test: &TestChain, priority: Priority) -> Round {
-    let mut message = message(1);
-    message.priority = priority;
-    test.send(offer_of(message)).await
-}
-
-#[tokio::test(start_paused = true)]
-async fn claimed_messages_of_the_lowest_priority_become_probes() {
-    use Priority::{Bulk, High, Normal};
-    let table = [
-        ([High, Normal, Bulk], "bba", "BULK before NORMAL before HIGH"),
-        ([High, High, Normal], "bba", "NORMAL before HIGH"),
-        ([High, High, High], "bbb", "an urgent message is no probe while another provider works"),
-        ([Bulk, Normal, High], "abb", "it came first anyway"),
-    ];
-    for (priorities, expected, why) in table {
-        let test = test_chain(|a| a.breaker.probes = 1);
-        test.open_circuit("a").await;
-        advance(Duration::from_secs(10)).await;
-        test.mock("a").will(vec![takes(1); 3]);
-        let claimed = priorities.map(|priority| (priority, test.chain.reserve(&ProviderName::new("a"), priority)));
-        let sends = claimed.into_iter().map(async |(priority, reservation)| {
-            drop(reservation);
-            send_with_priority(&test, priority).await
-        });
-        let taken: String =
-            join_all(sends).await.iter().map(|round| round.attempts[0].provider.as_ref().unwrap().as_str()).collect();
-        assert_eq!(taken, expected, "{why}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_provider_that_is_not_being_probed_takes_every_priority() {
-    let test = test_chain(|_| ());
-    let _bulk: Vec<_> = (0..5).map(|_| test.chain.reserve(&ProviderName::new("a"), Priority::Bulk)).collect();
-    assert_eq!(summary(&send_with_priority(&test, Priority::High).await), "a:ACCEPTED");
-    // After a cooldown, the provider gets only a few calls at first (slow start). Unlike probes, these calls are not
-    // left to lower priorities.
-    test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
-    send_with_priority(&test, Priority::High).await;
-    advance(Duration::from_secs(8)).await;
-    assert_eq!(summary(&send_with_priority(&test, Priority::High).await), "a:ACCEPTED");
 }
 
 #[tokio::test(start_paused = true)]

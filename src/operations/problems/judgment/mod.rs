@@ -31,7 +31,8 @@ pub(super) struct Judgment<'a> {
 pub(super) struct JudgedChain<'a> {
     pub route: ChainRoute<'a>,
     pub state: ChainState,
-    /// Whether its emails wait, or have just gone to a provider that may lose them. If not, no fault of it is critical.
+    /// Whether its emails wait, have just gone to a provider that may lose them, or have failed at its providers since
+    /// one was last accepted. If not, no fault of it is critical.
     pub is_affected: bool,
     /// Whether hourly limits set the pace at which its emails leave. Like a rate limit, that is no outage.
     pub is_paced: bool,
@@ -140,6 +141,7 @@ impl<'a> JudgedChain<'a> {
             flow.senders.values_mut().for_each(Vec::clear);
         }
         let remaining = route.remaining().filter(|_| !state.is_outage());
+        let is_affected = is_affected || has_failed_since_acceptance(&route);
         Self { route, state, is_affected, is_paced, held_by, flow, remaining }
     }
 }
@@ -195,6 +197,13 @@ fn is_affected(route: &ChainRoute<'_>, facts: &Facts) -> bool {
     });
     let mut recent = unreliable.flat_map(|provider| facts.minutes(&provider.name).take(RECENT_MINUTES));
     facts.counts.is_none() || has_waiting || recent.any(|minute| minute.sent + minute.failures > 0)
+}
+
+/// This outlasts the waiting emails. Sign-in codes expire within minutes, and the outage goes on.
+fn has_failed_since_acceptance(route: &ChainRoute<'_>) -> bool {
+    let failures = route.turned_on().filter_map(|provider| provider.evidence.last_failed_email());
+    let failed_at = failures.map(|(_, at)| at).max();
+    failed_at.is_some_and(|at| !route.providers().any(|provider| provider.evidence.accepted_since(at)))
 }
 
 #[cfg(test)]
