@@ -84,7 +84,7 @@ async fn failed_checks_are_critical_from_the_first_email_until_a_provider_works(
     assert_eq!(critical().await, 3, "the chain and both providers");
     process.wait_for(&id, Status::RequiredResend).await;
     process.cancel(&id).await;
-    assert_eq!(critical().await, 3, "nothing waits, but the next email would");
+    until("they are critical although nothing waits", || async { critical().await == 3 }).await;
 
     primary.set_fault("none".parse().unwrap()).unwrap();
     process.wait_for(&process.send(email_to("bob@example.net")).await, Status::SuccessSent).await;

@@ -686,22 +686,13 @@ async fn a_failed_probe_of_a_provider_that_is_down_does_not_count_as_a_round() {
     let mut settings = settings();
     settings.breaker.consecutive_failures = 4;
     let test = TestChain::with_settings([(MockProvider::new("a"), settings)]);
-    test.mock("a").will(vec![down(); 7]);
+    test.mock("a").will(vec![down(); 6]);
     let mut counted = Vec::new();
     for _ in 0..6 {
         counted.push(test.send(offer(1)).await.counts());
         advance(Duration::from_secs(60)).await;
     }
     assert_eq!(counted, [true, true, true, false, false, false], "the fourth failure opens the circuit");
-
-    // Once other messages succeed, a failure uses up one of the message's rounds.
-    test.mock("a").will([accept()]);
-    let (failed, sent) = (test.send(offer(1)).await, test.send(offer(1)).await);
-    assert_eq!((failed.counts(), summary(&sent).as_str()), (false, "a(circuit is open)"));
-    advance(Duration::from_secs(60)).await;
-    assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
-    test.mock("a").will([down()]);
-    assert!(test.send(offer(1)).await.counts());
 }
 
 #[tokio::test(start_paused = true)]

@@ -25,7 +25,7 @@ impl History {
     fn generate_with_codes(seed: u64) -> Self {
         let mut generator = Generator::new(seed);
         let mut first = generator.account();
-        if seed % 3 != 0 {
+        if !seed.is_multiple_of(3) {
             first.rate = Some(generator.pick(&[1.0, 2.0, 14.0]));
         }
         if seed % 3 != 1 {

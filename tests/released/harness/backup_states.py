@@ -85,7 +85,7 @@ class BackupStates(LimitStates):
     def commands(self, _: dict) -> Iterator[tuple[str, list[str]]]:
         yield "support", ["list", "--delivery", "not-arrived", "--output", "json"]
         resend = ["resend", self.ids["has an extra copy"], "--to", "help@example.com", "--dry-run"]
-        yield "operations", [*resend, "--output", "json"]
+        yield "operations", [*resend, "--in-place-of", "unknown-3@example.com", "--output", "json"]
         yield "operations", [*resend, "--extra", "--output", "json"]
 
 

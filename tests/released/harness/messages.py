@@ -198,6 +198,26 @@ def with_corrected_result(recorded: object) -> object:
     return {name: with_corrected_result(value) for name, value in recorded.items()}
 
 
+def corrected_subjects(expected: dict) -> dict:
+    """What a release has recorded, with the subjects of sensitive emails hidden. Up to 0.17.0 they were shown."""
+    requests = [message["told"]["message"].get("request", {}) for message in expected["messages"].values()]
+    subjects = {request.get("email", {}).get("subject") for request in requests if request.get("sensitive")}
+    # These emails of v15 are known to be marked only by their client.
+    hidden = [subject for subject in subjects if subject and ", invoice " not in subject]
+
+    def hide(value: object) -> object:
+        if isinstance(value, list):
+            return [hide(one) for one in value]
+        if not isinstance(value, dict):
+            return value
+        # What the providers get, and what the check asks, stays as it is.
+        kept = {"at_once", "when_let_go", "request"} if "method" in value else {"at_once", "when_let_go"}
+        shown = {name: one if name in kept else hide(one) for name, one in value.items()}
+        return shown | {"subject": "(hidden)"} if shown.get("subject") in hidden else shown
+
+    return hide(expected)
+
+
 def corrected_output(command: dict) -> dict | list:
     """The recorded JSON of a command, with the wrong results that later versions have corrected."""
     output = copy.deepcopy(command["output"])
@@ -209,6 +229,9 @@ def corrected_output(command: dict) -> dict | list:
                 # The check has restored their dump, so from v21 on they may have been sent.
                 for recipient in row.get("recipient_fates", []):
                     del recipient["reason"]
+    # A search does not compare hidden subjects.
+    if "sensitive submitted" in command["arguments"]:
+        return []
     # Up to 0.12.0, an extra copy caused the warning that the email was sent again.
     if command["arguments"][:2] == ["resend", WITH_ONLY_AN_EXTRA_COPY]:
         output["warnings"] = [text for text in output["warnings"] if not text.startswith("it was sent again before")]
@@ -218,6 +241,9 @@ def corrected_output(command: dict) -> dict | list:
 def corrected_arguments(command: dict) -> list[str]:
     """The recorded arguments of a command, with the documented options in place of the hidden `--json`."""
     arguments = list(command["arguments"])
+    # Up to 0.17.0, a copy to another address did not have to say for whom it counts.
+    if arguments[0] == "resend" and "help@example.com" in arguments and not {"--extra", "--in-place-of"} & {*arguments}:
+        arguments += ["--in-place-of", "unknown-3@example.com"]
     if "--json" in arguments:
         index = arguments.index("--json")
         arguments[index : index + 1] = ["--request"] if arguments[0] == "send" else ["--output", "json"]
