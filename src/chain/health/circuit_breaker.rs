@@ -14,7 +14,7 @@
 //! A *probe* is one of the few calls that a half-open circuit admits, to test the provider. Which responses are
 //! failures is decided in `provider/http_api/classify.rs` and `provider/smtp/classify.rs`.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use postrider_config as config;
 use postrider_email::delivery::ProviderSignal;
@@ -23,10 +23,6 @@ use postrider_shared_health::{CircuitState, OpenCircuit, UnavailableReason};
 use tokio::time::Instant;
 
 use super::cooldown::{Unavailable, being_probed, usable_retry_after};
-
-/// If a call fails after at least this long, the provider may have gone silent, and the other calls in progress may be
-/// stuck too. A faster failure does not suggest that.
-const MIN_SILENT_CALL_DURATION: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
 pub(super) struct CircuitBreaker {
@@ -44,9 +40,6 @@ enum State {
     Closed {
         window: CallWindow,
         consecutive_failures: u32,
-        succeeded_at: Option<Instant>,
-        /// The number of calls in progress, by start time.
-        in_flight: BTreeMap<Instant, u32>,
     },
     Open {
         until: Instant,
@@ -148,19 +141,13 @@ impl CircuitBreaker {
         if let State::Open { until } = self.state {
             self.enter(State::HalfOpen { since: until, in_flight: 0, succeeded: 0 });
         }
-        match &mut self.state {
-            State::Closed { in_flight, .. } => *in_flight.entry(now).or_insert(0) += 1,
-            State::HalfOpen { in_flight, .. } => *in_flight += 1,
-            State::Open { .. } => {}
+        if let State::HalfOpen { in_flight, .. } = &mut self.state {
+            *in_flight += 1;
         }
         Ok(BreakerCall { generation: self.generation, started_at: now })
     }
 
     /// Records how a call ended.
-    ///
-    /// A call may fail after a long wait, during which no other call succeeded. Then the calls in progress that have
-    /// waited nearly as long count as failed too. So the circuit opens when the first call to a silent provider times
-    /// out, not many calls later.
     pub(super) fn finish_call(&mut self, call: BreakerCall, result: CallResult, now: Instant) {
         if call.generation != self.generation {
             return;
@@ -168,31 +155,22 @@ impl CircuitBreaker {
 
         let probes = self.probes();
         match &mut self.state {
-            State::Closed { window, consecutive_failures, succeeded_at, in_flight } => {
-                remove_in_flight(in_flight, call.started_at);
-                match result {
-                    CallResult::Neutral => {}
-                    CallResult::Success => {
-                        window.add(false, now);
-                        *consecutive_failures = 0;
-                        *succeeded_at = Some(now);
-                    }
-                    CallResult::Failure { retry_after } => {
-                        window.add(true, now);
-                        *consecutive_failures = consecutive_failures.saturating_add(1);
-
-                        let is_silent = succeeded_at.is_none_or(|at| at <= call.started_at);
-                        let stuck_calls =
-                            if is_silent { count_waiting_as_long(in_flight, now - call.started_at, now) } else { 0 };
-                        let failures_in_a_row = consecutive_failures.saturating_add(stuck_calls);
-                        if failures_in_a_row >= self.settings.consecutive_failures
-                            || exceeds_failure_ratio(window.totals(now), &self.settings)
-                        {
-                            self.open(retry_after, now, now);
-                        }
+            State::Closed { window, consecutive_failures } => match result {
+                CallResult::Neutral => {}
+                CallResult::Success => {
+                    window.add(false, now);
+                    *consecutive_failures = 0;
+                }
+                CallResult::Failure { retry_after } => {
+                    window.add(true, now);
+                    *consecutive_failures = consecutive_failures.saturating_add(1);
+                    if *consecutive_failures >= self.settings.consecutive_failures
+                        || exceeds_failure_ratio(window.totals(now), &self.settings)
+                    {
+                        self.open(retry_after, now, now);
                     }
                 }
-            }
+            },
             State::HalfOpen { in_flight, succeeded, .. } => {
                 *in_flight = in_flight.saturating_sub(1);
                 match result {
@@ -289,30 +267,7 @@ impl CircuitBreaker {
 }
 
 fn closed_state(settings: &config::Breaker, now: Instant) -> State {
-    State::Closed {
-        window: CallWindow::new(settings.window, now),
-        consecutive_failures: 0,
-        succeeded_at: None,
-        in_flight: BTreeMap::new(),
-    }
-}
-
-fn remove_in_flight(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {
-    if let Some(count) = in_flight.get_mut(&started_at) {
-        *count -= 1;
-        if *count == 0 {
-            in_flight.remove(&started_at);
-        }
-    }
-}
-
-/// How many calls in progress have taken at least three quarters of `elapsed`.
-fn count_waiting_as_long(in_flight: &BTreeMap<Instant, u32>, elapsed: Duration, now: Instant) -> u32 {
-    if elapsed < MIN_SILENT_CALL_DURATION {
-        return 0;
-    }
-    let latest = now - elapsed / 4 * 3;
-    in_flight.range(..=latest).map(|(_, count)| count).sum()
+    State::Closed { window: CallWindow::new(settings.window, now), consecutive_failures: 0 }
 }
 
 fn has_successes((calls, failures): (u32, u32)) -> bool {

@@ -100,41 +100,6 @@ fn it_opens_after_consecutive_failures_despite_earlier_successes() {
 }
 
 #[test]
-fn after_a_slow_failure_calls_that_have_waited_as_long_count_as_failed() {
-    // How long the first call takes, how much later the others start, and whether its failure opens the circuit.
-    for (took_ms, later_ms, opens) in [(2_000, 100, true), (2_000, 501, false), (400, 0, false)] {
-        let mut test = BreakerTest::new(config::Breaker { consecutive_failures: 5, ..breaker_settings() });
-        (0..100).for_each(|_| test.call(CallResult::Success));
-        let first = test.breaker.start_call(test.now).unwrap();
-        test.now += Duration::from_millis(later_ms);
-        let others: Vec<_> = (0..4).map(|_| test.breaker.start_call(test.now).unwrap()).collect();
-        test.now += Duration::from_millis(took_ms - later_ms);
-        test.breaker.finish_call(first, FAILURE, test.now);
-        let expected = if opens { CircuitState::Open } else { CircuitState::Closed };
-        assert_eq!(test.circuit(), expected, "{took_ms} ms, {later_ms} ms");
-        // Calls that have ended do not count.
-        others.into_iter().for_each(|call| test.breaker.finish_call(call, CallResult::Success, test.now));
-        if !opens {
-            let alone = test.breaker.start_call(test.now).unwrap();
-            test.now += Duration::from_millis(took_ms);
-            test.breaker.finish_call(alone, FAILURE, test.now);
-            assert_eq!(test.circuit(), CircuitState::Closed);
-        }
-    }
-}
-
-#[test]
-fn a_late_failure_counts_once_while_other_calls_succeed() {
-    let mut test = BreakerTest::new(config::Breaker { consecutive_failures: 5, ..breaker_settings() });
-    (0..100).for_each(|_| test.call(CallResult::Success));
-    let calls: Vec<_> = (0..20).map(|_| test.breaker.start_call(test.now).unwrap()).collect();
-    test.now += Duration::from_millis(800);
-    test.breaker.finish_call(calls[0], CallResult::Success, test.now);
-    test.breaker.finish_call(calls[1], FAILURE, test.now);
-    assert_eq!(test.circuit(), CircuitState::Closed, "the provider is slow, and not silent");
-}
-
-#[test]
 fn failures_that_have_left_the_window_do_not_count() {
     let mut test = BreakerTest::new(breaker_settings());
     test.calls("FFF");
