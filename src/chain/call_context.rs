@@ -25,7 +25,7 @@ pub(crate) struct CallContext<'a> {
     pub(crate) is_retry: bool,
     pub(crate) urgency: Urgency,
     /// Whether the message is to find out if a gateway still answers with JSON of its own.
-    pub(crate) is_probe: bool,
+    pub(crate) is_gateway_probe: bool,
     pub(crate) content_bytes: u64,
     /// Whether the message stops waiting for our own limits if the provider turns out to be failing.
     pub(crate) has_alternative: bool,
@@ -47,7 +47,7 @@ impl<'a> CallContext<'a> {
         gets_half_of_plan: false,
         is_retry: false,
         urgency: Urgency::Ordinary,
-        is_probe: false,
+        is_gateway_probe: false,
         content_bytes: 0,
         has_alternative: false,
         has_backup: false,

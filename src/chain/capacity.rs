@@ -109,13 +109,11 @@ impl Chain {
 
     /// How many messages of the priority `HIGH` the chain takes although it is full.
     pub fn room_for_high(&self) -> usize {
-        self.room_beyond_capacity(
-            self.providers(),
-            CallContext { urgency: Urgency::Awaited, ..CallContext::ANY_MESSAGE },
-        )
+        let call = CallContext { urgency: Urgency::Awaited, ..CallContext::ANY_MESSAGE };
+        self.room_beyond_capacity(self.providers(), call)
     }
 
-    /// How many such messages may exceed the capacity of the first provider, since a working one has room for them.
+    /// How many messages like `call` may exceed the capacity of the first provider, since a working one has room for them.
     fn room_beyond_capacity<'a>(
         &self,
         providers: impl Iterator<Item = &'a Arc<ManagedProvider>>,
@@ -129,6 +127,7 @@ impl Chain {
             other.rank(other.health.rank(call), None) == Rank::Working && other.admission.plan.fits(call).is_ok()
         });
         let room: usize = working.map(|other| other.free_capacity()).sum();
+        // The load leaves out those that are beyond the capacity already.
         let held = first.admission.load() + first.admission.beyond_capacity.get();
         room.min((first.capacity() + MAX_BEYOND_CAPACITY).saturating_sub(held))
     }

@@ -79,7 +79,7 @@ pub(crate) struct EmailConstraints {
     pub(crate) has_possible_copy: bool,
     /// If the email may leave a busy provider for a working one, until when it waits instead.
     pub(crate) busy_wait_end: Option<Instant>,
-    /// If the provider is blocked or slow, until when the email waits for a better one.
+    /// If the provider is demoted as blocked or slow, until when the email waits for a better one.
     pub(crate) wait_end: Option<Instant>,
 }
 

@@ -246,11 +246,11 @@ impl FailoverRound {
     /// What the provider's admission needs to know about this message.
     fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
         let urgency = self.offer.urgency(provider.now());
-        let may_be_doubled = self.offer.message.unknown_outcome == UnknownOutcome::Resend;
+        let may_resend = self.offer.message.unknown_outcome == UnknownOutcome::Resend;
         let call = CallContext {
             is_retry: self.offer.earlier.preference(provider.name()) == Preference::First,
             urgency,
-            is_probe: urgency == Urgency::Ordinary && may_be_doubled && provider.is_due_for_probe(),
+            is_gateway_probe: urgency == Urgency::Ordinary && may_resend && provider.is_due_for_gateway_probe(),
             recipients: self.offered.len().max(1) as u64,
             was_tried: self.attempts_at(provider).next().is_some(),
             ..CallContext::for_message(&self.offer.message)
@@ -446,7 +446,7 @@ impl FailoverRound {
             let candidates = self.candidates();
             for (index, other) in candidates.iter().enumerate().filter(|(_, other)| other.position != position) {
                 let health = &self.providers[other.position].provider.health;
-                let has_recovered = health.read(|health| health.has_recovered_since(since));
+                let has_recovered = health.read(|health| health.evidence().has_recovered_since(since));
                 if decision::is_worth_another_try(&candidates, index, has_recovered, &self.situation()) {
                     progress.report_alternative();
                 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use postrider_config as config;
 use postrider_email::{delivery::ProviderName, message::Priority};
 use postrider_shared_health::{
-    Availability, DemotionStrength, Evidence, LimitUsage, ProviderFacts, ProviderMode, RankPurpose, Unavailable,
+    Availability, DemotionStrength, Evidence, LimitUsage, ProviderFacts, ProviderMode, Rank, Unavailable,
     UnavailableReason,
 };
 use time::OffsetDateTime;
@@ -96,10 +96,9 @@ fn availability(
         // The shared reason includes the mode.
         ..ProviderFacts::new(ProviderMode::On, provider.unavailable.clone().map(lasting))
     };
-    let purpose = RankPurpose::Send { is_urgent };
     Availability {
         unavailable: facts.unavailable(now),
-        rank: provider.evidence.rank(purpose, provider.demotion, provider.read_at),
+        rank: provider.demotion.map_or(provider.evidence.rank_for_email(is_urgent, provider.read_at), Rank::Demoted),
     }
 }
 

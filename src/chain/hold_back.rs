@@ -17,7 +17,7 @@ impl Chain {
         // A sign from one counts for all, since the email may be what fails there, and another may have had only a brief
         // fault.
         let signs = self.providers().filter_map(|one| limit.copies.counted_sign(one.name(), one.last_sign_at()?));
-        let repairs = self.providers().filter_map(|one| one.repaired_at());
+        let repairs = self.providers().filter_map(|one| one.health.read(|health| health.repaired_at()));
         let facts = ChainFacts {
             providers: self.providers().count(),
             providers_without_copy: without_copy.count(),

@@ -22,13 +22,13 @@
 //! | failed attempt | an error, a refusal or a deferral | the email | its round | `decision.rs` |
 //! | silence | no progress for 12 to 25 s, or no reply to an urgent email for 60 s | the email | its round | `decision.rs` |
 //! | lost reply | an unknown outcome under `RESEND` | the email | its next attempt | `order.rs` |
-//! | unread answer | a gateway's answer needs a mapping | the email, at that gateway; others ask it last | an operator's retry; an accepted probe | `failover.rs`, `shared_health/avoidance.rs` |
+//! | unread answer | a gateway's answer needs a mapping | the email, at that gateway; others ask it last | an operator's retry; an accepted probe, or a passed check after a start or a reload | `failover.rs`, `shared_health/avoidance.rs` |
 //! | hold-back | two possible copies or more | the email, at the providers that had one | a doubling time, or a sign of recovery | `hold_back.rs` |
 //! | setting aside | the provider has refused the email | the email | a backoff, or a repair | `set_aside.rs` |
 //! | capability | the provider cannot send the email, or only after a repair | the email | a change of the settings | `provider/form.rs` |
 //! | copy | an operator's resend avoids a provider | that copy | never | `failover.rs` |
 //! | undelivered address | a reported block, or no reported delivery | emails to that address | a delivery, or 30 minutes | `undelivered.rs` |
-//! | busy provider | our concurrency or rate limit, or a brief throttle | all emails with `when_busy = "next"` or a lowered limit; awaited ones after 3 s | a free slot | `decision.rs`, `backup_plan.rs` |
+//! | busy provider | our concurrency or rate limit, or a brief throttle | all emails with `when_busy = "next"` or a lowered limit; awaited ones, and at a rate limit those of a sensitive client, after 3 s | a free slot | `decision.rs`, `backup_plan.rs` |
 //! | avoidance | a failed email or check; a lost test email; emails dropped for a quota | urgent emails; all if the failure took long or may have left a copy | an accepted email, a passed check or 270 s; a delivered test email | `shared_health/avoidance.rs` |
 //! | calls that hang | they hold all slots | all emails | their end | `managed_provider/mod.rs`, `shared_health/avoidance.rs` |
 //! | slow provider | two answers over 8 s, or an announced delay | awaited emails | an ordinary acceptance, or 270 s without a call | `health/slowness.rs` |

@@ -74,7 +74,7 @@ impl LaneIndex {
             // A lane's `position` is the due time that earlier claims have reached. The claim starts `look_back` before
             // it, to find messages that were committed late.
             let look_back = entry.look_back(now);
-            // A message that passes a rate limit takes nothing from the other lanes, so it does not count as a turn.
+            // A message beyond the chain's capacity takes no claim from the other lanes, so it does not count as a turn.
             let stride = if capacities[&lane.chain].is_for_high_only { 0 } else { strides[&lane.priority] };
             plan.params.push(LaneClaimParams { stride, look_back });
             plan.lanes.push(LaneClaim {

@@ -69,16 +69,6 @@ pub enum Rank {
     Demoted(DemotionStrength),
 }
 
-/// What a [`Rank`] is needed for. The purpose decides what counts as failing.
-#[derive(Clone, Copy)]
-pub enum RankPurpose<'a> {
-    /// To show the provider to operators, and to choose one for a notice. It is failing if it has any problem.
-    Show(&'a SharedHealth),
-    /// To order a chain for an email. It is failing only if the email should avoid it (see `avoidance.rs`), so some
-    /// emails still reach a provider that is shown as failing, and find out when it has recovered.
-    Send { is_urgent: bool },
-}
-
 impl<T> Default for Availability<T> {
     fn default() -> Self {
         Self { unavailable: None, rank: Rank::Working }
@@ -142,16 +132,17 @@ impl Demotion {
 }
 
 impl Evidence {
-    /// The provider's rank. `demotion` is the strongest one that covers the emails in question.
-    pub fn rank(&self, purpose: RankPurpose<'_>, demotion: Option<DemotionStrength>, now: OffsetDateTime) -> Rank {
-        if let Some(strength) = demotion {
-            return Rank::Demoted(strength);
-        }
-        let is_failing = match purpose {
-            RankPurpose::Show(health) => self.assess(health, &[], now).condition == Condition::Failing,
-            RankPurpose::Send { is_urgent } => self.is_avoided(is_urgent, now),
-        };
-        if is_failing { Rank::Failing } else { Rank::Working }
+    /// The provider's rank for operators, and for the choice of one for a notice. It is failing if it has any problem.
+    /// `demotion` is the strongest one that covers the emails in question.
+    pub fn shown_rank(&self, health: &SharedHealth, demotion: Option<DemotionStrength>, now: OffsetDateTime) -> Rank {
+        let is_failing = self.assess(health, &[], now).condition == Condition::Failing;
+        demotion.map_or(if is_failing { Rank::Failing } else { Rank::Working }, Rank::Demoted)
+    }
+
+    /// Its rank in the order of a chain, leaving demotions aside. It is failing only if the email should avoid it, so
+    /// some emails still reach a provider that is shown as failing, and find out when it has recovered.
+    pub fn rank_for_email(&self, is_urgent: bool, now: OffsetDateTime) -> Rank {
+        if self.is_avoided(is_urgent, now) { Rank::Failing } else { Rank::Working }
     }
 
     /// If the provider fails for emails in general, when it last accepted one, or the epoch if it never has. `None` if

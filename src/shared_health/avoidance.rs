@@ -10,7 +10,7 @@
 //! | a costly check | all emails | a check passes |
 //! | a costly email | all emails | it is shown as working; after a check has answered, emails probe it earlier |
 //! | an email that it dropped for its quota | all emails | midnight (UTC), since a probe could be lost too |
-//! | a gateway's answer in JSON of its own | all emails but a probe | it accepts an email |
+//! | a gateway's answer in JSON of its own | all emails but a probe | it accepts an email, or a probe has been due for a day |
 //! | a test email that was lost | all emails | a test email is delivered |
 //! | a check's 5xx, while it accepts emails | no email | |
 
@@ -95,7 +95,7 @@ impl Evidence {
             return true;
         }
         // A site may have no email that can be a probe. Then any will do, a day later.
-        if self.probe_due_at(now).is_some_and(|at| now < at + MAX_PROBE_DELAY) {
+        if self.gateway_probe_due_at(now).is_some_and(|at| now < at + MAX_PROBE_DELAY) {
             return true;
         }
         let is_recent = |failure: &&Failure| now < failure.at + MAX_AVOIDANCE;
@@ -110,7 +110,7 @@ impl Evidence {
     }
 
     /// If it answers with JSON of its own, when an email is to find out whether it still does. The intervals double.
-    pub fn probe_due_at(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
+    pub fn gateway_probe_due_at(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
         let failure =
             self.current_email_failure().filter(|failure| failure.cause == Some(HealthCause::FOREIGN_ANSWER))?;
         (!self.has_just_accepted(now)).then(|| failure.at + MAX_PROBE_DELAY.min(self.failing_for() + FIRST_PROBE_DELAY))

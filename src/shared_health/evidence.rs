@@ -49,7 +49,7 @@ named_enum! {
     pub enum FailureKind {
         /// The provider was down. This can end without an operator.
         Outage = "OUTAGE",
-        /// Our credentials or settings were wrong.
+        /// Our credentials or settings were wrong, or a gateway needs a mapping for its answers.
         Setup = "SETUP",
         /// The provider accepts our login but refuses to send, or the quota is used up. Only an accepted email shows
         /// that this has ended.

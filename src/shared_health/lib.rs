@@ -7,7 +7,7 @@
 //! | --- | --- | --- | --- |
 //! | *check* | no email: a login, or an authenticated request | the provider answers, and takes our credentials | at the start, while it is idle, and after a failure |
 //! | *test email* | Postrider's own email, to `checks.to` | it accepts emails; with events, that it delivers them | at intervals, or when an operator asks |
-//! | *probe* | a client's email | it accepts emails again | after an open circuit, a misconfiguration or a costly failure |
+//! | *probe* | a client's email | it accepts emails again | after an open circuit, a misconfiguration, a costly failure, slowness or a foreign answer |
 //! | *trial* | a client's email, or a test email | it delivers emails again | while it is demoted |
 //!
 //! So the provider's reply decides a probe, and a later delivery event decides a trial. The results of checks, test
@@ -33,7 +33,7 @@ use postrider_email::delivery::{HealthCause, ProviderName, Refusal, Skip, SkipEn
 use postrider_primitives::{named_enum, rfc3339};
 use time::OffsetDateTime;
 
-pub use availability::{Availability, ProviderFacts, Rank, RankPurpose, Unavailable};
+pub use availability::{Availability, ProviderFacts, Rank, Unavailable};
 pub use avoidance::{FinishedCheck, MAX_AVOIDANCE};
 pub use chain_condition::ChainCondition;
 pub use condition::{Assessment, Condition, ProblemOrigin, ProviderProblem};

@@ -90,9 +90,11 @@ impl FailoverRound {
                     let Some(missing) = earlier.email.needs_repair else { continue };
                     SkipReason::AskedLast(missing.to_string())
                 }
-                None => SkipReason::AskedLast(
-                    health.view(CallContext::ANY_MESSAGE).slowness.unwrap_or("failing").to_owned(),
-                ),
+                None => {
+                    let view = health.view(CallContext::ANY_MESSAGE);
+                    let slowness = view.slowness.filter(|_| view.rank == Rank::Working);
+                    SkipReason::AskedLast(slowness.unwrap_or("failing").to_owned())
+                }
             };
             self.providers[earlier.position].has_failed |= next.rank() < earlier.rank();
             if !self.is_recorded(&earlier.name) {

@@ -35,7 +35,7 @@ const MAX_REMEMBERED: usize = 1000;
 /// What the failures at one provider show.
 #[derive(Default)]
 pub(super) struct Blame {
-    suspects: Suspects,
+    pub(super) suspects: Suspects,
     streak: Streak,
     /// The last email that was accepted for some recipients and left open for others.
     last_partial: Option<PartialAcceptance>,
@@ -62,7 +62,7 @@ pub(crate) struct Judgment {
 
 /// Whose fault an outcome is.
 enum Fault {
-    /// The provider's, as far as this signal says. The message uses up no round of its own for it.
+    /// Not the message's. This signal says whether it is the provider's.
     Provider(ProviderSignal),
     /// The same for a deferral, which then counts like an outage.
     ProviderByDeferral(ProviderSignal),
@@ -175,11 +175,6 @@ impl Blame {
         self.suspects.single_out(started_at);
     }
 
-    /// See [`Suspects::failed_lately`].
-    pub(super) fn failed_lately(&self, message: MessageId) -> Option<Instant> {
-        self.suspects.failed_lately(message)
-    }
-
     /// Decides whether an unconfirmed refusal is our account's fault. It is if enough different recipients were refused
     /// in a row. It also is if another provider took the message, since a cooldown then delays no email.
     pub(super) fn judge(
@@ -240,6 +235,6 @@ impl BlameBySender {
     }
 
     pub(super) fn failed_lately(&self, sender: Sender<'_>, message: MessageId) -> Option<Instant> {
-        self.0.get(&sender.into_owned())?.failed_lately(message)
+        self.0.get(&sender.into_owned())?.suspects.failed_lately(message)
     }
 }

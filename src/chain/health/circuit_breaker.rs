@@ -14,7 +14,7 @@
 //! A *probe* is one of the few calls that a half-open circuit admits, to test the provider. Which responses are
 //! failures is decided in `provider/http_api/classify.rs` and `provider/smtp/classify.rs`.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config as config;
 use postrider_email::delivery::ProviderSignal;

@@ -13,8 +13,8 @@ use time::{Duration, OffsetDateTime};
 /// only for errors, and these must last until a notice is sent.
 const MIN_AGE: Duration = Duration::minutes(15);
 
-/// The problem of a gateway that gets no further email ends after this time.
-const MAX_AGE: Duration = Duration::DAY;
+/// The problem of a gateway that gets no further email ends after this time. Its probes can be two days apart.
+const MAX_AGE: Duration = Duration::days(3);
 
 /// The recent foreign answers of one provider.
 #[derive(Default)]

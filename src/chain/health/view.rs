@@ -9,7 +9,7 @@ use postrider_email::{
 };
 use postrider_monitoring::problem::Problem;
 use postrider_shared_health::{
-    CircuitState, Demotion, Evidence, ProviderFacts, ProviderMode, Rank, RankPurpose, SharedHealth, UnavailableReason,
+    CircuitState, Demotion, Evidence, ProviderFacts, ProviderMode, Rank, SharedHealth, UnavailableReason,
     registry::ProviderState,
 };
 use time::OffsetDateTime;
@@ -115,13 +115,13 @@ impl ProviderHealth {
         ProviderFacts::new(if is_retry_while_draining { ProviderMode::On } else { self.mode }, ending_last)
     }
 
-    /// Its rank for an email, leaving demotions aside. One email at a time is a probe.
+    /// Its rank for an email, leaving demotions aside. One email at a time probes a gateway with foreign answers.
     pub(crate) fn rank(&self, call: CallContext<'_>, now: ClockPair) -> Rank {
         let is_called = self.called_at.is_some_and(|at| now.instant - at <= self.slow_after());
-        if call.is_probe && !is_called {
+        if call.is_gateway_probe && !is_called {
             return Rank::Working;
         }
-        self.evidence.rank(RankPurpose::Send { is_urgent: call.is_urgent() }, None, now.time)
+        self.evidence.rank_for_email(call.is_urgent(), now.time)
     }
 
     /// When an operator last set it to `on`, or a reload changed it. Its earlier refusals of emails do not count.
@@ -129,8 +129,8 @@ impl ProviderHealth {
         self.repaired_at
     }
 
-    /// The same for its refusals of senders, which also end when it accepts a sender that it had refused. That is no sign
-    /// of recovery, since it says nothing about an email that may have been sent.
+    /// The same, or when it accepted a sender that it had refused. Its refusals end then too. That is no sign of
+    /// recovery, since it says nothing about an email that may have been sent.
     pub(crate) fn senders_repaired_at(&self) -> Option<OffsetDateTime> {
         self.repaired_at.max(self.sender_cleared_at)
     }
@@ -169,11 +169,6 @@ impl ProviderHealth {
 
     pub(crate) fn throttle(&self) -> &Throttle {
         &self.throttle
-    }
-
-    /// Whether an email or a check has shown since then that it works again.
-    pub(crate) fn has_recovered_since(&self, since: OffsetDateTime) -> bool {
-        self.evidence.has_recovered_since(since)
     }
 
     /// See [`Cooldowns::wants_account_check`](super::Cooldowns::wants_account_check).
@@ -243,7 +238,8 @@ impl ProviderHealth {
         let (message, sender) = call.message.zip(self.sender_of(call))?;
         let circuit = self.breaker.snapshot().map(|circuit| circuit.until);
         let probed_from = circuit.into_iter().chain(self.cooldowns.probed_from(sender)).max()?;
-        let failed_at = self.blame.failed_lately(message).or(self.blame_by_sender.failed_lately(sender, message))?;
+        let failed_at =
+            self.blame.suspects.failed_lately(message).or(self.blame_by_sender.failed_lately(sender, message))?;
         Some(probed_from + MAX_YIELD.min(probed_from.saturating_duration_since(failed_at) / 4))
     }
 

@@ -209,14 +209,10 @@ impl ManagedProvider {
     }
 
     /// Whether this process may probe a gateway that answers with JSON of its own.
-    pub(super) fn is_due_for_probe(&self) -> bool {
+    pub(super) fn is_due_for_gateway_probe(&self) -> bool {
         let now = self.now();
-        let due_at = self.health.read(|health| health.evidence().probe_due_at(now));
+        let due_at = self.health.read(|health| health.evidence().gateway_probe_due_at(now));
         due_at.is_some_and(|at| at + PROBE_LEAD <= now || (at <= now && self.admission.concurrency.share().is_first()))
-    }
-
-    pub(super) fn repaired_at(&self) -> Option<OffsetDateTime> {
-        self.health.read(|health| health.repaired_at())
     }
 
     pub(super) fn senders_repaired_at(&self) -> Option<OffsetDateTime> {

@@ -8,7 +8,7 @@ use postrider_config::Settings;
 use postrider_email::{delivery::ProviderName, message::Clock};
 use postrider_monitoring::telemetry::{self, CheckGauges};
 use postrider_shared_health::{
-    Assessment, ChainCondition, Condition, Demotion, ProblemOrigin, RankPurpose,
+    Assessment, ChainCondition, Condition, Demotion, ProblemOrigin,
     registry::{Assessed, ProviderRegistry},
 };
 use postrider_store::ProviderRecord;
@@ -53,7 +53,7 @@ impl CheckReporter {
             let in_chain = registry.availability(&name, &state, now).condition_in_chain(assessment.condition);
             states.insert(provider.as_str(), (state.mode, in_chain));
             let demotion = Demotion::strongest_for_all(&state.demotions);
-            let rank = record.evidence.rank(RankPurpose::Show(&state.health), demotion, now);
+            let rank = record.evidence.shown_rank(&state.health, demotion, now);
             let failing_after = record.evidence.failing_after(&state.health, now);
             assessed.insert(name, Assessed { rank, failing_after, accepted_at: record.evidence.accepted_at() });
             let values = Condition::ALL

@@ -13,7 +13,7 @@ use postrider_email::{
 };
 use postrider_provider::Provider;
 use postrider_shared_health::{
-    Availability, Demotion, DemotionStrength, Rank, RankPurpose, UnavailableReason, registry::ProviderState,
+    Availability, Demotion, DemotionStrength, Rank, UnavailableReason, registry::ProviderState,
 };
 use postrider_store::{ProviderRecord, StoreError};
 use time::OffsetDateTime;
@@ -223,7 +223,7 @@ fn rank(state: &ProviderState, record: &ProviderRecord, email: &NoticeEmail, now
     let sender = domain_of(&email.from);
     let demotions =
         state.demotions.iter().filter(|demotion| email.to.iter().any(|to| demotion.covers(&sender, &domain_of(to))));
-    record.evidence.rank(RankPurpose::Show(&state.health), demotions.map(Demotion::strength).max(), now)
+    record.evidence.shown_rank(&state.health, demotions.map(Demotion::strength).max(), now)
 }
 
 fn domain_of(address: &str) -> String {

@@ -6,7 +6,7 @@ use postrider_monitoring::problem::{Problem, ProblemCode};
 use postrider_primitives::rfc3339;
 use postrider_shared_health::{
     Assessment, Availability, CircuitState, Demotion, Evidence, LimitUsage, ProblemOrigin, ProviderMode,
-    ProviderStatus, RankPurpose, UnavailableReason, with_cause,
+    ProviderStatus, UnavailableReason, with_cause,
 };
 use postrider_store::{ProviderRecord, ProviderTimes, Store, StoreError};
 use time::OffsetDateTime;
@@ -129,7 +129,7 @@ impl ProviderSummary {
         let health = &state.known;
         let assessment = record.evidence.assess(health, &state.demotions, now);
         let failing_after = record.evidence.failing_after(health, now);
-        let rank = record.evidence.rank(RankPurpose::Show(health), Demotion::strongest_for_all(&state.demotions), now);
+        let rank = record.evidence.shown_rank(health, Demotion::strongest_for_all(&state.demotions), now);
         let availability = Availability::from_shared(state.mode, health, &record.limits, rank, now)
             .until_recovery(health, failing_after);
         Self {

@@ -42,7 +42,7 @@ impl Overview {
             tested: indexes(&|provider| {
                 let is_probed = provider.availability.unavailable.as_ref().is_some_and(|why| !why.has_known_end);
                 is_probed
-                    || provider.evidence.probe_due_at(now).is_some_and(|at| at <= now + SECOND)
+                    || provider.evidence.gateway_probe_due_at(now).is_some_and(|at| at <= now + SECOND)
                     || !provider.demotions.is_empty()
             }),
         }

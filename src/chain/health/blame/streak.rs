@@ -28,8 +28,8 @@ impl Streak {
     /// first repeated refusal of each does not count, and other emails are tried before the next cooldown begins.
     pub(super) fn add(&mut self, hash: u64) -> bool {
         let is_repeated = self.was_refused_again.contains_key(&hash);
-        let is_first_repeat = self.was_refused_again.insert(hash, is_repeated) == Some(false);
-        if is_first_repeat || self.was_refused_again.len() < MISCONFIGURED_THRESHOLD {
+        let was_refused_again = self.was_refused_again.insert(hash, is_repeated).unwrap_or_default();
+        if (is_repeated && !was_refused_again) || self.was_refused_again.len() < MISCONFIGURED_THRESHOLD {
             return false;
         }
         if self.was_refused_again.len() > MAX_REMEMBERED {

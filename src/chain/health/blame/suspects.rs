@@ -1,6 +1,6 @@
 //! Remembers the messages that have failed at a provider. One is *singled out* when the provider then accepts another.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use postrider_email::message::MessageId;
 use tokio::time::Instant;
@@ -11,10 +11,15 @@ use super::MAX_REMEMBERED;
 const MAX_SUSPECTS: usize = 8;
 
 #[derive(Default)]
-pub(super) struct Suspects {
+pub(in crate::health) struct Suspects {
     /// The messages that have failed since the provider last accepted one, in the order of their last failures.
     undecided: VecDeque<Failure>,
-    times_singled_out: BTreeMap<MessageId, usize>,
+    singled_out: HashMap<MessageId, SingledOut>,
+}
+
+struct SingledOut {
+    times: usize,
+    last_at: Instant,
 }
 
 pub(super) struct Failure {
@@ -40,11 +45,14 @@ impl Suspects {
         let was_outage = self.undecided.len() > MAX_SUSPECTS;
         while let Some(failure) = self.undecided.pop_front_if(|failure| failure.at <= started_at) {
             if failure.is_unclear || !was_outage {
-                *self.times_singled_out.entry(failure.message).or_default() += 1;
+                let times = self.times_singled_out(failure.message) + 1;
+                self.singled_out.insert(failure.message, SingledOut { times, last_at: failure.at });
             }
         }
-        while self.times_singled_out.len() > MAX_REMEMBERED {
-            self.times_singled_out.pop_first();
+        while self.singled_out.len() > MAX_REMEMBERED
+            && let Some((&message, _)) = self.singled_out.iter().min_by_key(|(message, one)| (one.last_at, **message))
+        {
+            self.singled_out.remove(&message);
         }
     }
 
@@ -53,7 +61,7 @@ impl Suspects {
     }
 
     pub(super) fn times_singled_out(&self, message: MessageId) -> usize {
-        self.times_singled_out.get(&message).copied().unwrap_or_default()
+        self.singled_out.get(&message).map_or(0, |one| one.times)
     }
 
     /// How many different messages have failed since the provider last accepted one.
@@ -67,8 +75,29 @@ impl Suspects {
     }
 
     /// When the message failed, if it is among the last that did and no other was accepted since.
-    pub(super) fn failed_lately(&self, message: MessageId) -> Option<Instant> {
+    pub(in crate::health) fn failed_lately(&self, message: MessageId) -> Option<Instant> {
         let mut latest = self.undecided.iter().rev().take(MAX_SUSPECTS);
         latest.find(|failure| failure.message == message).map(|failure| failure.at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::test_support::message;
+
+    #[test]
+    fn a_message_that_is_older_than_all_remembered_ones_is_singled_out_too() {
+        let mut ids = Vec::from_iter((0..=MAX_REMEMBERED).map(|_| message(1).id));
+        ids.sort_unstable_by(|one, other| other.cmp(one));
+        let (mut suspects, mut at) = (Suspects::default(), Instant::now());
+        for &message in &ids {
+            at += Duration::from_secs(1);
+            suspects.add(Failure { message, at, is_unclear: false });
+            suspects.single_out(at);
+        }
+        assert_eq!([ids[0], ids[MAX_REMEMBERED]].map(|id| suspects.times_singled_out(id)), [0, 1]);
     }
 }
