@@ -93,6 +93,15 @@ pub(super) struct FilterArgs {
     /// Accepted before this time, written as for --since.
     #[arg(long, value_name = "TIME")]
     before: Option<String>,
+    /// Due since this time. A message is due at its send_at, or else when it is accepted.
+    #[arg(long, value_name = "TIME")]
+    due_since: Option<String>,
+    /// Due before this time.
+    #[arg(long, value_name = "TIME")]
+    due_before: Option<String>,
+    /// With this priority: `high`, `normal` or `bulk`.
+    #[arg(long, value_name = "PRIORITY")]
+    priority: Option<String>,
     /// Those scheduled for later: `included`, `excluded` or `only`.
     #[arg(long, value_name = "WORD")]
     scheduled: Option<String>,
@@ -124,9 +133,7 @@ impl FilterArgs {
         let filter = self.read()?;
         let mut client = service.connect_as_operator().await?;
         if filter != MessageFilter::default() {
-            // A condition that the previous release lacks needs this one.
-            let needed = if filter.copies { version::NUMBER } else { version::PREVIOUS };
-            require_version(needed, service, &mut client).await?;
+            require_version(needed_version(&filter), service, &mut client).await?;
         }
         Ok(client)
     }
@@ -149,6 +156,9 @@ impl FilterArgs {
             parse_optional_enum("--scheduled", &self.scheduled, "SCHEDULED_FILTER_", ScheduledFilter::as_str_name)?;
         let accepted_after = self.since.as_deref().map(|text| parse_time("--since", text)).transpose()?;
         let accepted_before = self.before.as_deref().map(|text| parse_time("--before", text)).transpose()?;
+        let due_after = self.due_since.as_deref().map(|text| parse_time("--due-since", text)).transpose()?;
+        let due_before = self.due_before.as_deref().map(|text| parse_time("--due-before", text)).transpose()?;
+        let priority = parse_optional_enum("--priority", &self.priority, "PRIORITY_", v1::Priority::as_str_name)?;
 
         Ok(MessageFilter {
             statuses,
@@ -171,8 +181,17 @@ impl FilterArgs {
             scheduled: scheduled.into(),
             held: self.held,
             copies: self.copies,
+            due_after,
+            due_before,
+            priority: priority.into(),
         })
     }
+}
+
+/// A condition that the previous release lacks needs this one.
+pub(super) fn needed_version(filter: &MessageFilter) -> &'static str {
+    let has_due_time = filter.due_after.is_some() || filter.due_before.is_some();
+    if filter.copies || filter.priority != 0 || has_due_time { version::NUMBER } else { version::PREVIOUS }
 }
 
 /// Fails unless every running process has at least this version. A process ignores the fields that it does not know.
@@ -183,7 +202,7 @@ pub(super) async fn require_version(
 ) -> Result<(), CommandError> {
     let running = match client.get_overview(service.request(GetOverviewRequest::default())).await {
         Ok(overview) => overview.into_inner().versions,
-        // Only the scope `list` can select messages but not ask this. It changes none of them.
+        // Only the scope `list` can select messages but not ask this. It reaches only its own.
         Err(status) if status.code() == Code::PermissionDenied => return Ok(()),
         Err(status) => return Err(status.into()),
     };

@@ -29,6 +29,7 @@ mod provider_usage;
 mod providers;
 mod refused_emails;
 mod release;
+mod report;
 mod resend;
 mod resend_matching;
 mod retry;
@@ -132,6 +133,7 @@ Examples:
     Send(Box<send::Send>),
     Status(status::ShowStatus),
     List(messages::List),
+    Report(report::ReportCommand),
     Show(show::Show),
     Retry(retry::Retry),
     Resend(resend::Resend),
@@ -164,7 +166,7 @@ Examples:
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Service commands", &["serve", "migrate", "check-config", "ready", "key", "intake", "bounce"]),
     ("Client commands", &["send", "status", "watch", "events"]),
-    ("Message commands", &["list", "show", "resend", "retry", "cancel", "confirm", "erase"]),
+    ("Message commands", &["list", "report", "show", "resend", "retry", "cancel", "confirm", "erase"]),
     ("Operator commands", &["problems", "overview", "providers", "lanes", "suppressions", "webhooks", "release"]),
     ("Other commands", &["dev", "demo", "bench", "proto", "completions", "version"]),
 ];
@@ -227,6 +229,7 @@ impl Cli {
             Command::Send(send) => send.run().boxed_local().await,
             Command::Status(status) => status.run().boxed_local().await,
             Command::List(list) => list.run().boxed_local().await,
+            Command::Report(report) => report.run().boxed_local().await,
             Command::Show(show) => show.run().boxed_local().await,
             Command::Retry(retry) => retry.run().boxed_local().await,
             Command::Resend(resend) => resend.run().boxed_local().await,

@@ -84,7 +84,7 @@ pub(super) struct List {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-enum ListFormat {
+pub(super) enum ListFormat {
     #[default]
     Text,
     Json,

@@ -2,7 +2,6 @@
 
 use clap::Args;
 use postrider_email::delivery::Status;
-use postrider_monitoring::telemetry::version;
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{MessageSelection, ReleaseRestoredMessagesRequest, ReleaseRestoredMessagesResponse};
 use serde_json::json;
@@ -11,7 +10,7 @@ use super::{
     CommandError, ExitStatus,
     bulk::BulkOptions,
     connection::OperatorClient,
-    filter::require_version,
+    filter::{needed_version, require_version},
     output,
     selection::{Changed, SelectedMessages},
 };
@@ -50,7 +49,7 @@ impl Release {
         }
         let mut client = service.connect_as_operator().await?;
         // An older release than the previous one would release every held email.
-        let needed = if self.options.filter.read()?.copies { version::NUMBER } else { version::PREVIOUS };
+        let needed = needed_version(&self.options.filter.read()?);
         require_version(needed, service, &mut client).await?;
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {

@@ -72,7 +72,8 @@ setting_enum! {
         Send = "send",
         /// Read the status and the delivery events of its own messages.
         Read = "read",
-        /// List and search its own messages, without their content.
+        /// List and search its own messages, without their content, and get their report. With `send`, it may cancel
+        /// them by a filter.
         List = "list",
         /// Every call of OperatorService, on the messages of all clients.
         Operate = "operate",

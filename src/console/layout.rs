@@ -26,7 +26,7 @@ use super::{
 
 /// The navigation links. Each has its text, the access level needed to see it, and the pages on which it is
 /// highlighted. It leads to the first of those pages.
-const NAVIGATION: [(&str, Access, &[&str]); 6] = [
+const NAVIGATION: [(&str, Access, &[&str]); 7] = [
     ("Overview", Access::Monitor, &["", "setup", "clients", "webhooks", "retry-webhooks"]),
     (
         "Messages",
@@ -44,6 +44,7 @@ const NAVIGATION: [(&str, Access, &[&str]); 6] = [
             "release",
         ],
     ),
+    ("Report", Access::Inspect, &["report"]),
     ("Providers", Access::Monitor, &["providers", "provider-mode"]),
     ("Lanes", Access::Monitor, &["lanes", "lane-mode"]),
     ("Suppressions", Access::Inspect, &["suppressions", "add-suppression", "remove-suppression"]),

@@ -149,7 +149,7 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
         // These pages take `count_permit` themselves if they need it.
         "retry" | "cancel" | "confirm" | "release" | "resend-all" => None,
         "messages" | "count" | "refused" | "address" | "message" | "resend" | "preview" | "download" | "attachment"
-        | "export" | "export-refused" => context.console.message_permits.acquire().await.ok(),
+        | "export" | "export-refused" | "report" => context.console.message_permits.acquire().await.ok(),
         _ => context.console.page_permits.acquire().await.ok(),
     };
     let inspect = || context.require(Access::Inspect);
@@ -166,6 +166,7 @@ async fn show(context: &PageContext) -> Result<PageReply, PageError> {
         "lanes" => pages::lanes::show(context).await,
         "audit" => pages::audit::show(context).await,
         "address" => pages::address::show(inspect()?).await,
+        "report" => pages::report::show(inspect()?).await,
         "export" => pages::export::download(inspect()?, ExportPosition::Messages(None)).await,
         "export-refused" => pages::export::download(inspect()?, ExportPosition::Refused(None)).await,
         "preview" => pages::content::preview(inspect()?).await,

@@ -49,6 +49,8 @@ impl SendSlots {
     pub(crate) fn new(count: usize) -> Self {
         let occupied = Arc::<AtomicUsize>::default();
         let sends = occupied.clone();
+        // Each process that sends comes here once, and so exports the counter from its start.
+        Priority::ALL.into_iter().for_each(|priority| telemetry::count_unsent(priority, 0));
         telemetry::observe_send_slots(count, move || sends.load(Ordering::Relaxed));
         let copy_permits = Arc::new(Semaphore::new(count - count / 4));
         Self { permits: Arc::new(Semaphore::new(count)), copy_permits, occupied, freed: Arc::default() }

@@ -70,6 +70,11 @@ pub fn decimal(value: f64) -> String {
     number(value.round() as u64)
 }
 
+/// Formats a share from 0 to 1 as a percentage. It is rounded down, so that 98.996 % does not seem to meet 99 %.
+pub fn share(share: f64) -> String {
+    format!("{}%", (share * 1e4 + 1e-9).floor() / 100.0)
+}
+
 /// Formats milliseconds as `85 ms` or `1.2 s`.
 pub fn milliseconds(value: f64) -> String {
     if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
@@ -78,6 +83,11 @@ pub fn milliseconds(value: f64) -> String {
 /// Formats a count with thousands separators and a regular noun: "1 message", "2,000 messages".
 pub fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
+}
+
+/// Formats a measured delay. Below an hour it stays in seconds, since whole minutes would be too coarse.
+pub fn delay(delay: Duration) -> String {
+    if delay < Duration::from_hours(1) { milliseconds(delay.as_secs_f64() * 1e3) } else { duration(delay) }
 }
 
 /// Formats a duration in its largest units, such as "59 s", "1 h 2 min" or "3 days".

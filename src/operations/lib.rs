@@ -13,6 +13,7 @@ pub mod operator;
 pub mod problems;
 pub mod providers;
 pub mod queues;
+pub mod report;
 pub mod routes;
 pub mod status;
 pub mod suppression_csv;

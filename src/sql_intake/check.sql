@@ -228,8 +228,8 @@ begin
         perform postrider_intake.refuse(
             case when send_at = 'epoch' then 'send_at' else 'expire_at' end,
             'is empty, which means 1970; pass a later time, or leave it out');
-    elsif send_at > clock_timestamp() + interval '720 hours' then
-        perform postrider_intake.refuse('send_at', 'is more than 30 days ahead, which is the limit');
+    elsif send_at > clock_timestamp() + interval '9600 hours' then
+        perform postrider_intake.refuse('send_at', 'is more than 400 days ahead, which is the limit');
     elsif expire_at <= send_at then
         perform postrider_intake.refuse('expire_at', 'is not later than send_at');
     end if;

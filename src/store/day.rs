@@ -1,7 +1,13 @@
 //! Maps days to ranges of message IDs. Tables are partitioned by day, using the timestamp in the ID (UUIDv7).
 
+use std::collections::BTreeMap;
+
 use time::{Date, OffsetDateTime, Time, macros::format_description};
 use uuid::Uuid;
+
+/// A statement locks each partition in its range with all indexes, and Postgres has room for a few thousand locks in all.
+/// Reminders can keep 400 days, so statements that many callers run at once span at most this many.
+pub(super) const MAX_DAYS_PER_STATEMENT: usize = 32;
 
 /// A day in UTC. A message belongs to the day of its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -72,6 +78,17 @@ pub(super) fn id_range(ids: &[Uuid]) -> (Uuid, Uuid) {
     let min_id = ids.iter().min().copied().unwrap_or(Uuid::max());
     let max_id = ids.iter().max().copied().unwrap_or(Uuid::nil());
     (min_id, max_id)
+}
+
+/// Divides items into the groups that one statement may read, the newest first. Mostly there is only one.
+pub(super) fn by_span<T>(items: Vec<T>, id: fn(&T) -> Uuid) -> Vec<Vec<T>> {
+    let day = |item: &T| Day::from_id(id(item)).0.to_julian_day();
+    let newest = items.iter().map(day).max().unwrap_or_default();
+    let mut spans = BTreeMap::<usize, Vec<T>>::new();
+    for item in items {
+        spans.entry(newest.abs_diff(day(&item)) as usize / MAX_DAYS_PER_STATEMENT).or_default().push(item);
+    }
+    spans.into_values().collect()
 }
 
 /// The range of the ids of messages that were accepted since a time, for the same purpose. It leaves out the

@@ -6,12 +6,21 @@ use std::{
     process::{Command, Stdio},
 };
 
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
+};
 use postrider_monitoring::problem::ProblemCode;
+use postrider_proto::v1::{Priority, SendEmailRequest, Status};
 use postrider_test_support::{
-    caller::{WAIT_TIMEOUT, until},
+    caller::{WAIT_TIMEOUT, email_to, until},
     documents::read,
     installed::{installed, repository},
     port::ReservedPort,
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -212,4 +221,40 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
 /// Whether a query is about alerts, which have only the labels that concern them.
 fn is_of_alerts(query: &str) -> bool {
     query.contains("ALERTS")
+}
+
+#[tokio::test]
+#[ignore = "needs prometheus"]
+async fn the_manuals_query_for_the_share_in_time_counts_the_codes_that_expire() {
+    let gateway = HttpServer::start(HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None });
+    let (gateway, database) = (gateway.await.unwrap(), Database::new().await);
+    let setup = Setup::new().http("primary", &gateway.url()).set("web.listen", "127.0.0.1:0");
+    let process = Process::start(&database, &setup).await;
+    let code = |number: u32| SendEmailRequest {
+        priority: Priority::High.into(),
+        ..email_to(&format!("{number}@example.net"))
+    };
+    process.wait_for(&process.send(code(0)).await, Status::SuccessSent).await;
+    let prometheus = Prometheus::start(WebPort::of(&process).await.url.trim_start_matches("http://")).await;
+    let scraped = r#"count_over_time(postrider_message_duration_seconds_count[1h]) > 2"#;
+    until("it has been scraped", || async { !prometheus.query(scraped).await.is_empty() }).await;
+
+    for number in 1..=3 {
+        process.wait_for(&process.send(code(number)).await, Status::SuccessSent).await;
+    }
+    gateway.switch().switch_to("status:503").unwrap();
+    let expiring = process.send(code(4)).await;
+    until("it has expired", || async {
+        database.execute("update pending set expire_at = now(), due_at = now() where token is null").await;
+        process.status(&expiring).await.status() == Status::Expired
+    })
+    .await;
+
+    let manual = read("docs/report.md");
+    let query = manual.split("```promql\n").nth(1).unwrap().split("```").next().unwrap().trim();
+    // Prometheus extrapolates the increase of each series in its own way.
+    let is_three_in_four = |(_, share): &(_, f64)| (0.68..0.85).contains(share);
+    until("3 of 4 were in time", || async { prometheus.query(query).await.iter().any(is_three_in_four) }).await;
+    assert!(query.ends_with("< 0.99"));
+    process.finish().await;
 }

@@ -236,7 +236,7 @@ async fn one_refusal_is_a_problem_until_its_email_is_accepted() {
 }
 
 #[tokio::test]
-async fn a_refused_email_with_a_hidden_subject_is_accepted_only_as_another_such_email() {
+async fn only_a_temporary_refusal_with_a_hidden_subject_is_accepted_as_another_such_email() {
     const SENSITIVE: &str = "X-Postrider-Sensitive: true\r\n";
     let system = System::start().await;
     let mut smtp = system.smtp().await;
@@ -246,6 +246,8 @@ async fn a_refused_email_with_a_hidden_subject_is_accepted_only_as_another_such_
         smtp.try_send(FROM, &[address], mime("first", "Ticket", &format!("{SENSITIVE}{BAD_HEADER}"))).await;
         system.stored(count).await;
         let id = smtp.send(FROM, &[address], mime("second", "Ticket", header)).await;
+        assert_eq!(system.find(address).await["accepted_as"], Value::Null);
+        system.database.execute("update refused_email set is_temporary = true").await;
         assert_eq!(system.find(address).await["accepted_as"], json!(is_retry.then_some(id)));
     }
     assert_eq!(system.list(&["--subject", "hidden"]).await, [Value::Null; 0]);

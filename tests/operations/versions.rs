@@ -116,6 +116,9 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
             );
             assert_eq!(is_refused(&format!("{command} --copies")).await, refuses_copies, "{version} {command}");
         }
+        for line in ["cancel --dry-run --due-before 1h", "release --dry-run --priority high"] {
+            assert_eq!(is_refused(line).await, refuses_copies, "{version} {line}");
+        }
         assert_eq!(is_refused("release --dry-run").await, refuses_sender, "{version}");
         assert!(!is_refused("list").await);
     }

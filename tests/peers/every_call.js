@@ -146,6 +146,8 @@ async function main() {
   assert.deepEqual(await emails.StreamEvents({ cursor: start.cursor, until_caught_up: true }), [start]);
   assert.deepEqual((await operators.ListRefusedEmails({ search: "no such email" })).emails, []);
   assert.match((await operators.ExportMessages({})).csv.toString(), /time_utc,sender/);
+  const { report } = (await operators.GetReport({ group_by: ["client"] })).at(-1);
+  assert.deepEqual(report.rows.map((row) => row.groups), [["shop"]]);
   assert.equal((await operators.MarkRefusedEmailsSeen({ client: "nobody" })).count, 0);
   assert.deepEqual((await operators.ListFailedWebhooks({})).webhooks, []);
   assert.equal((await operators.RetryWebhooks({ client: "shop" })).count, 0);

@@ -148,6 +148,8 @@ with grpc.secure_channel(stubs.address, credentials, compression=grpc.Compressio
     equal(list(emails.StreamEvents(email.StreamEventsRequest(cursor=start.cursor, until_caught_up=True))), [start])
     equal(list(operators.ListRefusedEmails(operator.ListRefusedEmailsRequest(search="no such email")).emails), [])
     equal(operators.ExportMessages(operator.ExportMessagesRequest()).csv.decode("utf-8-sig")[:8], "time_utc")
+    *_, summed = operators.GetReport(operator.GetReportRequest(group_by=["client"]))
+    equal([list(row.groups) for row in summed.report.rows], [["shop"]])
     equal(operators.MarkRefusedEmailsSeen(operator.MarkRefusedEmailsSeenRequest(client="nobody")).count, 0)
     equal(list(operators.ListFailedWebhooks(operator.ListFailedWebhooksRequest()).webhooks), [])
     equal(operators.RetryWebhooks(operator.RetryWebhooksRequest(client="shop")).count, 0)

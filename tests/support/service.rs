@@ -25,6 +25,7 @@ pub struct Service {
     pub wake: Notifier,
     pub readiness: GrpcHealth,
     pub database: Arc<Database>,
+    pub operator: Operator,
     stop: oneshot::Sender<()>,
     served: JoinHandle<Result<(), ServeError>>,
 }
@@ -58,17 +59,18 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let clients = Reloadable::new(ClientDirectory::default().reloaded(&settings.clients));
     let intake = Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone());
     let memory = MemoryBudget::new(settings.budgets());
+    let operator = Operator::new(
+        &Reloadable::new(settings.clone()),
+        store.clone(),
+        statuses.clone(),
+        intake.clone(),
+        Default::default(),
+        wake.clone(),
+        memory.clone(),
+    );
     let api = Api::new(ApiContext {
-        intake: intake.clone(),
-        operator: Operator::new(
-            &Reloadable::new(settings.clone()),
-            store.clone(),
-            statuses.clone(),
-            intake,
-            Default::default(),
-            wake.clone(),
-            memory.clone(),
-        ),
+        intake,
+        operator: operator.clone(),
         store,
         statuses,
         max_watchers: settings.server.max_watchers,
@@ -81,7 +83,7 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let (stop, stopped) = oneshot::channel::<()>();
     let served =
         tokio::spawn(async move { api.serve(listener, &settings, clients, async { drop(stopped.await) }).await });
-    Service { address, wake, readiness, database, stop, served }
+    Service { address, wake, readiness, database, operator, stop, served }
 }
 
 impl Service {

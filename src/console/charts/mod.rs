@@ -4,6 +4,7 @@ mod axis;
 mod chart;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,7 @@ use postrider_store::{
 use super::format;
 use axis::TimeAxis;
 use chart::{Chart, Series};
+pub(super) use timeline::Timeline;
 
 /// The CSS classes for providers and clients. Red and amber are left for what went wrong.
 const COLORS: [&str; 7] = ["color-0", "color-1", "color-2", "color-3", "color-4", "color-5", "color-6"];

@@ -187,7 +187,11 @@ pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Html {
     }
 }
 
-fn field(fields: &Fields<'_>, &Condition { name, label, kind, .. }: &Condition, now: OffsetDateTime) -> Html {
+pub(super) fn field(
+    fields: &Fields<'_>,
+    &Condition { name, label, kind, .. }: &Condition,
+    now: OffsetDateTime,
+) -> Html {
     match kind {
         ValueKind::Choice(words) => fields.select(name, label, &words()),
         ValueKind::Flag => fields.select(name, label, &[ONLY]),

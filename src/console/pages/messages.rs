@@ -7,6 +7,7 @@ use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{
     delivery::{EmailResult, Status},
+    filter::ValueKind,
     message::{EmailAddress, MessageId},
 };
 use postrider_operations::{list, operator};
@@ -129,7 +130,7 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
     let has_choice = list.has_unfinished() || list.has_confirmable();
     let rows = if context.may(Access::Operate) && has_choice { Rows::Selectable } else { Rows::Plain };
     let hint = if list.is_empty() { context.operator().filter_hint(&query.filter).await? } else { None };
-    let has_period = query.filter.accepted_after.is_some() || query.filter.accepted_before.is_some();
+    let has_period = query.filter.conditions().any(|(condition, _)| matches!(condition.kind, ValueKind::Time));
     let buttons =
         html! { (resend_buttons(context, &query, &list)) (forms::export_button(context, parameters, "export")) };
     let total = list.total(parameters);
@@ -212,7 +213,7 @@ fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
 /// The buttons for a bulk resend, which takes only a filter and no search text. A search for a complete address is
 /// turned into a recipient filter; any other search gets no button, and nor does a list without a filter.
 fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
-    let parameters = context.parameters().without(&["page", "search"]);
+    let parameters = context.parameters().without(&["page", "search", "emails"]);
     let filter = match query.search.as_ref().map(SearchText::address) {
         None if parameters.pairs().next().is_some() => parameters,
         Some(Some(address)) if !parameters.has("recipient") => parameters.with("recipient", address.as_str()),

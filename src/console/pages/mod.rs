@@ -25,6 +25,7 @@ pub(crate) mod provider_mode;
 mod provider_usage;
 pub(crate) mod providers;
 pub(crate) mod refused;
+pub(crate) mod report;
 pub(crate) mod resend;
 mod resend_report;
 pub(crate) mod setup;

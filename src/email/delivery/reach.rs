@@ -5,6 +5,8 @@
 //! the original database may have sent it through any provider. Such an attempt is a [`Doubt`] until a report ends it.
 //! What a report shows about an attempt is decided here too.
 
+use std::time::Duration;
+
 use time::OffsetDateTime;
 
 use super::{
@@ -55,6 +57,8 @@ pub struct Handover<'a> {
     /// `None` for a confirmation, if several providers can have the email.
     pub provider: Option<&'a ProviderName>,
     pub at: OffsetDateTime,
+    /// How long the provider took to answer.
+    pub duration: Duration,
     pub provider_message_id: Option<&'a str>,
     /// Whether only an operator says so.
     pub is_confirmation: bool,
@@ -120,7 +124,21 @@ impl<'a> History<'a> {
         let first = doubts.next().filter(|first| is_confirmation && !first.is_restore());
         let entry = first.filter(|first| doubts.all(|other| other.provider == first.provider)).unwrap_or(acceptance);
         let provider_message_id = entry.provider_message_id.as_deref();
-        Some(Handover { provider: entry.provider.as_ref(), at: entry.at, provider_message_id, is_confirmation })
+        let duration = entry.duration.unwrap_or_default();
+        Some(Handover {
+            provider: entry.provider.as_ref(),
+            at: entry.at,
+            duration,
+            provider_message_id,
+            is_confirmation,
+        })
+    }
+
+    /// The provider that the email was meant for: the first that it has asked or skipped.
+    pub fn first_choice(self) -> Option<&'a ProviderName> {
+        let first =
+            |entry: &'a HistoryEntry| entry.skipped.first().map(|skip| &skip.provider).or(entry.provider.as_ref());
+        self.entries.iter().find_map(first)
     }
 
     /// Whether it is a request by SQL whose key belongs to another email, which may have arrived.

@@ -5,6 +5,7 @@
 //! `server/api/operator_service/messages.rs`, and its option in `cli/filter.rs`. A condition on the request is checked
 //! in `store/outbox/manage/list/`, and one on what has become of a recipient in `operations/list/`.
 
+mod groups;
 mod values;
 
 use std::fmt;
@@ -12,13 +13,14 @@ use std::fmt;
 use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
 
+pub use self::groups::{Group, Grouping, Property};
 pub use self::values::{
     DeliveryFilter, EXCLUDED, FAILED, LastProvider, ONLY, QUEUED, Scheduled, choose, parse_client, parse_domain,
     parse_results, parse_statuses, parse_time,
 };
 use crate::{
     delivery::{EmailResult, EventCause, Lane, OutcomeClass, ProviderName, Status},
-    message::ClientId,
+    message::{ClientId, Priority},
 };
 
 /// The conditions that any refused email can meet.
@@ -60,6 +62,12 @@ pub struct Filter {
     pub accepted_after: Option<OffsetDateTime>,
     /// Accepted before that time.
     pub accepted_before: Option<OffsetDateTime>,
+    /// Due at that time or later. A message is due at its `send_at`, or else when it is accepted.
+    pub due_after: Option<OffsetDateTime>,
+    pub due_before: Option<OffsetDateTime>,
+    pub priority: Option<Priority>,
+    /// It is in each of these groups of a report.
+    pub groups: Vec<Group>,
     /// The outcome of the last attempt. If the filter selects unsent recipients, it is that of the recipient.
     pub last_outcome: Option<OutcomeClass>,
     /// Its lane. Only unfinished messages have one.
@@ -77,6 +85,8 @@ pub struct Filter {
     pub is_held: bool,
     /// Whether it must be a copy of another message.
     pub is_copy: bool,
+    /// Whether it is a [list by result](Self::is_by_result) even without a condition on results, as for a report.
+    pub lists_emails_once: bool,
 }
 
 /// A condition of a [`Filter`] that is written as text.
@@ -132,6 +142,7 @@ pub const CONDITIONS: &[Condition] = &[
     Condition::TAG,
     Condition::CORRELATION_ID,
     Condition::DOCUMENT_TYPE,
+    Condition::PRIORITY,
     Condition::LAST_OUTCOME,
     Condition::DELIVERY,
     Condition::CAUSE,
@@ -141,6 +152,10 @@ pub const CONDITIONS: &[Condition] = &[
     Condition::COPIES,
     Condition::ACCEPTED_AFTER,
     Condition::ACCEPTED_BEFORE,
+    Condition::DUE_AFTER,
+    Condition::DUE_BEFORE,
+    Condition::GROUP,
+    Condition::EMAILS,
 ];
 
 impl Condition {
@@ -385,6 +400,63 @@ impl Condition {
         write: |filter| rfc3339::exact(filter.accepted_before?).ok(),
     };
 
+    const DUE_AFTER: Self = Self {
+        name: "due_after",
+        option: Some("--due-since"),
+        label: "Due from",
+        audit_name: "due since",
+        privacy: Privacy::Public,
+        kind: ValueKind::Time,
+        read: |filter, text, now| parse_time(text, now).map(|time| filter.due_after = Some(time)),
+        write: |filter| rfc3339::exact(filter.due_after?).ok(),
+    };
+
+    const DUE_BEFORE: Self = Self {
+        name: "due_before",
+        option: Some("--due-before"),
+        label: "Due before",
+        audit_name: "due before",
+        privacy: Privacy::Public,
+        kind: ValueKind::Time,
+        read: |filter, text, now| parse_time(text, now).map(|time| filter.due_before = Some(time)),
+        write: |filter| rfc3339::exact(filter.due_before?).ok(),
+    };
+
+    const PRIORITY: Self = Self {
+        name: "priority",
+        option: Some("--priority"),
+        label: "Priority",
+        audit_name: "priority",
+        privacy: Privacy::Public,
+        kind: ValueKind::Choice(|| Priority::ALL.map(Priority::as_str).into()),
+        read: |filter, text, _| {
+            choose(text, &Priority::ALL, Priority::as_str).map(|priority| filter.priority = Some(priority))
+        },
+        write: |filter| filter.priority.map(|priority| priority.as_str().to_owned()),
+    };
+
+    const GROUP: Self = Self {
+        name: "group",
+        option: None,
+        label: "Group of a report",
+        audit_name: "group",
+        privacy: Privacy::Personal,
+        kind: ValueKind::Text,
+        read: |filter, text, _| groups::parse(text).map(|groups| filter.groups = groups),
+        write: |filter| groups::write(&filter.groups),
+    };
+
+    const EMAILS: Self = Self {
+        name: "emails",
+        option: None,
+        label: "Emails without their copies",
+        audit_name: "emails without their copies",
+        privacy: Privacy::Public,
+        kind: ValueKind::Flag,
+        read: |filter, text, _| choose(text, &[true], |_| ONLY).map(|once| filter.lists_emails_once = once),
+        write: |filter| filter.lists_emails_once.then(|| ONLY.to_owned()),
+    };
+
     pub fn named(name: &str) -> Option<&'static Self> {
         CONDITIONS.iter().find(|condition| condition.name == name)
     }
@@ -405,14 +477,20 @@ impl Filter {
 
     /// Whether a condition is about what has become of the recipients, so that their histories must be read.
     pub fn needs_history(&self) -> bool {
-        !self.results.is_empty() || self.delivery.is_some() || self.cause.is_some() || self.is_canceled.is_some()
+        let is_about_events = self.delivery.is_some() || self.cause.is_some();
+        is_about_events || self.is_about_results() || self.is_canceled.is_some() || !self.groups.is_empty()
+    }
+
+    /// Whether it looks at the result of each email as a whole.
+    pub fn is_about_results(&self) -> bool {
+        !self.results.is_empty() || self.lists_emails_once
     }
 
     /// Whether it asks what has become of the emails that applications have sent. Their copies are then further tries of
     /// them, and not listed. A status, a lane, a hold or being a copy is about each message itself.
     pub fn is_by_result(&self) -> bool {
         let is_about_messages = !self.statuses.is_empty() || self.lane.is_some() || self.is_held || self.is_copy;
-        (!self.results.is_empty() || self.is_not_arrived()) && !is_about_messages
+        (self.is_about_results() || self.is_not_arrived()) && !is_about_messages
     }
 
     /// Whether a message from before `accepted_after` matches too, if a provider accepted it between the two times. A
@@ -514,6 +592,7 @@ mod tests {
                 ValueKind::Time => vec!["2026-12-23T10:00:00.5Z"],
                 ValueKind::Text if condition.name == "recipient" => vec!["ada@example.com"],
                 ValueKind::Text if condition.label.ends_with("domain") => vec!["example.com"],
+                ValueKind::Text if condition.name == "group" => vec!["provider=,tag:event==event%3D7%2C%25"],
                 ValueKind::Text => vec!["7"],
             };
             for text in texts {

@@ -18,7 +18,7 @@ pub const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
 pub(crate) const MAX_CORRELATION_ID_CHARS: usize = 128;
 
 /// How far in the future `send_at` can be.
-pub(crate) const MAX_SEND_AHEAD: Duration = Duration::days(30);
+pub(crate) const MAX_SEND_AHEAD: Duration = Duration::days(400);
 
 /// A request to send an email, as the caller wrote it. An empty text means that the field is not set.
 #[derive(Default)]
@@ -387,14 +387,14 @@ mod tests {
             (EmailRequest::default(), None),
             (with_ids(&"k".repeat(255), &"~".repeat(128)), None),
             (with_ids("счёт-7 ", "order 7"), None),
-            (times(at(30, 0), at(31, 0)), None),
+            (times(at(400, 0), at(401, 0)), None),
             (times(at(-400, 0), at(0, 1)), None),
             (with_ids(&"k".repeat(256), ""), Some("idempotency_key has 256 bytes; the limit is 255")),
             (with_ids("a\nb", ""), Some("idempotency_key has a control character, such as a line end or a tab")),
             (with_ids("", &"i".repeat(129)), bad_id),
             (with_ids("", "a\r\nX-Evil: b"), bad_id),
             (with_ids("", "é"), bad_id),
-            (times(at(30, 1), None), Some("send_at is more than 30 days ahead, which is the limit")),
+            (times(at(400, 1), None), Some("send_at is more than 400 days ahead, which is the limit")),
             (times(None, at(0, 0)), Some("expire_at has passed")),
             (times(at(0, 1), at(0, 1)), Some("expire_at is not later than send_at")),
         ] {

@@ -3,6 +3,7 @@
 //! The store checks the conditions on the request, and narrows the candidates. `status` decides their results, and
 //! `matching.rs` applies the conditions on what has become of the recipients.
 
+mod groups;
 mod matching;
 mod row;
 
@@ -15,19 +16,20 @@ use postrider_email::message::MessageId;
 use postrider_primitives::boxed;
 use postrider_store::{ListQuery, MessageStatus, Outbox, Page, PageCursor, Selector, StoreError, Subjects, Summary};
 
+pub(crate) use self::groups::narrow_to_group;
 pub use self::row::{ListRow, ListedRecipient};
 use crate::status::Copies;
 
 /// How many messages a page for a caller has at most if it has results, since each row holds a history.
 pub const MAX_ROWS: usize = 100;
 
-/// A count reads so many messages at a time.
-const COUNT_PAGE_SIZE: usize = 1_000;
+/// A count, a report or an export reads so many messages at a time. A page looks one further, which fills its last window.
+pub const LONG_PAGE_SIZE: usize = 999;
 
 /// What the rows of a list must have. Their histories are read only as far as this or the filter needs them.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Detail {
-    /// Only their IDs count.
+    /// No subjects. They have results only if the filter needs them.
     Ids,
     /// Their summaries, their latest delivery events and their unsent recipients.
     Summaries,
@@ -68,7 +70,7 @@ pub async fn count(outbox: &Outbox, query: &ListQuery, time_limit: Duration) -> 
     let started_at = Instant::now();
     let mut count = ListCount { messages: 0, rest: None };
     loop {
-        let found = page(outbox, query, Detail::Ids, count.rest, COUNT_PAGE_SIZE).await?;
+        let found = page(outbox, query, Detail::Ids, count.rest, LONG_PAGE_SIZE).await?;
         count = ListCount { messages: count.messages + found.messages.len() as u64, rest: found.next };
         if count.rest.is_none() || started_at.elapsed() >= time_limit {
             return Ok(count);
@@ -87,7 +89,7 @@ pub(crate) async fn read_histories(
     Ok((found, copies))
 }
 
-/// Makes rows of the messages that match. The number of SQL statements does not depend on the number of messages.
+/// Makes rows of the messages that match. The number of SQL statements depends only on how many months they span.
 pub(crate) async fn select(
     outbox: &Outbox,
     query: &ListQuery,

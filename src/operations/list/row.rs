@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use postrider_email::{
-    delivery::{DeliveryEvent, Status},
+    delivery::{DeliveryEvent, Reach, Status},
     message::{EmailAddress, MessageId, RecipientIndex, address_key},
 };
 use postrider_primitives::letter_case::fold;
@@ -11,7 +11,7 @@ use postrider_store::{ERASED_ADDRESS, ListQuery, Listed, MessageStatus, SearchTe
 
 use super::matching::Comparison;
 use crate::status::{
-    Copies, DecidingCopy, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, Tries,
+    Copies, DecidingCopy, Departure, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, Tries,
     deciding_recipient, recipient_fates, unsent_recipients,
 };
 
@@ -38,6 +38,8 @@ pub struct ListRow {
     pub(crate) family: BTreeSet<MessageId>,
     /// The revisions of the message and its relatives at that time.
     pub(crate) revisions: BTreeMap<MessageId, usize>,
+    /// Whether it was canceled on purpose for the recipient who decides.
+    pub(crate) is_canceled: bool,
     /// Whether the row stands for its copies too, as in a list by result.
     pub is_by_result: bool,
     /// The worst among the latest delivery events of the recipients that the list selects.
@@ -78,7 +80,7 @@ impl ListRow {
         let matching = comparison.matching();
         // A filter by result is about the email, so its other conditions must not change who decides that.
         let is_selected = |index: usize| {
-            if filter.results.is_empty() { matching.contains(&index) } else { comparison.is_addressed(index) }
+            if filter.is_about_results() { comparison.is_addressed(index) } else { matching.contains(&index) }
         };
         let found = found_recipient(&summary, query).filter(|&index| index < status.recipients.len());
         let deciding = named
@@ -90,10 +92,11 @@ impl ListRow {
         let shown_result = result.recipients.get(deciding).map_or(result.result, |recipient| recipient.result);
         // A request by SQL that could not be read has a result, but no recipients.
         let needs_recipient = !status.recipients.is_empty() || filter.delivery.is_some() || filter.cause.is_some();
+        let is_canceled = comparison.is_canceled_for(deciding);
         let is_match = (filter.results.is_empty() || filter.results.contains(&shown_result))
             && !(needs_recipient && matching.is_empty())
             && comparison.has_overall_delivery()
-            && filter.is_canceled.is_none_or(|wanted| wanted == comparison.is_canceled_for(deciding));
+            && filter.is_canceled.is_none_or(|wanted| wanted == is_canceled);
         if filter.needs_history() && !is_match {
             return None;
         }
@@ -117,7 +120,8 @@ impl ListRow {
             deciding_copy: overall.copy.clone(),
         }));
         let (delivery, is_partly_reported) = comparison.worst_event();
-        Some(Self {
+        let row = Self {
+            is_canceled,
             delivery: delivery.cloned(),
             is_partly_reported,
             result: Some(result),
@@ -132,7 +136,8 @@ impl ListRow {
             summary,
             status: Some(status),
             recipients,
-        })
+        };
+        filter.groups.iter().all(|group| row.groups(&group.by).contains(&group.value)).then_some(row)
     }
 
     pub(super) fn without_history(summary: Summary) -> Self {
@@ -148,6 +153,7 @@ impl ListRow {
             original: None,
             family: BTreeSet::new(),
             revisions: BTreeMap::new(),
+            is_canceled: false,
             is_by_result: false,
             delivery: None,
             is_partly_reported: false,
@@ -201,6 +207,22 @@ impl ListRow {
     /// Whether the message is finished, and pending only for an automatic copy that is still to be made.
     pub fn awaits_copy(&self) -> bool {
         self.result.as_ref().zip(self.status.as_ref()).is_some_and(|(result, status)| result.awaits_copy(status))
+    }
+
+    /// How the email has left for this recipient. In a list by result, that is about the try that decides.
+    pub(crate) fn departure(&self, index: usize) -> Option<Departure> {
+        match self.recipients.get(index)?.deciding_copy.as_ref().filter(|_| self.is_by_result) {
+            Some(copy) => copy.departure.as_deref().cloned(),
+            None => Departure::of(self.status.as_ref()?, RecipientIndex(u16::try_from(index).ok()?)),
+        }
+    }
+
+    /// How the email has first left for the recipient who decides, not counting a try that has missed them. So a copy of
+    /// an email that has arrived changes nothing.
+    pub(crate) fn first_departure(&self) -> Option<Departure> {
+        let (status, recipient) = (self.status.as_ref()?, RecipientIndex(u16::try_from(self.deciding).ok()?));
+        let has_it = matches!(status.history().reach(recipient), Reach::Delivered | Reach::Accepted);
+        if has_it { Departure::of(status, recipient) } else { self.departure(self.deciding) }
     }
 
     /// The copies for the recipient who decides.

@@ -5,7 +5,7 @@
 use postrider_email::{
     delivery::{self, Unchanged},
     filter::Scheduled,
-    message::MessageId,
+    message::{ClientId, MessageId},
 };
 use postrider_primitives::{boxed, plural::counted};
 use postrider_store::{Actor, AuditAction, Change, Filter, Mode, RetryOptions};
@@ -154,7 +154,41 @@ impl Operator {
     pub async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let mode = request.mode();
         let BulkRequest { selection, dry_run, limit, .. } = request;
-        if let Selection::Filter(filter) = &selection
+        self.refuse_unclear_schedule(&selection).await?;
+        // These come first. Otherwise a copy could be made after the waiting ones were canceled.
+        let awaiting = match &selection {
+            Selection::Filter(filter) => filter.awaiting_copy(),
+            Selection::Ids(_) => None,
+        };
+        let is_sent = |status| status == delivery::Status::SuccessSent;
+        let awaiting = awaiting.map_or(SelectedMessages::Nothing, |filter| SelectedMessages::matching(filter, is_sent));
+        let (unfinished, target) = self.select(selection, |status| !status.is_finished()).await?;
+        if dry_run {
+            return self.cancel_selected([awaiting, unfinished], None, mode, None).await;
+        }
+        let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
+        let canceled = self.cancel_selected([awaiting, unfinished], None, mode, limit).await;
+        if let Ok(total) = &canceled {
+            tracing::info!(count = total.messages, "messages were canceled");
+        }
+        entry.close(canceled, describe_canceled).await
+    }
+
+    /// Cancels messages of one client as that application does, so without an audit entry. Those of others do not count.
+    #[boxed]
+    pub async fn cancel_own(&self, client: &ClientId, request: BulkRequest) -> Result<BulkCounts, Error> {
+        let mode = request.mode();
+        let mut selection = request.selection;
+        if let Selection::Filter(filter) = &mut selection {
+            filter.client = Some(client.clone());
+        }
+        self.refuse_unclear_schedule(&selection).await?;
+        let (unfinished, _) = self.select(selection, |status| !status.is_finished()).await?;
+        self.cancel_selected([unfinished], Some(client), mode, None).await
+    }
+
+    async fn refuse_unclear_schedule(&self, selection: &Selection) -> Result<(), Error> {
+        if let Selection::Filter(filter) = selection
             && filter.is_unclear_about_scheduled()
             && let scheduled @ 1.. = self.count_scheduled(filter).await?
         {
@@ -165,23 +199,7 @@ impl Operator {
             );
             return Err(Error::invalid("selection.filter.accepted_before", cause));
         }
-        // These come first. Otherwise a copy could be made after the waiting ones were canceled.
-        let awaiting = match &selection {
-            Selection::Filter(filter) => filter.awaiting_copy(),
-            Selection::Ids(_) => None,
-        };
-        let is_sent = |status| status == delivery::Status::SuccessSent;
-        let awaiting = awaiting.map_or(SelectedMessages::Nothing, |filter| SelectedMessages::matching(filter, is_sent));
-        let (unfinished, target) = self.select(selection, |status| !status.is_finished()).await?;
-        if dry_run {
-            return self.cancel_selected([awaiting, unfinished], mode, None).await;
-        }
-        let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
-        let canceled = self.cancel_selected([awaiting, unfinished], mode, limit).await;
-        if let Ok(total) = &canceled {
-            tracing::info!(count = total.messages, "messages were canceled");
-        }
-        entry.close(canceled, describe_canceled).await
+        Ok(())
     }
 
     /// How many messages wait for their `send_at`, and meet the other conditions of a filter.
@@ -194,19 +212,25 @@ impl Operator {
             return Ok(0);
         }
         let selected = SelectedMessages::matching(Filter { statuses, ..scheduled }, delivery::Status::is_queued);
-        Ok(self.cancel_selected([selected], Mode::DryRun, None).await?.messages)
+        Ok(self.cancel_selected([selected], None, Mode::DryRun, None).await?.messages)
     }
 
+    /// Cancels them as their `owner` does, or else as an operator.
     async fn cancel_selected<const N: usize>(
         &self,
         selections: [SelectedMessages; N],
+        owner: Option<&ClientId>,
         mode: Mode,
         limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
         for mut selected in selections {
             while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages), &mut total).await? {
-                for (id, may_have_been_sent) in self.store.outbox.cancel_many(&ids, mode).await? {
+                let canceled = match owner {
+                    Some(client) => self.store.outbox.cancel_own(&ids, client, mode).await?,
+                    None => self.store.outbox.cancel_many(&ids, mode).await?,
+                };
+                for (id, may_have_been_sent) in canceled {
                     total.add(id);
                     total.may_have_been_sent += u64::from(may_have_been_sent);
                 }

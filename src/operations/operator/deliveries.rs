@@ -57,7 +57,7 @@ impl Operator {
     }
 
     /// The providers that report deliveries: by their settings, or because they have done so in the last 7 days.
-    pub(super) async fn reporting_providers(&self) -> Result<BTreeSet<String>, Error> {
+    pub(crate) async fn reporting_providers(&self) -> Result<BTreeSet<String>, Error> {
         let settings = self.settings();
         let counts = self.store.statistics.deliveries().await?.providers;
         let set_up = settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());

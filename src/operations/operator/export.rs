@@ -1,24 +1,17 @@
 //! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
 
-use std::{
-    array,
-    collections::{BTreeSet, HashMap},
-};
+use std::array;
 
-use postrider_email::{
-    delivery::{DeliveryEventKind, Reach},
-    message::{MessageId, RecipientIndex},
-};
 use postrider_monitoring::wording::list_horizon;
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction, Filter, ListQuery, MessageStatus, PageCursor, RefusedEmail, Summary};
+use postrider_store::{Actor, AuditAction, Filter, ListQuery, PageCursor, RefusedEmail, Summary};
 use time::{OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{Error, Operator, audit::target};
 use crate::{
     formulas::escape_formulas,
-    list::{Detail, ListRow, ListedRecipient, MAX_ROWS, read_histories},
+    list::{Detail, LONG_PAGE_SIZE, ListRow, ListedRecipient},
     status::{EmailResult, Fate},
 };
 
@@ -55,7 +48,7 @@ impl Operator {
     /// Returns the next part of an export. The first has the header, and is recorded in the audit log.
     #[boxed]
     pub async fn export(&self, actor: &Actor, query: &ListQuery, from: ExportPosition) -> Result<ExportPage, Error> {
-        let mut size = MAX_ROWS;
+        let mut size = LONG_PAGE_SIZE;
         let mut page = Box::pin(self.export_page(query, from, size)).await?;
         // Each row repeats the subject, so emails with very many recipients need a smaller page.
         while page.csv.len() > MAX_PAGE_BYTES && size > 1 {
@@ -75,23 +68,22 @@ impl Operator {
     pub fn retention_warning(&self, filter: &Filter) -> Option<String> {
         let kept = self.settings().retention.finished;
         let complete_from = self.store.outbox.clock().now() - kept;
-        if filter.accepted_after.is_some_and(|start| start + PERIOD_TOLERANCE >= complete_from) {
+        if filter.accepted_after.max(filter.due_after).is_some_and(|start| start + PERIOD_TOLERANCE >= complete_from) {
             return None;
         }
         Some(format!("emails from before {} UTC may be missing: {}", time_cell(complete_from), list_horizon(kept)))
     }
 
     async fn export_page(&self, query: &ListQuery, from: ExportPosition, size: usize) -> Result<ExportPage, Error> {
-        let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+        let mut writer = csv_writer(Vec::new());
         let next = match from {
             ExportPosition::Messages(from) => {
                 let page = self.list_messages(query, Detail::Results, from, Some(size)).await?;
                 let rows = page.messages;
                 let original_ids = Vec::from_iter(rows.iter().filter_map(|row| row.original));
                 let originals = self.store.outbox.summaries(&original_ids).await?;
-                let copies = self.deciding_copies(&rows).await?;
                 for row in &rows {
-                    write_message(&mut writer, row, row.original.and_then(|id| originals.get(&id)), &copies);
+                    write_message(&mut writer, row, row.original.and_then(|id| originals.get(&id)));
                 }
                 page.next.map(|next| ExportPosition::Messages(Some(next)))
             }
@@ -103,37 +95,23 @@ impl Operator {
         };
         Ok(ExportPage { csv: writer.into_inner().expect("a vector grows as needed"), next })
     }
-
-    /// The copies whose results the rows of a list by result have.
-    async fn deciding_copies(&self, rows: &[ListRow]) -> Result<HashMap<MessageId, MessageStatus>, Error> {
-        let recipients = rows.iter().filter(|row| row.is_by_result).flat_map(|row| &row.recipients);
-        let ids = BTreeSet::from_iter(recipients.filter_map(|one| Some(one.deciding_copy.as_ref()?.id)));
-        Ok(read_histories(&self.store.outbox, &Vec::from_iter(ids)).await?.0)
-    }
 }
 
-fn write_message(
-    writer: &mut csv::Writer<Vec<u8>>,
-    row: &ListRow,
-    original: Option<&Summary>,
-    copies: &HashMap<MessageId, MessageStatus>,
-) {
+fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Option<&Summary>) {
     let summary = &row.summary;
     let origin = row.copy_of().map(|first| format!("a copy of {first}"));
-    for (index, address) in (0..).zip(addresses(&summary.recipients)) {
-        let recipient = row.recipients.get(usize::from(index));
+    for (index, address) in addresses(&summary.recipients).enumerate() {
+        let recipient = row.recipients.get(index);
         let own = recipient.map(|recipient| &recipient.own);
         let reason = own.map(|own| own.reason).filter(|reason| !reason.is_empty());
         let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
         let tries = recipient.map(|recipient| &recipient.tries);
-        let deciding = recipient.and_then(|recipient| recipient.deciding_copy.as_ref());
         let of_copy = recipient.filter(|_| row.is_by_result).and_then(|recipient| describe_copy(recipient, address));
-        let by_copy = deciding.and_then(|copy| Some((copies.get(&copy.id)?, copy.recipient)));
-        let sent = by_copy.or(row.status.as_ref().map(|message| (message, RecipientIndex(index))));
-        let accepted = sent.and_then(|(message, index)| message.history().handover(index));
+        let departure = row.departure(index);
+        let left = departure.as_ref();
         let cells: [&str; COLUMNS] = [
             &time_cell(summary.accepted_at),
-            &summary.request.sender,
+            &summary.sender,
             address,
             recipient.map_or("", |recipient| recipient.role),
             summary.subject.as_deref().unwrap_or_default(),
@@ -148,13 +126,13 @@ fn write_message(
                 .map(|recipient| recipient.result)
                 .or(row.headline().map(|headline| headline.result))
                 .map_or("", EmailResult::as_str),
-            &summary.request.tags.join(", "),
+            &summary.tags.join(", "),
             &tries.map(|tries| tries.count.to_string()).unwrap_or_default(),
             tries.and_then(|tries| tries.last.as_ref()).map_or("", |copy| copy.fate.as_str()),
-            accepted.and_then(|handover| handover.provider).map_or("", |provider| provider.as_str()),
-            &accepted.map(|handover| time_cell(handover.at)).unwrap_or_default(),
-            &sent.and_then(|(message, index)| delivered_at(message, index)).map(time_cell).unwrap_or_default(),
-            accepted.and_then(|handover| handover.provider_message_id).unwrap_or_default(),
+            left.and_then(|left| left.provider.as_ref()).map_or("", |provider| provider.as_str()),
+            &left.map(|left| time_cell(left.began_at)).unwrap_or_default(),
+            &left.and_then(|left| left.delivered_at).map(time_cell).unwrap_or_default(),
+            left.and_then(|left| left.provider_message_id.as_deref()).unwrap_or_default(),
         ];
         write_row(writer, cells);
     }
@@ -171,13 +149,6 @@ fn describe_copy(recipient: &ListedRecipient, address: &str) -> Option<String> {
     }
 }
 
-/// The time of the first delivery, unless a bounce overrules it.
-fn delivered_at(message: &MessageStatus, recipient: RecipientIndex) -> Option<OffsetDateTime> {
-    let own = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
-    let deliveries = own.map(|recorded| &recorded.event).filter(|event| event.kind == DeliveryEventKind::Delivered);
-    deliveries.map(|event| event.at).min().filter(|_| message.history().reach(recipient) == Reach::Delivered)
-}
-
 /// The message ID is that under which the email was accepted after all, if it was. Only a message has a result.
 fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
     let RefusedEmail { sender, subject, idempotency_key, detail, .. } = email;
@@ -192,6 +163,21 @@ fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
 /// An email whose recipients could not be read still gets a row.
 fn addresses(recipients: &[String]) -> impl Iterator<Item = &str> {
     recipients.iter().map(String::as_str).chain(recipients.is_empty().then_some(""))
+}
+
+/// Writes rows of equal length as a whole file for a spreadsheet.
+pub fn csv_file(rows: impl IntoIterator<Item = Vec<String>>) -> Vec<u8> {
+    let mut writer = csv_writer("\u{feff}".into());
+    for row in rows {
+        writer
+            .write_record(row.iter().map(|cell| as_text(cell)))
+            .expect("rows of equal length can be written to a vector");
+    }
+    writer.into_inner().expect("a vector grows as needed")
+}
+
+fn csv_writer(file: Vec<u8>) -> csv::Writer<Vec<u8>> {
+    csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(file)
 }
 
 fn write_row(writer: &mut csv::Writer<Vec<u8>>, cells: [&str; COLUMNS]) {

@@ -90,7 +90,8 @@ impl Operator {
     /// Says why a filter has found nothing, if it seems to be a mistake. The text is in lowercase, and has no full stop.
     #[boxed]
     pub async fn filter_hint(&self, filter: &Filter) -> Result<Option<String>, Error> {
-        if filter.accepted_after.zip(filter.accepted_before).is_some_and(|(start, end)| start >= end) {
+        let periods = [filter.accepted_after.zip(filter.accepted_before), filter.due_after.zip(filter.due_before)];
+        if periods.into_iter().flatten().any(|(start, end)| start >= end) {
             return Ok(Some(
                 "the period is empty: it excludes its end, so one day needs the next day as its end".to_owned(),
             ));

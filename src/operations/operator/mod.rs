@@ -54,7 +54,7 @@ pub use confirmations::is_confirmed_by_filter;
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use erasure::{ErasePosition, EraseRequest, Erased, ErasedPage, PersonHash};
 pub use error::Error;
-pub use export::{ExportPage, ExportPosition, INCOMPLETE_EXPORT};
+pub use export::{ExportPage, ExportPosition, INCOMPLETE_EXPORT, csv_file};
 pub use messages::MessageContent;
 pub use modes::LaneName;
 pub use not_arrived::NotArrivedCounts;

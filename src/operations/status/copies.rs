@@ -8,6 +8,7 @@ use postrider_email::{
 };
 use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
 
+use super::Departure;
 use super::result::{
     DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, at_right_address, decide, own_results, right_address,
 };
@@ -194,8 +195,9 @@ fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
     let all = own_results(copy).into_iter().zip(&copy.recipients).zip((0..).map(RecipientIndex));
     let results = all.map(|(((fate, result), address), recipient)| {
         let is_closed = is_closed && !copy.history().is_accepted(recipient);
-        let copy =
-            DecidingCopy { id: copy.id, status: copy.status, recipient, address: address.clone(), fate, is_closed };
+        let departure = Departure::of(copy, recipient).map(Box::new);
+        let (id, status, address) = (copy.id, copy.status, address.clone());
+        let copy = DecidingCopy { id, status, recipient, address, fate, is_closed, departure };
         RecipientEmailResult { copy: Some(copy), ..result }
     });
     results.collect()

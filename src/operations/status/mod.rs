@@ -3,6 +3,7 @@
 
 mod banner;
 mod copies;
+mod departure;
 mod fate;
 mod headline;
 mod history;
@@ -28,6 +29,7 @@ use time::OffsetDateTime;
 pub use banner::Banner;
 pub(crate) use copies::blocking_bounce;
 pub use copies::{Copies, Tries};
+pub use departure::Departure;
 pub use fate::{Fate, RecipientFate, recipient_fates};
 pub use headline::Headline;
 pub(crate) use history::sending_provider;

@@ -41,6 +41,7 @@ pub struct DecidingCopy {
     pub fate: Fate,
     /// Whether somebody has canceled it for that person, and wants no other try.
     pub is_closed: bool,
+    pub departure: Option<Box<super::Departure>>,
 }
 
 /// A copy that was sent for a recipient, or may yet be.

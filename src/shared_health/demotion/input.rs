@@ -40,7 +40,7 @@ pub struct EmailFacts {
     pub(crate) registrable_domain: String,
     /// A hash of the address. It can tell a few addresses apart, but is too short to identify one.
     pub address_hash: u16,
-    /// When Postrider accepted the email.
+    /// When Postrider accepted the email. In a report, it is its `send_at` if that is later.
     pub accepted_at: OffsetDateTime,
     /// When the provider accepted it.
     pub sent_at: OffsetDateTime,

@@ -1,4 +1,4 @@
-//! The indexes that find messages by their client, a recipient, a correlation ID or a provider's ID.
+//! The indexes that find messages by their client, a recipient, a correlation ID, a provider's ID or a `send_at`.
 //!
 //! The indexes are defined on each partition and not on the parent table, since a migration that built them would block
 //! a large outbox. A partition gets them when it is created. Maintenance adds them to partitions that an older version
@@ -25,8 +25,9 @@ use crate::{
 /// The timeout for building one index. A build reads the whole partition twice.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(6 * 60 * 60);
 
-/// The index for `list/scan.sql`, which also works without it.
+/// The indexes for `list/scan.sql`, which also works without them.
 const BY_CLIENT: &str = "client";
+const SCHEDULED: &str = "scheduled";
 
 /// An index on each partition of a table.
 struct Index {
@@ -39,7 +40,8 @@ struct Index {
 
 /// `list/find_by_index.sql` must use the same expressions and conditions. Writing an index entry takes about 10 µs of
 /// database CPU, so the conditions leave out entries that are not needed.
-const INDEXES: [Index; 5] = [
+const INDEXES: [Index; 6] = [
+    Index { parent: "message", name: SCHEDULED, definition: "(id, send_at) where send_at is not null" },
     Index { parent: "message", name: BY_CLIENT, definition: r#"(client collate "C", id)"# },
     Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },
     Index {
@@ -103,7 +105,10 @@ impl Outbox {
     /// The days whose partitions lack an index for searches. Runs one SQL statement.
     pub(super) async fn days_without_indexes(&self) -> Result<BTreeSet<Day>, StoreError> {
         let missing = self.missing_indexes().await?.into_iter();
-        Ok(missing.filter(|missing| missing.index.name != BY_CLIENT).map(|missing| missing.day).collect())
+        Ok(missing
+            .filter(|missing| ![BY_CLIENT, SCHEDULED].contains(&missing.index.name))
+            .map(|missing| missing.day)
+            .collect())
     }
 
     /// Lists the missing and invalid indexes, the newest day first.

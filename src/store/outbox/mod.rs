@@ -143,6 +143,11 @@ impl Outbox {
         self.database.clock()
     }
 
+    /// The database's time, without the error of a measurement. Runs one SQL statement.
+    pub async fn database_time(&self) -> Result<time::OffsetDateTime, crate::StoreError> {
+        self.database.read_time().await
+    }
+
     /// Logs the counts of overdue messages that were not logged yet.
     pub(super) fn log_overdue(&self) {
         self.overdue.log_counts();

@@ -100,9 +100,10 @@ left join lateral (
         and later.accepted_at > wanted.since
         and later.recipients @> refused.recipients
         and case
-            when refused.subject = '(hidden)' or refused.subject like '(hidden: %' then true
             -- One of the subjects is not known. The recipients are enough only where a retry is to be expected.
-            when refused.subject in ('', '****') or length(later.content) = 0
+            when refused.subject in ('', '****', '(hidden)')
+                or refused.subject like '(hidden: %'
+                or length(later.content) = 0
                 then refused.is_temporary
             -- The codes of a sensitive email are masked, so only the texts around them can be compared.
             when strpos(refused.subject, '****') > 0 then not exists (

@@ -101,7 +101,7 @@ select
 from burst
 -- A large mailing finds many addresses that have been closed since the last one, but they are a small share of it.
 where (
-    select count(*) filter (where entry.is_listed) * 100 >= count(*) * $3::bigint
+    select count(*) > 0 and count(*) filter (where entry.is_listed) * 100 >= count(*) * $3::bigint
     from (
         select recipients
         from message

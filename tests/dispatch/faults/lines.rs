@@ -115,9 +115,10 @@ async fn urgent_emails_that_share_a_slow_uplink_stay_with_their_relay() {
         .set("providers.first.tls", "implicit")
         .set("providers.first.ca_file", ca_file.to_str().unwrap());
     let service = Process::start(&database, &setup).await;
-    let tickets = emails("guest", 40).into_iter().map(|request| urgent(with_attachment(request, 200_000)));
+    // They fill all its slots. A further one would go to the backup after 3 s.
+    let tickets = emails("guest", 32).into_iter().map(|request| urgent(with_attachment(request, 200_000)));
     assert_sent_at_first_attempt(&service, tickets.collect()).await;
-    assert_eq!(arrivals(&first.inbox()), [1; 40]);
+    assert_eq!(arrivals(&first.inbox()), [1; 32]);
     service.finish().await;
 }
 

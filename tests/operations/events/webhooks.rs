@@ -5,19 +5,25 @@ use std::{
     fs,
     process::Stdio,
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use postrider_config::{self as config, KeyHash, Pooling};
+use postrider_devtools::sandbox::{
+    Inbox,
+    http::{HttpOptions, HttpServer},
+};
 use postrider_email::{
     delivery::{Bounce, BounceReason, DeliveryEventKind},
     message::ClientId,
 };
-use postrider_proto::v1::{ListFailedWebhooksRequest, operator_service_client::OperatorServiceClient};
-use postrider_store::{EventBody, WebhookOutcome, WebhookSelection};
+use postrider_proto::v1::{
+    ListFailedWebhooksRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient,
+};
+use postrider_store::{EventBody, RetentionJob, WebhookOutcome, WebhookSelection};
 use postrider_test_support::{
     app::TestApp,
-    caller::until,
+    caller::{email_to, until},
     certificates::certificates,
     documents::blocks,
     events::reports::{delays, message, record},
@@ -32,6 +38,7 @@ use postrider_test_support::{
     web::WebPort,
 };
 use serde_json::{Value, json};
+use time::macros::datetime;
 use tokio::process::Command;
 
 use super::reports::{command, remove, setup};
@@ -422,4 +429,45 @@ async fn resends_format_waits_for_the_content_store() {
     .await;
     assert_eq!(endpoint.request().await.json()["data"]["from"], "billing@shop.example");
     process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_reminder_that_is_sent_after_a_year_keeps_its_key_content_events_and_webhooks() {
+    let (database, store) = (Arc::new(Database::new().await), FaultyStore::start().await);
+    let gateway = HttpServer::start(HttpOptions { name: "primary".into(), inbox: Inbox::default(), token: None });
+    let (gateway, mut endpoint) = (gateway.await.unwrap(), HttpPeer::start(&[answer(200, "")]).await);
+    let setup = with_webhook(Setup::new().http("primary", &gateway.url()), "events", &endpoint);
+    let setup = store.add_to(setup).set("content_store.min_bytes", 0).set("events.webhook.format", "resend");
+    let clean_up = async || {
+        let mut job = RetentionJob::new(store.outbox(&database, &database.store).await, config::Retention::default());
+        job.run_once().await.unwrap();
+        job.sweep().await.unwrap();
+    };
+
+    database.set_clock("2026-01-01 12:00:00").await;
+    let send_at = Some(SystemTime::from(datetime!(2027-01-01 12:00 UTC)).into());
+    let reminder = SendEmailRequest { send_at, idempotency_key: "reminder-7".into(), ..email_to("anna@example.net") };
+    let app = TestApp::start_on(database.clone(), &setup).await;
+    let id = app.send(reminder.clone()).await;
+    assert!(database.content_row(&id).await.part.is_some());
+    app.finish().await;
+    store.state().objects.values_mut().for_each(|(_, at)| *at = datetime!(2026-01-01 12:00 UTC));
+
+    database.set_clock("2027-01-01 12:00:01").await;
+    clean_up().await;
+    let app = TestApp::start_on(database.clone(), &setup).await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!(gateway.inbox().all().len(), 1);
+    clean_up().await;
+
+    assert_eq!(app.send(reminder).await, id);
+    record(&database, delays(&id, 0..1)).await;
+    let mut posted = endpoint.request().await.json();
+    while posted["type"] != "email.delivery_delayed" {
+        posted = endpoint.request().await.json();
+    }
+    assert_eq!(posted["data"]["to"], json!(["anna@example.net"]));
+    assert!(app.status(&id).await.recipients[0].delivery.is_some());
+    app.finish().await;
 }

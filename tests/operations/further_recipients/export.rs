@@ -1,6 +1,6 @@
 //! Lists as CSV, by command and in the console.
 
-use postrider_operations::{list::MAX_ROWS, operator::INCOMPLETE_EXPORT};
+use postrider_operations::{list::LONG_PAGE_SIZE, operator::INCOMPLETE_EXPORT};
 use postrider_test_support::caller::until;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process};
@@ -108,10 +108,10 @@ async fn an_export_has_all_pages_or_says_that_it_is_incomplete() {
     let shop = shop().await;
     let oldest = shop.app.send(invoice(0, Further::Bcc)).await;
     shop.wait_until_idle().await;
-    shop.app.send_all((1..MAX_ROWS + 10).map(|number| invoice(number, Further::Bcc))).await;
+    shop.app.send_all((1..LONG_PAGE_SIZE + 10).map(|number| invoice(number, Further::Bcc))).await;
     shop.wait_until_idle().await;
     let csv = shop.run("list --output csv").await.out;
-    assert_eq!(csv.lines().count(), 1 + 2 * (MAX_ROWS + 10));
+    assert_eq!(csv.lines().count(), 1 + 2 * (LONG_PAGE_SIZE + 10));
     assert_eq!(download(&shop, "export").await, (csv, true));
     assert_eq!(shop.app.database.count("audit_log where action = 'EXPORT_MESSAGES'").await, 2);
 

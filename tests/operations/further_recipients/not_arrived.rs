@@ -182,7 +182,7 @@ async fn an_email_is_sent_again_after_a_canceled_copy_and_a_failed_one() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_failed_copy_is_sent_again_if_its_own_copy_is_canceled() {
+async fn canceling_the_failed_copy_of_a_copy_keeps_a_bulk_resend_from_sending_the_email() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = shop().await;
         let first = refused_invoice(&shop, further).await;
@@ -196,7 +196,11 @@ async fn a_failed_copy_is_sent_again_if_its_own_copy_is_canceled() {
 
         shop.run("cancel --status failed").await.expect_success();
         shop.first.set_refusal(None);
-        Box::pin(resend_once(shop, &first)).await;
+        let resent = shop.run(RESEND).await;
+        assert!(resent.out.starts_with("0 will be sent again") && resent.out.contains("canceled"), "{resent:?}");
+        shop.wait_until_idle().await;
+        assert_eq!(shop.received_by(&customer(0)), 0);
+        shop.app.finish().await;
     }
 }
 

@@ -282,8 +282,9 @@ async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
         let address = |of: &str| format!("{of}@{name}.example");
         let mut last =
             system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(&address("first")) }).await;
-        for to in ["second", "third"] {
-            last = resend(&system.app, "", again(&last, &address(to))).await.unwrap().message_id;
+        for (wrong, to) in [("first", "second"), ("second", "third")] {
+            let request = ResendMessageRequest { in_place_of: address(wrong), ..again(&last, &address(to)) };
+            last = resend(&system.app, "", request).await.unwrap().message_id;
             system.received(&last).await;
         }
         let erased = address(name);

@@ -1,10 +1,11 @@
-//! The scope `list`: a client lists its own messages, and learns nothing of those of other clients.
+//! The scope `list`: a client lists, sums up and cancels its own messages, and learns nothing of those of other clients.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_config::ClientScope;
 use postrider_proto::v1::{
-    Email, ListMessagesRequest, ListMessagesResponse, MessageFilter, SendEmailRequest,
-    email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
+    CancelMessagesRequest, Email, GetReportRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,
+    MessageIds, MessageSelection, SendEmailRequest, email_service_client::EmailServiceClient,
+    message_selection::Selection, operator_service_client::OperatorServiceClient,
 };
 use postrider_test_support::service::{Service, service_with};
 use tonic::{Code, Status};
@@ -148,4 +149,86 @@ async fn a_sensitive_email_is_listed_without_its_code_and_metadata() {
     for text in ["Code", "482913", "hidden", "Enclosed"] {
         assert_eq!(list(&service, "shop", searching(text)).await.unwrap().messages, [], "{text}");
     }
+}
+
+async fn cancel(
+    service: &Service,
+    client: &str,
+    selection: Selection,
+    dry_run: bool,
+) -> Result<(u64, Vec<String>), Status> {
+    let request = CancelMessagesRequest { selection: Some(MessageSelection { selection: Some(selection) }), dry_run };
+    let canceled =
+        OperatorServiceClient::new(lazy(service)).cancel_messages(with_key(request, client)).await?.into_inner();
+    Ok((canceled.count, canceled.message_ids))
+}
+
+#[tokio::test]
+async fn a_client_cancels_its_own_messages_as_their_application() {
+    let service = service_with(|settings| {
+        clients(settings);
+        admit(settings, "sender", scoped("sender", [ClientScope::Send]));
+        admit(settings, "curious", scoped("curious", [ClientScope::Send, ClientScope::Inspect]));
+    })
+    .await;
+    let mut ids = Vec::new();
+    for client in ["shop", "shop", "shop", "other"] {
+        ids.push(send(&service, client, about("Reminder")).await);
+    }
+    // Only an operator cancels an email that may have been sent.
+    let unknown = "update pending set status = 'FAILED_OUTCOME_UNKNOWN', due_at = null, failed_at = now()";
+    service.database.execute(&format!("{unknown} where id = '{}'", ids[2])).await;
+    let by_tag = |client: &str| {
+        Selection::Filter(MessageFilter { tag: "customer-42".into(), client: client.into(), ..Default::default() })
+    };
+    let by_ids = || Selection::Ids(MessageIds { message_ids: vec![ids[0].clone(), ids[3].clone()] });
+
+    for (client, named) in [("sender", ""), ("inspector", ""), ("shop", "other"), ("curious", "other")] {
+        assert_eq!(cancel(&service, client, by_tag(named), false).await.unwrap_err().code(), Code::PermissionDenied);
+    }
+    assert_eq!(cancel(&service, "curious", by_tag(""), false).await.unwrap().0, 0);
+    assert_eq!(cancel(&service, "curious", by_ids(), false).await.unwrap().0, 0);
+    assert_eq!(cancel(&service, "shop", by_ids(), true).await.unwrap(), (1, vec![ids[0].clone()]));
+    assert_eq!(cancel(&service, "shop", by_tag(""), true).await.unwrap().0, 2);
+    assert_eq!(service.database.count("pending").await, 4);
+
+    assert_eq!(cancel(&service, "shop", by_ids(), false).await.unwrap().0, 1);
+    assert_eq!(cancel(&service, "shop", by_tag("shop"), false).await.unwrap().0, 1);
+    let kept = format!("pending where id in ('{}', '{}')", ids[2], ids[3]);
+    assert_eq!((service.database.count("pending").await, service.database.count(&kept).await), (2, 2));
+}
+
+#[tokio::test]
+async fn a_client_gets_the_report_of_its_own_emails() {
+    let service = service_with(clients).await;
+    for client in ["shop", "other", "shop"] {
+        send(&service, client, about("Reminder")).await;
+    }
+    let rows = async |client: &str, named: &str| {
+        let filter = Some(MessageFilter { client: named.into(), ..Default::default() });
+        let request = GetReportRequest { filter, group_by: vec!["client".into()], within: None };
+        let mut responses =
+            OperatorServiceClient::new(lazy(&service)).get_report(with_key(request, client)).await?.into_inner();
+        let rows = responses.message().await?.unwrap().report.unwrap().rows;
+        assert!(responses.message().await?.is_none());
+        Ok::<_, Status>(Vec::from_iter(rows.into_iter().map(|row| format!("{} {}", row.groups[0], row.emails))))
+    };
+    assert_eq!(rows("shop", "").await.unwrap(), ["shop 2"]);
+    assert_eq!(rows("inspector", "").await.unwrap(), ["other 1", "shop 2"]);
+    assert_eq!(rows("shop", "other").await.unwrap_err().code(), Code::PermissionDenied);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn past_10_000_groups_the_rest_of_a_report_is_one_row() {
+    let service = service_with(clients).await;
+    for number in 0..105 {
+        let id = send(&service, "shop", about("Reminder")).await;
+        let tags = format!("array(select '{number}-' || tag from generate_series(1, 10) as tag)");
+        service.database.execute(&format!("update message set tags = {tags} where id = '{id}'")).await;
+    }
+    let request = GetReportRequest { group_by: vec!["tag,tag".into()], ..Default::default() };
+    let responses = OperatorServiceClient::new(lazy(&service)).get_report(with_key(request, "shop")).await;
+    let report = responses.unwrap().into_inner().message().await.unwrap().unwrap().report.unwrap();
+    assert_eq!((report.rows.len(), report.rest.unwrap().emails, report.total.unwrap().emails), (10_000, 5, 105));
 }

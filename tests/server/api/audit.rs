@@ -101,6 +101,9 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
         document_type: "INVOICE".into(),
         accepted_after: Some(prost_types::Timestamp { seconds: 1_767_225_600, nanos: 0 }),
         accepted_before: Some(prost_types::Timestamp { seconds: 1_767_312_000, nanos: 0 }),
+        due_after: Some(prost_types::Timestamp { seconds: 1_767_225_600, nanos: 0 }),
+        due_before: None,
+        priority: pb::Priority::Bulk.into(),
         last_outcome: pb::OutcomeClass::OutcomeUnknown.into(),
         recipient_domain: "Example.com".into(),
         delivery: pb::DeliveryFilter::Blocked.into(),
@@ -111,8 +114,8 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
     let expected = "CANCEL_MESSAGES | messages: result PENDING, \
         status NOT_YET_SENT or REQUIRED_RESEND, client shop, provider primary, \
         failed provider backup, one sender, one recipient, one recipient domain, one subject, one tag, one correlation ID, \
-        document type INVOICE, last outcome OUTCOME_UNKNOWN, delivery BLOCKED, cause IP, scheduled EXCLUDED, \
-        accepted since 2026-01-01T00:00:00Z, accepted before 2026-01-02T00:00:00Z \
+        document type INVOICE, priority BULK, last outcome OUTCOME_UNKNOWN, delivery BLOCKED, cause IP, scheduled EXCLUDED, \
+        accepted since 2026-01-01T00:00:00Z, accepted before 2026-01-02T00:00:00Z, due since 2026-01-01T00:00:00Z \
         | ada@example.com, sender billing@shop.example, recipient domain example.com, subject Dear Ada, tag overdue, \
         correlation ID for-bob@example.com | 0 canceled";
     assert_eq!(lines(&service.database).await, [expected]);

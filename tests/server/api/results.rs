@@ -1,7 +1,9 @@
 //! Builds emails with random attempts, events, cancellations and copies. Each must be in exactly the list of the result
-//! that `GetStatus` gives, in place of its copies. Counts, previews and exports must agree with those lists.
+//! that `GetStatus` gives, in place of its copies. Counts, previews, exports and reports must agree with those lists.
 //!
 //! For more: `POSTRIDER_TEST_OUTBOXES=0..50 cargo test --test server generated_outboxes -- --ignored`.
+
+mod report;
 
 use std::{
     collections::BTreeSet,
@@ -97,6 +99,7 @@ async fn check(seed: u64) {
     let (filter, listed) = if seed.is_multiple_of(2) { (by_result, not_arrived) } else { (filter, missed) };
     Box::pin(outbox.check_resend(&originals, filter, &listed)).await;
     Box::pin(outbox.check_retry(&all)).await;
+    Box::pin(outbox.check_reports(seed)).await;
 }
 
 fn ids(all: &[GetStatusResponse], is_wanted: impl Fn(&GetStatusResponse) -> bool) -> Ids {
@@ -119,6 +122,9 @@ impl Outbox {
         let person = |name: &str| mailbox(&format!("{name}.{number}@{name}.example"), "");
         email.to = Vec::from_iter(["ada", "bob"].into_iter().take(self.random.random_range(1..=2)).map(person));
         email.bcc.extend(self.random.random_bool(0.4).then(|| person("archive")));
+        let tags = ["organiser-a", "organiser-b", "vip"].into_iter().zip([2, 3, 7]);
+        email.tags = tags.filter(|(_, every)| number.is_multiple_of(*every)).map(|(tag, _)| tag.to_owned()).collect();
+        email.document_type = if number.is_multiple_of(4) { "INVOICE" } else { "" }.into();
         request.correlation_id = format!("order-{number}");
         let mut family = vec![send(&self.service, request).await];
 

@@ -195,7 +195,7 @@ async fn values_beyond_their_limits_and_unknown_ones_are_refused() {
         case("a key of 256 bytes", &["idempotency_key"], |r, _| r.idempotency_key = "k".repeat(256)),
         case("a key of 256 bytes in 128 letters", &["idempotency_key"], |r, _| r.idempotency_key = "ы".repeat(128)),
         case("a long correlation id", &["correlation_id"], |r, _| r.correlation_id = "c".repeat(129)),
-        case("sent in 31 days", &["send_at"], |r, _| r.send_at = ahead(31)),
+        case("sent in 401 days", &["send_at"], |r, _| r.send_at = ahead(401)),
         case("a time that is none", &["send_at"], |r, _| r.send_at = Some(Timestamp { seconds: 0, nanos: -1 })),
         case("the end of time", &["send_at"], |r, _| r.send_at = Some(Timestamp { seconds: i64::MAX, nanos: 0 })),
         case("expired", &["expire_at"], |r, _| r.expire_at = Some(Timestamp { seconds: 1_000_000_000, nanos: 0 })),

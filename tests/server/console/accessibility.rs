@@ -113,6 +113,7 @@ async fn every_page_fits_a_phone_and_is_legible_in_light_and_dark_mode() {
     for (page, text) in [
         ("./", "Accepted 2 Sent 1"),
         ("./?hours=168", "Recipients by provider"),
+        ("report?by=client&then_by=recipient-domain", "Total"),
         ("setup", "Delivery events"),
         ("clients", "default 1"),
         ("clients?client=default", "Accepted 1 Refused 0"),

@@ -58,6 +58,9 @@ fn cases(middle: OffsetDateTime) -> Vec<Case> {
         case("accepted_after", "1h", move |filter| filter.accepted_after = at(hour_ago)),
         case("accepted_before", &in_berlin, move |filter| filter.accepted_before = at(middle)),
         case("accepted_before", "1h", move |filter| filter.accepted_before = at(hour_ago)),
+        case("due_after", &in_berlin, move |filter| filter.due_after = at(middle)),
+        case("due_before", &in_berlin, move |filter| filter.due_before = at(middle)),
+        case("priority", "high", |filter| filter.set_priority(pb::Priority::High)),
     ];
     cases.extend(text_cases("client", &["shop", "billing"], |filter| &mut filter.client));
     cases.extend(text_cases("provider", &["primary", "backup", "(none)"], |filter| &mut filter.provider));
@@ -83,7 +86,8 @@ async fn send(system: &System, bits: u8, is_scheduled: bool) -> String {
     email.document_type = pick(4, ["INVOICE", ""]).to_owned();
     let send_at = is_scheduled.then(|| std::time::SystemTime::from(OffsetDateTime::now_utc() + Duration::HOUR).into());
     let request = SendEmailRequest { correlation_id: pick(5, ["order-1", "order-2"]).to_owned(), send_at, ..request };
-    let request = SendEmailRequest { idempotency_key: uuid::Uuid::now_v7().to_string(), ..request };
+    let priority = if bits & 0x80 == 0 { pb::Priority::Normal } else { pb::Priority::High }.into();
+    let request = SendEmailRequest { idempotency_key: uuid::Uuid::now_v7().to_string(), priority, ..request };
     let id = system.app.send_as(pick(6, ["shop", "billing"]), request).await;
     if !is_scheduled {
         system.reach(std::slice::from_ref(&id), Status::SuccessSent).await;

@@ -143,6 +143,7 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
         "clients",
         "clients?client=shop",
         "lanes",
+        "report?by=tag",
         "setup",
         "webhooks",
         "suppressions",

@@ -25,6 +25,7 @@ mod problems;
 mod provider_usage;
 mod proxy;
 mod repairs;
+mod report;
 mod results;
 mod routes;
 mod search;

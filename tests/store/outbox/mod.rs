@@ -25,6 +25,7 @@ mod positions;
 mod provider_state;
 mod query;
 mod refused_text;
+mod reminders;
 mod reported;
 mod retention;
 mod retirement;

@@ -95,6 +95,9 @@ static MESSAGES: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     duration_histogram("postrider.message.duration", description, MESSAGE_BUCKETS)
 });
 
+static UNSENT: LazyLock<Counter<u64>> =
+    LazyLock::new(|| counter("postrider.messages.unsent", "The messages that have failed or expired.", "{message}"));
+
 /// Counts the messages that one commit accepted.
 pub fn count_group_commit(messages: usize) {
     GROUP_COMMITS.record(messages as u64, &[]);
@@ -123,6 +126,11 @@ pub fn count_late_outcome() {
 /// Records a sent message, and how long after its due time it was sent.
 pub fn count_sent(priority: Priority, duration: Duration) {
     MESSAGES.record(duration.as_secs_f64(), &[KeyValue::new("priority", priority.as_str())]);
+}
+
+/// Counts messages that have failed or expired. A count of zero starts the counter, so that the first shows as an increase.
+pub fn count_unsent(priority: Priority, messages: u64) {
+    UNSENT.add(messages, &[KeyValue::new("priority", priority.as_str())]);
 }
 
 /// Exports how many messages are being sent, and how many can be.

@@ -39,8 +39,8 @@ pub use checks::{CheckGauges, observe_checks};
 pub use content_store::{count_content_failure, observe_content_store, record_content_request};
 pub use delivery::{
     CallTimer, LimitGauges, ProviderGauges, count_circuit_change, count_claim, count_failover, count_group_commit,
-    count_late_outcome, count_lease_lost, count_sent, count_settle, init_circuit_change_counters, observe_providers,
-    observe_send_slots, record_attempt,
+    count_late_outcome, count_lease_lost, count_sent, count_settle, count_unsent, init_circuit_change_counters,
+    observe_providers, observe_send_slots, record_attempt,
 };
 pub use events::{
     count_bounce, count_delivery_events, count_event_requests, count_suppressed_message, count_suppressed_recipient,
@@ -67,8 +67,8 @@ const ATTEMPT_BUCKETS: &[f64] =
 
 /// Histogram buckets for the time until a message is sent: from milliseconds to the three days that it may wait.
 const MESSAGE_BUCKETS: &[f64] = &[
-    0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0, 14400.0, 86400.0,
-    259_200.0,
+    0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 300.0, 900.0, 3600.0, 14400.0,
+    86400.0, 259_200.0,
 ];
 
 /// Histogram buckets for the time until delivery. They are closest in the minutes that a person waits for a code.

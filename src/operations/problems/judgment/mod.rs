@@ -6,7 +6,7 @@ mod providers;
 mod rejections;
 mod stalls;
 
-use postrider_email::message::Priority;
+use postrider_email::{delivery::HealthCause, message::Priority};
 use postrider_monitoring::problem::{Flow, ProblemSubject, RouteSummary};
 use postrider_shared_health::DemotionScope;
 
@@ -199,9 +199,11 @@ fn is_affected(route: &ChainRoute<'_>, facts: &Facts) -> bool {
     facts.counts.is_none() || has_waiting || recent.any(|minute| minute.sent + minute.failures > 0)
 }
 
-/// This outlasts the waiting emails. Sign-in codes expire within minutes, and the outage goes on.
+/// This outlasts the waiting emails. Sign-in codes expire within minutes, and the outage goes on. Emails that were refused
+/// as invalid do not count, since they may be all that is wrong.
 fn has_failed_since_acceptance(route: &ChainRoute<'_>) -> bool {
-    let failures = route.turned_on().filter_map(|provider| provider.evidence.last_failed_email());
+    let at_fault = route.turned_on().filter(|provider| provider.cause() != Some(&HealthCause::ALL_INVALID));
+    let failures = at_fault.filter_map(|provider| provider.evidence.last_failed_email());
     let failed_at = failures.map(|(_, at)| at).max();
     failed_at.is_some_and(|at| !route.providers().any(|provider| provider.evidence.accepted_since(at)))
 }

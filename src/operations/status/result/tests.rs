@@ -85,6 +85,7 @@ fn copies(words: &str) -> Vec<LaterCopy> {
             address,
             fate: Fate::Sent,
             is_closed: false,
+            departure: None,
         });
         let result = RecipientEmailResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
         LaterCopy { result, corrects_address: name.ends_with('!') }

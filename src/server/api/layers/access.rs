@@ -15,6 +15,8 @@ pub(in crate::api) enum RequiredAccess {
     Client,
     /// A client that has this scope, or a wider scope that includes it.
     Scope(ClientScope),
+    /// The scope `operate`, or `send` and `list` for the client's own messages.
+    OperateOrOwner,
 }
 
 impl RequiredAccess {
@@ -28,9 +30,10 @@ impl RequiredAccess {
             ("postrider.v1.EmailService", "GetStatus" | "BatchGetStatus" | "WatchStatus" | "StreamEvents") => {
                 Self::Scope(ClientScope::Read)
             }
+            ("postrider.v1.OperatorService", "CancelMessages") => Self::OperateOrOwner,
             ("postrider.v1.OperatorService", _) => Self::Scope(match method {
                 "GetOverview" | "ListProblems" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
-                "ListMessages" => ClientScope::List,
+                "ListMessages" | "GetReport" => ClientScope::List,
                 "ListRefusedEmails" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportMessages"
                 | "ExportSuppressions" => ClientScope::Inspect,
                 "RetryMessages" | "ResendMessage" => ClientScope::Support,

@@ -102,7 +102,9 @@ impl Auth {
         if required == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
             request.extensions_mut().insert(HideAddresses);
         }
-        if required == RequiredAccess::Scope(ClientScope::List) && !client.has(ClientScope::Inspect) {
+        if (required == RequiredAccess::Scope(ClientScope::List) && !client.has(ClientScope::Inspect))
+            || (required == RequiredAccess::OperateOrOwner && !client.has(ClientScope::Operate))
+        {
             request.extensions_mut().insert(OnlyOwnMessages);
         }
         let name =
@@ -138,7 +140,7 @@ impl Auth {
 #[derive(Clone, Copy)]
 pub(in crate::api) struct HideAddresses;
 
-/// Marks a call whose client has the scope `list` but not `inspect`. Its response must show no other client's messages.
+/// Marks a call that must neither show nor change another client's messages.
 #[derive(Clone, Copy)]
 pub(in crate::api) struct OnlyOwnMessages;
 
@@ -154,7 +156,12 @@ pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
 
 /// Whether the answer to a call is a stream. Other calls end within `server.call_timeout`.
 pub(super) fn is_stream(path: &str) -> bool {
-    matches!(path, "/postrider.v1.EmailService/WatchStatus" | "/postrider.v1.EmailService/StreamEvents")
+    matches!(
+        path,
+        "/postrider.v1.EmailService/WatchStatus"
+            | "/postrider.v1.EmailService/StreamEvents"
+            | "/postrider.v1.OperatorService/GetReport"
+    )
 }
 
 /// The maximum size of a call's metadata, counted as HTTP/2 does. It is more than any proxy adds, and small enough for

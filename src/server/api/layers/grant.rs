@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use http::{HeaderValue, Request, header::AUTHORIZATION};
-use postrider_config::{KeyHash, Reloadable};
+use postrider_config::{ClientScope, KeyHash, Reloadable};
 use postrider_email::message::ClientId;
 use tonic::Status;
 
@@ -52,7 +52,13 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
 
 /// Checks that the client has the required scope. The error names the lowest scope that allows the call.
 pub(super) fn check_scope(client: &KnownClient, required: RequiredAccess) -> Result<(), Status> {
-    let RequiredAccess::Scope(needed) = required else { return Ok(()) };
+    let needed = match required {
+        RequiredAccess::Nothing | RequiredAccess::Client => return Ok(()),
+        // An application must not be told to get a key that cancels the emails of all clients.
+        RequiredAccess::OperateOrOwner if client.has(ClientScope::Send) => ClientScope::List,
+        RequiredAccess::OperateOrOwner => ClientScope::Operate,
+        RequiredAccess::Scope(needed) => needed,
+    };
     if client.has(needed) { Ok(()) } else { Err(errors::scope_missing(needed)) }
 }
 

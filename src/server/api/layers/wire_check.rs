@@ -56,7 +56,7 @@ const fn list<T>(name: &'static str, entries: Entries) -> List {
 }
 
 /// Every repeated field of every request.
-const LISTS: [List; 15] = [
+const LISTS: [List; 16] = [
     list::<pb::SendEmailRequest>("postrider.v1.SendEmailBatchRequest.requests", Entries::Requests),
     list::<String>("postrider.v1.BatchGetStatusRequest.message_ids", Entries::MessageIds),
     list::<String>("postrider.v1.MessageIds.message_ids", Entries::MessageIds),
@@ -64,6 +64,7 @@ const LISTS: [List; 15] = [
     list::<i32>("postrider.v1.MessageFilter.results", Entries::Statuses),
     list::<String>("postrider.v1.RemoveSuppressionsRequest.addresses", Entries::Addresses),
     list::<String>("postrider.v1.ImportSuppressionsRequest.conditions", Entries::Conditions),
+    list::<String>("postrider.v1.GetReportRequest.group_by", Entries::Conditions),
     list::<pb::Mailbox>("postrider.v1.Email.to", Entries::Recipients),
     list::<pb::Mailbox>("postrider.v1.Email.cc", Entries::Recipients),
     list::<pb::Mailbox>("postrider.v1.Email.bcc", Entries::Recipients),

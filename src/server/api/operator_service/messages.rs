@@ -7,7 +7,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_email::{
     delivery::{self, EmailResult, EventCause, OutcomeClass},
     filter::{Condition, Scheduled},
-    message::{Attachment, Email, Mailbox, Message, MessageId},
+    message::{Attachment, Email, Mailbox, Message, MessageId, Priority},
     policy::{Violation, Violations},
 };
 use postrider_operations::{
@@ -75,9 +75,9 @@ pub(super) fn summary(row: ListRow) -> pb::MessageSummary {
         partial_match: matched.is_partial,
         matched_recipient: matched.address.zip(matched.name).map(|(address, name)| pb::Mailbox { address, name }),
         matched_value: matched.value.unwrap_or_default(),
-        sender: message.request.sender,
+        sender: message.sender,
         idempotency_key: message.request.idempotency_key.unwrap_or_default(),
-        tags: message.request.tags,
+        tags: message.tags,
         deciding_messages: deciding_messages.collect(),
         ..Default::default()
     }
@@ -207,7 +207,7 @@ pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery,
 }
 
 /// Reads a filter. Its `path` prefixes the field names in violations.
-fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
+pub(super) fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
     let filter = filter.unwrap_or_default();
     if !filter.statuses.is_empty() {
         check_count(&format!("{path}.statuses"), filter.statuses.len())?;
@@ -250,6 +250,9 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
     let field = |name: &str| format!("{path}.{name}");
     let accepted_after = time(&field("accepted_after"), filter.accepted_after);
     let accepted_before = time(&field("accepted_before"), filter.accepted_before);
+    let due_after = time(&field("due_after"), filter.due_after);
+    let due_before = time(&field("due_before"), filter.due_before);
+    let priority = read_enum(&field("priority"), filter.priority, read_priority, pb::Priority::as_str_name);
     let outcome = read_enum(&field("last_outcome"), filter.last_outcome, read_class, pb::OutcomeClass::as_str_name);
     let delivery = read_enum(&field("delivery"), filter.delivery, read_delivery, pb::DeliveryFilter::as_str_name);
     let cause = read_enum(&field("cause"), filter.cause, read_cause, pb::EventCause::as_str_name);
@@ -266,6 +269,9 @@ fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, 
         scheduled: violations.take(scheduled).flatten(),
         accepted_after: violations.take(accepted_after).flatten(),
         accepted_before: violations.take(accepted_before).flatten(),
+        due_after: violations.take(due_after).flatten(),
+        due_before: violations.take(due_before).flatten(),
+        priority: violations.take(priority).flatten(),
         ..text
     };
     if violations.is_empty() { Ok(filter) } else { Err(violations.into_status()) }
@@ -299,6 +305,10 @@ fn read_status(value: i32) -> Option<delivery::Status> {
 
 fn read_result(value: i32) -> Option<EmailResult> {
     EmailResult::ALL.into_iter().find(|&result| to_proto::email_result(result) as i32 == value)
+}
+
+fn read_priority(value: i32) -> Option<Priority> {
+    Priority::ALL.into_iter().find(|&priority| to_proto::priority(priority) as i32 == value)
 }
 
 fn read_class(value: i32) -> Option<OutcomeClass> {

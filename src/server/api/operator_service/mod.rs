@@ -11,12 +11,14 @@ mod own_list;
 mod problems;
 mod providers;
 mod refused_emails;
+mod report;
 mod resend;
 mod suppressions;
 mod webhooks;
 
 use std::time::Duration;
 
+use futures_util::{StreamExt as _, stream::BoxStream};
 use postrider_config::{ClientScope, DEFAULT_CLIENT};
 use postrider_email::{delivery::SuppressionReason, message::ClientId};
 use postrider_operations::{
@@ -26,13 +28,17 @@ use postrider_operations::{
     status::{Disclosure, describe_copies},
     suppression_csv::Import,
 };
-use postrider_proto::{v1 as pb, v1::operator_service_server::OperatorService};
+use postrider_proto::{
+    v1 as pb,
+    v1::{message_selection, operator_service_server::OperatorService},
+};
 use postrider_shared_health::ProviderMode;
 use postrider_store::{Actor, AuditSource, LaneMode, MessageStatus, Metadata};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::{
+    connections::connection::until_closing,
     context::{ApiContext, Reply, client_id, read_id, with_memory},
     errors::{self, OrStatus as _},
     layers::auth::{HideAddresses, may_operate},
@@ -56,6 +62,8 @@ impl OperatorApi {
 
 #[tonic::async_trait]
 impl OperatorService for OperatorApi {
+    type GetReportStream = BoxStream<'static, Result<pb::GetReportResponse, Status>>;
+
     async fn list_messages(&self, request: Request<pb::ListMessagesRequest>) -> Reply<pb::ListMessagesResponse> {
         let (own_list, request) = own_list::restrict(self.operator(), request).await?;
         let page_size = read_page_size(request.page_size)?;
@@ -135,6 +143,16 @@ impl OperatorService for OperatorApi {
             _ => String::new(),
         };
         self.context.reply_within_budget(pb::ExportMessagesResponse { csv: page.csv.into(), next_page_token, warning })
+    }
+
+    async fn get_report(&self, request: Request<pb::GetReportRequest>) -> Reply<Self::GetReportStream> {
+        let owner = own_list::owner(&request)?;
+        let (_, extensions, mut request) = request.into_parts();
+        if let Some(owner) = &owner {
+            own_list::narrow(request.filter.get_or_insert_default(), owner, ClientScope::Inspect)?;
+        }
+        let report = self.operator().begin_report(report::read_request(request)?).await.or_status()?;
+        Ok(Response::new(until_closing(&extensions, report::responses(self.operator().clone(), report)).boxed()))
     }
 
     async fn mark_refused_emails_seen(
@@ -219,11 +237,21 @@ impl OperatorService for OperatorApi {
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
-        let (actor, pb::CancelMessagesRequest { selection, dry_run }) = split_actor(request);
+        let owner = own_list::owner(&request)?;
+        let (actor, pb::CancelMessagesRequest { mut selection, dry_run }) = split_actor(request);
+        if let Some(owner) = &owner
+            && let Some(pb::MessageSelection { selection: Some(message_selection::Selection::Filter(filter)) }) =
+                &mut selection
+        {
+            own_list::narrow(filter, owner, ClientScope::Operate)?;
+        }
         let selection = messages::read_selection(selection)?;
         let request = BulkRequest { dry_run, ..BulkRequest::new(selection) };
         let is_preview = request.is_preview_of_ids();
-        let result = self.operator().cancel(&actor, request).await.or_status()?;
+        let result = match &owner {
+            Some(owner) => self.operator().cancel_own(owner, request).await.or_status()?,
+            None => self.operator().cancel(&actor, request).await.or_status()?,
+        };
         Ok(Response::new(pb::CancelMessagesResponse {
             count: result.messages,
             may_have_been_sent: result.may_have_been_sent,

@@ -1,10 +1,11 @@
-//! Restricts `ListMessages` for the scope `list`, which shows a client only its own messages.
+//! Restricts the calls of a client with the scope `list` to its own messages.
 //!
 //! A filter on the client is not enough. A list goes through the messages of all clients, and a page can end at any of
 //! them. So a plain page token can hold the ID of another client's message, and `searched_back_to` its time.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_config::ClientScope;
+use postrider_email::message::ClientId;
 use postrider_operations::operator::Operator;
 use postrider_proto::v1 as pb;
 use postrider_store::PageTokenKey;
@@ -12,7 +13,7 @@ use tonic::{Request, Status};
 
 use super::messages::unknown_token;
 use crate::api::{
-    context::split_client,
+    context::client_id,
     errors::{self, OrStatus as _},
     layers::auth::OnlyOwnMessages,
 };
@@ -22,21 +23,29 @@ pub(super) struct OwnList {
     key: PageTokenKey,
 }
 
+/// The caller, if the call may concern only its own messages.
+pub(super) fn owner<T>(request: &Request<T>) -> Result<Option<ClientId>, Status> {
+    request.extensions().get::<OnlyOwnMessages>().map(|_| client_id(request.metadata().as_ref())).transpose()
+}
+
+/// Narrows a filter to the messages of their owner. To name another client takes the scope `needed`.
+pub(super) fn narrow(filter: &mut pb::MessageFilter, owner: &ClientId, needed: ClientScope) -> Result<(), Status> {
+    if !filter.client.is_empty() && filter.client != owner.as_str() {
+        return Err(errors::scope_missing(needed));
+    }
+    filter.client = owner.to_string();
+    Ok(())
+}
+
 /// Narrows the request to the caller's messages, and decrypts its page token. A caller who may see every client gets no
 /// `OwnList`, and the request as it is.
 pub(super) async fn restrict(
     operator: &Operator,
     request: Request<pb::ListMessagesRequest>,
 ) -> Result<(Option<OwnList>, pb::ListMessagesRequest), Status> {
-    if request.extensions().get::<OnlyOwnMessages>().is_none() {
-        return Ok((None, request.into_inner()));
-    }
-    let (client, mut request) = split_client(request)?;
-    let filter = request.filter.get_or_insert_default();
-    if !filter.client.is_empty() && filter.client != client.as_str() {
-        return Err(errors::scope_missing(ClientScope::Inspect));
-    }
-    filter.client = client.to_string();
+    let (owner, mut request) = (owner(&request)?, request.into_inner());
+    let Some(owner) = owner else { return Ok((None, request)) };
+    narrow(request.filter.get_or_insert_default(), &owner, ClientScope::Inspect)?;
 
     let key = operator.store.outbox.page_token_key().await.or_status()?;
     if !request.page_token.is_empty() {

@@ -36,7 +36,7 @@ select
 from newest
 -- These joins force an index lookup per ID, even if the planner estimates that the table is small.
 cross join lateral (
-    select sender, accepted_at
+    select sender, greatest(accepted_at, send_at) as accepted_at
     from message
     where message.id = newest.message_id
         and message.id >= $6

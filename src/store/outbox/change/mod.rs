@@ -12,8 +12,8 @@ mod records;
 use std::collections::HashSet;
 
 use postrider_email::{
-    delivery::{Event, HistoryEntry, HistoryKind, OutcomeClass, Row, StoredMessage, Unchanged},
-    message::{MessageId, TraceContext},
+    delivery::{Event, HistoryEntry, HistoryKind, OutcomeClass, Row, Status, StoredMessage, Unchanged},
+    message::{MessageId, Priority, TraceContext},
 };
 use postrider_monitoring::telemetry;
 use sqlx::{PgExecutor, types::Json};
@@ -25,7 +25,7 @@ use super::manage::history::condensed_entries;
 use crate::{
     ContentFault, LaneId, Outbox, StoreError, Wait,
     database::{BY_INDEX, Database, Tx},
-    day::id_range,
+    day::{by_span, id_range},
     events::read_reports,
 };
 
@@ -44,6 +44,7 @@ pub struct Change {
     pub now: OffsetDateTime,
     pub(crate) before: Row,
     pub(crate) client: String,
+    priority: Priority,
     pub(crate) addresses: Vec<String>,
     pub(crate) size_bytes: u64,
     /// Identifies our account with the provider of the last recorded attempt.
@@ -153,7 +154,7 @@ impl Outbox {
         decide: impl Fn(&mut Change),
     ) -> Result<Vec<Change>, StoreError> {
         let mut all = Vec::new();
-        for ids in distinct(ids).chunks(MAX_LOCKED) {
+        for ids in &batches(ids) {
             let transaction = || async {
                 let (tx, mut changes) = begin(&self.database, ids, mode, extent).await?;
                 changes.iter_mut().for_each(&decide);
@@ -166,10 +167,21 @@ impl Outbox {
 
     /// Writes the changes, unless it is a dry run, and ends the transaction.
     pub(crate) async fn commit(&self, mut tx: Tx, changes: &[Change], mode: Mode) -> sqlx::Result<()> {
-        let written = if mode == Mode::Write { write(&mut tx, changes).await?.len() } else { 0 };
+        let written = if mode == Mode::Write { write(&mut tx, changes).await? } else { HashSet::new() };
         tx.commit().await?;
-        self.statistics.record_status_changes(written);
+        self.count_written(changes.iter().filter(|change| written.contains(&change.id)));
         Ok(())
+    }
+
+    /// Counts changes that are committed, for the statistics and the metrics.
+    pub(crate) fn count_written<'a>(&self, changes: impl Iterator<Item = &'a Change> + Clone) {
+        self.statistics.record_status_changes(changes.clone().count());
+        for change in changes.filter(|change| change.before.status.is_queued()) {
+            let status = change.message.row.status;
+            if status.is_failed() || status == Status::Expired {
+                telemetry::count_unsent(change.priority, 1);
+            }
+        }
     }
 
     /// Writes the spans of the messages that have left the queue without a round, or have left the failed ones.
@@ -261,6 +273,7 @@ pub(crate) async fn read(tx: &mut Tx, ids: &[Uuid], extent: Extent) -> sqlx::Res
             now: row.now,
             before,
             client: row.client.unwrap_or_default(),
+            priority: row.priority.as_deref().and_then(Priority::parse).unwrap_or_default(),
             addresses,
             size_bytes: row.size_bytes.map_or(0, i64::unsigned_abs),
             account: row.account,
@@ -295,6 +308,12 @@ pub(crate) fn position(changes: &[Change], id: Uuid) -> Option<usize> {
 
 pub(crate) fn find(changes: &[Change], id: MessageId) -> Option<&Change> {
     position(changes, id.as_uuid()).map(|index| &changes[index])
+}
+
+/// The IDs in their order, each once, divided among transactions.
+pub(crate) fn batches(ids: &[Uuid]) -> Vec<Vec<Uuid>> {
+    let spans = by_span(distinct(ids), |id| *id);
+    spans.iter().rev().flat_map(|span| span.chunks(MAX_LOCKED)).map(<[Uuid]>::to_vec).collect()
 }
 
 /// The IDs in their order, each once.

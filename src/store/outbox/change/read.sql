@@ -10,7 +10,7 @@ select
     unfinished.version as "version?",
     coalesce(unfinished.columns, final.columns) as "columns!: Json<RowRecord>",
     unfinished.lane as "lane?", unfinished.size_bytes as "size_bytes?", unfinished.account as "account?",
-    message.client as "client?", message.recipients as "recipients?",
+    message.client as "client?", message.recipients as "recipients?", message.priority::text as "priority?",
     message.traceparent as "traceparent?", message.tracestate as "tracestate?",
     message.is_erased is true as "is_erased!",
     $4 and is_marked_sensitive(wanted.id) as "is_sensitive!",
@@ -40,7 +40,7 @@ left join lateral (
     limit 1
 ) as final on true
 left join lateral (
-    select client, recipients, traceparent, tracestate, octet_length(content) = 0 as is_erased
+    select client, recipients, priority, traceparent, tracestate, octet_length(content) = 0 as is_erased
     from message
     where message.id = wanted.id
         and message.id between $2 and $3

@@ -29,7 +29,7 @@ use super::Outbox;
 use crate::{
     StoreError,
     content_store::{Location, PartRead, RequestErrorKind},
-    day::{Day, id_range},
+    day::{Day, by_span, id_range},
     error::{read_priority, unreadable},
     read_suppressed,
 };
@@ -158,8 +158,10 @@ impl Outbox {
         bytes: usize,
         reader: Reader,
     ) -> Result<Vec<MessageRead>, StoreError> {
-        let mut found: HashMap<Uuid, ContentRow> =
-            self.read_content_rows(ids, bytes).await?.into_iter().map(|row| (row.id, row)).collect();
+        let mut found = HashMap::<Uuid, ContentRow>::new();
+        for span in by_span(ids.to_vec(), |id| id.as_uuid()) {
+            found.extend(self.read_content_rows(&span, bytes).await?.into_iter().map(|row| (row.id, row)));
+        }
         let mut rows: Vec<Result<ParsedRow, StoreError>> = Vec::with_capacity(ids.len());
         for id in ids {
             rows.push(match found.remove(&id.as_uuid()) {

@@ -111,7 +111,7 @@ impl Outbox {
             return Ok(Vec::new());
         }
         let changes = self.database.general_pool.with_retries("recover", || self.try_reclaim(found, request)).await?;
-        self.statistics.record_status_changes(changes.len());
+        self.count_written(changes.iter());
         let has_second_wait = |change: &&Change| change.message.row.give_up_at > change.before.give_up_at;
         let is_given_up =
             |change: &&Change| change.added_entries().iter().any(|entry| entry.kind == HistoryKind::GaveUp);

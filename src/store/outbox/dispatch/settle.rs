@@ -113,7 +113,7 @@ impl Outbox {
             finished.filter(|change| change.message.row.status == Status::SuccessSent && change.addresses.len() > 1);
         Box::pin(partly_sent::record(&mut tx, &Vec::from_iter(sent.map(|change| change.id)))).await?;
         tx.commit().await?;
-        self.statistics.record_status_changes(written.len());
+        self.count_written(changes.iter().filter(|change| written.contains(&change.id)));
         ended.into_iter().for_each(|(index, settlement)| trace_end(&changes[index], settlement));
         Ok(results)
     }

@@ -23,6 +23,28 @@ impl Outbox {
         ids: &[MessageId],
         client: Option<&ClientId>,
     ) -> Result<Vec<Option<Status>>, StoreError> {
+        let changes = self.cancel_as_application(ids, client, Mode::Write).await?;
+        Ok(ids.iter().map(|id| Some(change::find(&changes, *id)?.message.row.status)).collect())
+    }
+
+    /// Like [`cancel`](Self::cancel), with the result of [`cancel_many`](Self::cancel_many).
+    #[boxed]
+    pub async fn cancel_own(
+        &self,
+        ids: &[MessageId],
+        client: &ClientId,
+        mode: Mode,
+    ) -> Result<Vec<(Uuid, bool)>, StoreError> {
+        Ok(canceled(&self.cancel_as_application(ids, Some(client), mode).await?).collect())
+    }
+
+    /// Returns only the client's messages.
+    async fn cancel_as_application(
+        &self,
+        ids: &[MessageId],
+        client: Option<&ClientId>,
+        mode: Mode,
+    ) -> Result<Vec<Change>, StoreError> {
         self.hold_before_change().await?;
         let is_own = |change: &Change| client.is_none_or(|client| client.as_str() == change.client);
         let cancel = |change: &mut Change| {
@@ -30,10 +52,12 @@ impl Outbox {
                 change.apply(Event::Canceled(Canceler::Application));
             }
         };
-        let changes = self.change("cancel", &change::uuids(ids), Mode::Write, cancel).await?;
-        self.trace_ends(&changes);
-        let found = ids.iter().map(|id| change::find(&changes, *id).filter(|change| is_own(change)));
-        Ok(found.map(|change| Some(change?.message.row.status)).collect())
+        let mut changes = self.change("cancel", &change::uuids(ids), mode, cancel).await?;
+        changes.retain(is_own);
+        if mode == Mode::Write {
+            self.trace_ends(&changes);
+        }
+        Ok(changes)
     }
 
     /// Cancels messages of any client as an operator does, and also their automatic copies that are still to be made.
@@ -42,17 +66,15 @@ impl Outbox {
     #[boxed]
     pub async fn cancel_many(&self, ids: &[MessageId], mode: Mode) -> Result<Vec<(Uuid, bool)>, StoreError> {
         self.hold_before_change().await?;
-        let mut canceled = Vec::new();
-        for ids in change::distinct(&change::uuids(ids)).chunks(change::MAX_LOCKED) {
+        let mut all = Vec::new();
+        for ids in &change::batches(&change::uuids(ids)) {
             let changes = self.database.general_pool.with_retries("cancel", || self.try_cancel(ids, mode)).await?;
             if mode == Mode::Write {
                 self.trace_ends(&changes);
             }
-            // Of a finished message, only the automatic copy was canceled.
-            let may_be_sent = |one: &Change| !one.before.status.is_finished() && one.message.may_have_been_sent();
-            canceled.extend(changes.iter().filter(|one| one.is_applied()).map(|one| (one.id, may_be_sent(one))));
+            all.extend(canceled(&changes));
         }
-        Ok(canceled)
+        Ok(all)
     }
 
     async fn try_cancel(&self, ids: &[Uuid], mode: Mode) -> sqlx::Result<Vec<Change>> {
@@ -70,4 +92,11 @@ impl Outbox {
         }
         self.commit(tx, &changes, mode).await.map(|()| changes)
     }
+}
+
+/// The messages that were canceled, each with whether it may have been sent.
+fn canceled(changes: &[Change]) -> impl Iterator<Item = (Uuid, bool)> {
+    // Of a finished message, only the automatic copy was canceled.
+    let may_be_sent = |one: &Change| !one.before.status.is_finished() && one.message.may_have_been_sent();
+    changes.iter().filter(|one| one.is_applied()).map(move |one| (one.id, may_be_sent(one)))
 }

@@ -11,7 +11,7 @@ impl Outbox {
     #[boxed]
     pub async fn confirm(&self, ids: &[MessageId], text: &str, mode: Mode) -> Result<Vec<Change>, StoreError> {
         let mut all = Vec::new();
-        for ids in change::distinct(&change::uuids(ids)).chunks(change::MAX_LOCKED) {
+        for ids in &change::batches(&change::uuids(ids)) {
             all.extend(self.database.general_pool.with_retries("settle", || self.try_confirm(ids, text, mode)).await?);
         }
         Ok(all)

@@ -29,7 +29,7 @@ use crate::{
     ContentFault, MessageStatus, StoreError,
     cluster::HEARTBEAT_TIMEOUT,
     database::Runner,
-    day::id_range,
+    day::{by_span, id_range},
     error::{interval, read_id, read_priority, unreadable},
     events::read_reports,
     outbox::restored::RESTORED,
@@ -114,9 +114,9 @@ struct StatusRow {
 }
 
 impl Outbox {
-    /// Returns the status and history of messages from one consistent snapshot, in the order of `ids`. Leaves out
-    /// unknown messages, and those of other clients if `client` is given. Runs one SQL statement, another if a history
-    /// is long, and another if there are delivery events.
+    /// Returns the status and history of messages in the order of `ids`. Leaves out unknown messages, and those of
+    /// other clients if `client` is given. Runs one SQL statement for those of a month, which gives them one snapshot.
+    /// Runs another if a history is long, and another if there are delivery events.
     #[boxed]
     pub async fn status(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<Vec<MessageStatus>, StoreError> {
         let snapshots = self.statuses(ids, client).await?;
@@ -246,6 +246,24 @@ async fn status_rows(pool: &Runner, requests: &[StatusRequest]) -> sqlx::Result<
 async fn status_rows_up_to(
     pool: &Runner,
     requests: &[StatusRequest],
+    max_entries: usize,
+) -> sqlx::Result<Vec<StatusRow>> {
+    let numbered = Vec::from_iter((1..).zip(requests));
+    let mut rows = Vec::new();
+    for span in by_span(numbered, |(_, request)| request.id.as_uuid()) {
+        let (numbers, requests): (Vec<i64>, Vec<&StatusRequest>) = span.into_iter().unzip();
+        for mut row in status_rows_of_span(pool, &requests, max_entries).await? {
+            row.request_number = numbers[row.request_number.unsigned_abs() as usize - 1];
+            rows.push(row);
+        }
+    }
+    rows.sort_by_key(|row| row.request_number);
+    Ok(rows)
+}
+
+async fn status_rows_of_span(
+    pool: &Runner,
+    requests: &[&StatusRequest],
     max_entries: usize,
 ) -> sqlx::Result<Vec<StatusRow>> {
     let ids: Vec<Uuid> = requests.iter().map(|request| request.id.as_uuid()).collect();

@@ -34,7 +34,7 @@ impl Outbox {
     #[boxed]
     pub async fn retry(&self, ids: &[MessageId], mut options: RetryOptions) -> Result<Vec<Change>, StoreError> {
         let mut all = Vec::new();
-        for ids in change::distinct(&change::uuids(ids)).chunks(change::MAX_LOCKED) {
+        for ids in &change::batches(&change::uuids(ids)) {
             let changes = self.database.general_pool.with_retries("retry", || self.try_retry(ids, options)).await?;
             let retried = changes.iter().filter(|change| change.is_applied()).count() as u64;
             options.limit = options.limit.map(|limit| limit - retried);

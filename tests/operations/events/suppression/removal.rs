@@ -34,8 +34,8 @@ async fn undoing_an_import_keeps_the_entries_from_before_it() {
     let file = format!("Name,Email,Address,Tags,Created\n{rows}");
 
     let refused = command(&app, "import -", &file).await;
-    assert!(refused.code == 2 && refused.err.contains("read as a table with addresses"), "{refused:?}");
-    let imported = command(&app, "import - --reason manual", &file).await;
+    assert!(refused.code == 2 && refused.err.contains("columns or words that Postrider does not know"), "{refused:?}");
+    let imported = command(&app, "import - --all-rows --reason manual", &file).await;
     assert!(imported.expect_success().contains("1499 added"), "{imported:?}");
     let undo = imported.err.lines().find_map(|line| line.split_once("to undo it: postrider suppressions ")).unwrap().1;
     let too_much = command(&app, "remove --file -", &file).await;

@@ -4,7 +4,10 @@ use super::{
     Filter,
     filter::{is_for_pending, status_names},
 };
-use crate::{Outbox, StoreError, day::Day};
+use crate::{
+    Outbox, StoreError,
+    day::{Day, MAX_DAYS_PER_STATEMENT},
+};
 
 /// A day with fewer messages is sparse: planning a statement for it costs more than examining them. A single failed
 /// message keeps its day for months, so most days can be like that.
@@ -36,9 +39,8 @@ impl Outbox {
         let mut groups = Vec::new();
         for neighbors in rows.chunk_by(|one, other| is_for_pending(filter) || (one.is_sparse && other.is_sparse)) {
             let days = DayGroup::from_iter(neighbors.iter().filter(|row| row.has_status).map(|row| Day::from(row.day)));
-            if !days.is_empty() {
-                groups.push(days);
-            }
+            let max_days = if is_for_pending(filter) { usize::MAX } else { MAX_DAYS_PER_STATEMENT };
+            groups.extend(days.chunks(max_days).map(<[Day]>::to_vec));
         }
         Ok(groups)
     }

@@ -70,13 +70,20 @@ pub(super) fn is_for_pending(filter: &Filter) -> bool {
     filter.results == [EmailResult::Pending] && filter.recipient_domain.is_none()
 }
 
-/// Returns the range of ids that the time conditions allow. The upper bound is exclusive.
+/// Returns the range of ids that the time conditions allow. The upper bound is exclusive. Older messages can match too if
+/// they were [sent later](Filter::includes_sent_later) or [scheduled](scheduled_since).
 pub(super) fn id_range(filter: &Filter) -> (Uuid, Uuid) {
+    let before = filter.accepted_before.into_iter().chain(filter.due_before).min();
     (
-        filter.accepted_after.map_or(Uuid::nil(), |time| first_id_at(time, 0)),
+        filter.accepted_after.max(filter.due_after).map_or(Uuid::nil(), |time| first_id_at(time, 0)),
         // An id has only whole milliseconds, so the millisecond of the time itself must be included.
-        filter.accepted_before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
+        before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
     )
+}
+
+/// If the range of ids begins with `due_after`, that time. An older message matches only if its `send_at` is as late.
+pub(super) fn scheduled_since(filter: &Filter) -> Option<OffsetDateTime> {
+    filter.due_after.filter(|_| filter.due_after >= filter.accepted_after)
 }
 
 /// Returns the lowest possible id for `time` plus `later_ms`. The first 48 bits of a UUIDv7 are its time in

@@ -110,7 +110,7 @@ impl<T: Listed> PageBuilder<T> {
             self.left_out = Some(self.messages.remove(index).summary().id.as_uuid());
         }
         let SearchMatch { address, name, value, .. } = &message.matched;
-        let texts = [&message.subject, address, name, value].into_iter().flatten().chain(&message.request.tags);
+        let texts = [&message.subject, address, name, value].into_iter().flatten().chain(&message.tags);
         self.bytes += texts.chain(&message.recipients).map(String::len).sum::<usize>() + row.added_bytes();
         self.end = Some(PageCursor::new(phase, message.id.as_uuid()));
         self.has_exact_matches |= phase == Phase::Exact;

@@ -6,6 +6,7 @@
 --  $4      whether to read only unfinished messages
 --  $5      whether to read only failed messages, which have a separate index
 --  $6      the client, if only its messages are wanted. Unfinished messages have no such index
+--  $7      the earliest `send_at`, if only scheduled messages are wanted. Unfinished messages ignore this too
 select
     coalesce(array_agg(id order by id desc), '{}') as "ids!",
     coalesce(array_agg(size_bytes order by id desc), '{}') as "sizes!"
@@ -17,6 +18,7 @@ from (
             and id < $2
             and not $4::boolean
             and ($6::text is null or client collate "C" = $6)
+            and ($7::timestamptz is null or send_at >= $7)
         order by id desc
         limit $3
     )

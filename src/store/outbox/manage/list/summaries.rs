@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use postrider_email::{
     delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status},
-    message::{ClientId, MessageId},
+    message::{ClientId, MessageId, Priority},
 };
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
@@ -22,8 +22,8 @@ use crate::{
     Outbox, StoreError,
     address_pattern::AddressPattern,
     database::{BY_INDEX, Tx},
-    day::id_range,
-    error::unreadable,
+    day::{Day, MAX_DAYS_PER_STATEMENT, id_range},
+    error::{read_priority, unreadable},
     outbox::dispatch::history::read_provider,
 };
 
@@ -37,6 +37,12 @@ pub struct Summary {
     pub status: Option<Status>,
     /// When it was accepted.
     pub accepted_at: OffsetDateTime,
+    /// Its `send_at`, or else when it was accepted.
+    pub due_since: OffsetDateTime,
+    pub priority: Priority,
+    /// Its From address.
+    pub sender: String,
+    pub tags: Vec<String>,
     /// When the message is next due. Also `None` while it is blocked.
     pub due_at: Option<OffsetDateTime>,
     /// When it was finished.
@@ -96,6 +102,10 @@ struct SummaryRow {
     id: Uuid,
     client: String,
     accepted_at: OffsetDateTime,
+    due_since: OffsetDateTime,
+    priority: String,
+    sender: String,
+    tags: Vec<String>,
     recipients: Vec<String>,
     correlation_id: String,
     document_type: Option<String>,
@@ -245,7 +255,11 @@ async fn read_matching(
         required_event(filter).map(DeliveryEventKind::as_str),
         filter.is_held,
         filter.is_by_result() && search.is_none() && filter.recipient.is_none() && filter.recipient_domain.is_none(),
-        filter.is_copy
+        filter.is_copy,
+        filter.due_after,
+        filter.due_before,
+        filter.priority.map(Priority::as_str),
+        Day::from_id(min_id).plus(-(MAX_DAYS_PER_STATEMENT as i64)).first_id()
     )
     .fetch_all(tx)
     .await
@@ -259,6 +273,10 @@ impl SummaryRow {
             client: ClientId::new(&self.client),
             status: self.status.as_deref().and_then(Status::parse),
             accepted_at: self.accepted_at,
+            due_since: self.due_since,
+            priority: read_priority(&self.priority)?,
+            sender: self.sender,
+            tags: self.tags,
             due_at: self.due_at,
             finished_at: self.finished_at,
             attempts: u32::try_from(self.attempts.unwrap_or(0)).unwrap_or(0),

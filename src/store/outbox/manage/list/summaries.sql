@@ -40,7 +40,10 @@ with wanted as not materialized (
         $31::text as event_kind,
         $32::boolean as only_held,
         $33::boolean as skips_further_tries,
-        $34::boolean as only_copies
+        $34::boolean as only_copies,
+        $35::timestamptz as due_after,
+        $36::timestamptz as due_before,
+        $37::text as priority
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -58,7 +61,7 @@ history as not materialized (
 request as not materialized (
     select
         id, message.client, accepted_at, recipients, message.correlation_id, message.document_type, idempotency_key,
-        traceparent
+        traceparent, message.sender, tags, message.priority, greatest(accepted_at, send_at) as due_since
     from message, wanted
     where id between $2 and $3
         and (wanted.client is null or message.client = wanted.client)
@@ -75,6 +78,9 @@ request as not materialized (
                     and (recipient_domain is null or split_part(own, '@', -1) = recipient_domain)
             )
         )
+        and (wanted.priority is null or message.priority::text = wanted.priority)
+        and (due_after is null or greatest(accepted_at, send_at) >= due_after)
+        and (due_before is null or greatest(accepted_at, send_at) < due_before)
         and (accepted_before is null or accepted_at < accepted_before)
         and (
             accepted_after is null
@@ -98,7 +104,7 @@ request as not materialized (
 -- Those of them that belong to this phase of a search. The conditions must agree with `find_by_index.sql`: a match that
 -- only this statement considers exact would be missing from both phases.
 searched as not materialized (
-    select id, request.client, accepted_at, recipients, request.correlation_id, request.document_type, idempotency_key
+    select request.*
     from request, wanted
     where is_exact is null
         or is_exact = coalesce(
@@ -180,7 +186,8 @@ examined as not materialized (
         and (
             not (skips_further_tries and exists (select from copy_link))
             or (
-                select (select true from message where message.id = first_id)
+                -- $38 is a month before $2. Rust leaves out the copy of an older message.
+                select (select true from message where message.id = first_id and message.id between $38 and $3)
                 from copies
                 where message_id = given.id
                     and copies.recipients is distinct from '{}'
@@ -193,6 +200,8 @@ examined as not materialized (
 select
     examined.id as "id!", message.client as "client!", message.accepted_at as "accepted_at!",
     message.recipients as "recipients!", message.correlation_id as "correlation_id!",
+    message.sender as "sender!", message.tags as "tags!", message.priority::text as "priority!",
+    message.due_since as "due_since!",
     message.document_type as "document_type?", state.status::text as "status?", state.due_at as "due_at?",
     state.finished_at as "finished_at?", state.attempts as "attempts?", state.rounds as "rounds?",
     state.last_provider as "last_provider?", state.last_class::text as "last_class?", state.last_code as "last_code?",

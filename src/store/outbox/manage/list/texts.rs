@@ -64,20 +64,17 @@ impl MessageTexts {
     }
 }
 
-/// What a list shows of the request, besides its subject and recipients.
+/// What a list shows of the request, and reads together with its subject.
 #[derive(Clone, Default, PartialEq)]
 pub struct RequestFields {
-    pub sender: String,
     /// `None` if the client has not chosen it, or the message was erased.
     pub idempotency_key: Option<String>,
     /// `TO`, `CC` or `BCC` for each recipient. The list is empty if the content is gone.
     pub roles: Vec<&'static str>,
-    pub tags: Vec<String>,
 }
 
 struct TextsRow {
     id: Uuid,
-    sender: String,
     recipients: Vec<String>,
     document_type: Option<String>,
     tags: Vec<String>,
@@ -120,7 +117,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             r#"
             select
                 wanted.id as "id!", found.recipients as "recipients!", found.document_type as "document_type?",
-                found.sender as "sender!", found.tags as "tags!",
+                found.tags as "tags!",
                 found.idempotency_key as "idempotency_key?", found.correlation_id as "correlation_id!",
                 found.is_correlation_id_chosen as "is_correlation_id_chosen!", found.is_erased as "is_erased!",
                 found.metadata as "metadata?", found.prefix as "prefix!", found.send_at as "send_at!", now() as "now!",
@@ -129,7 +126,7 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             cross join lateral (
                 select
                     recipients, idempotency_key, correlation_id, metadata, greatest(accepted_at, send_at) as send_at,
-                    sender, tags, document_type,
+                    tags, document_type,
                     correlation_id not in (substr(traceparent, 4, 32), id::text) as is_correlation_id_chosen,
                     $5::text = any (recipients || sender) as is_erased,
                     substring(content for $4::integer) as prefix
@@ -189,8 +186,7 @@ impl TextsRow {
             names: head.to.into_iter().chain(head.cc).chain(head.bcc).map(|mailbox| mailbox.name).collect(),
             labels: self
                 .tags
-                .iter()
-                .cloned()
+                .into_iter()
                 .chain(self.document_type)
                 .chain(self.idempotency_key)
                 .chain([self.correlation_id])
@@ -200,7 +196,7 @@ impl TextsRow {
             privacy,
             whole_subject: head.subject,
             is_sensitive,
-            request: RequestFields { sender: self.sender, idempotency_key: chosen_key, roles, tags: self.tags },
+            request: RequestFields { idempotency_key: chosen_key, roles },
         }
     }
 }
@@ -241,7 +237,6 @@ mod tests {
             let length = head_length(&prefix).unwrap_or(prefix.len());
             let row = TextsRow {
                 id: Uuid::nil(),
-                sender: String::new(),
                 recipients: Vec::new(),
                 document_type: None,
                 tags: Vec::new(),

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{
     Filter,
-    filter::{id_range, is_for_pending, is_for_unfinished},
+    filter::{id_range, is_for_pending, is_for_unfinished, scheduled_since},
 };
 use crate::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code};
 
@@ -155,11 +155,9 @@ impl Outbox {
     /// Returns the next window by reading the day's ids in order. If the filter selects only unfinished messages,
     /// finished messages are not read. Runs one transaction.
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
-        // Only a filter that includes those sent later has bounds that end before its period.
-        let (first_in_period, _) = id_range(filter);
-        if let Some(since) = filter.accepted_after
-            && bounds.below <= first_in_period
-        {
+        let is_before_period = bounds.below <= id_range(filter).0;
+        let scheduled_since = scheduled_since(filter).filter(|_| is_before_period);
+        if let Some(since) = filter.accepted_after.filter(|_| is_before_period && scheduled_since.is_none()) {
             return self.scan_sent_later(since, bounds).await;
         }
         let only_unfinished = is_for_unfinished(filter);
@@ -176,7 +174,8 @@ impl Outbox {
                 sql_limit(bounds.size),
                 only_unfinished,
                 only_failed,
-                filter.client.as_ref().map(ClientId::as_str)
+                filter.client.as_ref().map(ClientId::as_str),
+                scheduled_since
             )
         };
         let found = database.fetch_one_with_retries("examine", statement).await?;
