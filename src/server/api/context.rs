@@ -31,9 +31,22 @@ const CORRELATION_ID_HEADERS: [&str; 2] = ["x-correlation-id", "x-request-id"];
 
 pub(super) type Reply<T> = Result<Response<T>, Status>;
 
-/// Builds a response whose memory stays reserved until it is sent.
-pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Response<T> {
+/// A smaller answer fits into a few packets anyway, and starting a compressor costs more than sending it.
+const MIN_COMPRESSED_BYTES: usize = 4096;
+
+/// Builds a response that is compressed only if it is large.
+pub(super) fn reply<T: prost::Message>(answer: T) -> Response<T> {
+    let is_small = answer.encoded_len() < MIN_COMPRESSED_BYTES;
     let mut response = Response::new(answer);
+    if is_small {
+        response.disable_compression();
+    }
+    response
+}
+
+/// Builds a response whose memory stays reserved until it is sent.
+pub(super) fn with_memory<T: prost::Message>(answer: T, memory: Option<AnswerMemory>) -> Response<T> {
+    let mut response = reply(answer);
     if let Some(memory) = memory {
         response.extensions_mut().insert(memory);
     }

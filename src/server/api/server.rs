@@ -181,12 +181,11 @@ fn routes(
     let operator = OperatorApi { context: ApiContext::clone(&email.context) };
     let rules = email.context.intake.rules().clone();
     let (budget, max_request_bytes) = (email.context.memory.clone(), settings.server.max_request_bytes);
+    // This service compresses no answer. Nearly all are small, and tonic cannot exempt the small messages of a stream.
     let email = EmailServiceServer::new(email)
         .max_decoding_message_size(max_request_bytes)
         .accept_compressed(CompressionEncoding::Gzip)
-        .accept_compressed(CompressionEncoding::Zstd)
-        .send_compressed(CompressionEncoding::Gzip)
-        .send_compressed(CompressionEncoding::Zstd);
+        .accept_compressed(CompressionEncoding::Zstd);
     let operator = OperatorServiceServer::new(operator)
         .max_decoding_message_size(max_request_bytes)
         .accept_compressed(CompressionEncoding::Gzip)

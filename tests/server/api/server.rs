@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use postrider_proto::v1::GetStatusRequest;
+use postrider_proto::v1::{GetStatusRequest, ListMessagesRequest};
 use postrider_test_support::service::service;
 use prost::Message as _;
 use prost_types::FileDescriptorProto;
@@ -76,12 +76,37 @@ async fn shutdown_waits_for_calls_in_progress() {
 }
 
 #[tokio::test]
-async fn requests_and_responses_may_be_compressed() {
+async fn requests_may_be_compressed_and_the_answers_to_an_application_are_not() {
     let service = service().await;
-    for (encoding, name) in [(CompressionEncoding::Gzip, "gzip"), (CompressionEncoding::Zstd, "zstd")] {
+    for encoding in [CompressionEncoding::Gzip, CompressionEncoding::Zstd] {
         let mut client = client(&service).await.send_compressed(encoding).accept_compressed(encoding);
-        let answer = client.send_email(request()).await.expect("accepted");
-        assert_eq!(answer.metadata().get("grpc-encoding").expect("an encoding"), name);
+        let sent = client.send_email(request()).await.expect("accepted");
+        assert_eq!(sent.metadata().get("grpc-encoding"), None);
+        let which = GetStatusRequest { message_id: sent.into_inner().message_id, ..Default::default() };
+        assert_eq!(client.get_status(which).await.expect("found").metadata().get("grpc-encoding"), None);
+    }
+}
+
+#[tokio::test]
+async fn only_a_long_list_is_compressed() {
+    let service = service().await;
+    let mut client = client(&service).await;
+    for _ in 0..80 {
+        client.send_email(request()).await.expect("accepted");
+    }
+    let http = reqwest::Client::builder().http2_prior_knowledge().no_proxy().build().expect("a client");
+    for encoding in ["gzip", "zstd"] {
+        for (page_size, is_compressed) in [(1, false), (80, true)] {
+            let message = ListMessagesRequest { page_size, ..Default::default() }.encode_to_vec();
+            let length = u32::try_from(message.len()).expect("a short request").to_be_bytes();
+            let call = http
+                .post(format!("http://{}/postrider.v1.OperatorService/ListMessages", service.address))
+                .header("content-type", "application/grpc")
+                .header("grpc-accept-encoding", encoding)
+                .body([&[0], &length[..], &message].concat());
+            let frame = call.send().await.expect("answered").bytes().await.expect("a body");
+            assert_eq!(frame[0] == 1, is_compressed, "{encoding}, {page_size} messages");
+        }
     }
 }
 

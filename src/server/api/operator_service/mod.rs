@@ -39,7 +39,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     connections::connection::until_closing,
-    context::{ApiContext, Reply, client_id, read_id, with_memory},
+    context::{ApiContext, Reply, client_id, read_id, reply, with_memory},
     errors::{self, OrStatus as _},
     layers::auth::{HideAddresses, may_operate},
 };
@@ -163,7 +163,7 @@ impl OperatorService for OperatorApi {
         let client =
             webhooks::read_client(&request.client)?.ok_or_else(|| errors::invalid_field("client", "is missing"))?;
         let count = self.operator().mark_refused_emails_seen(&actor, &client).await.or_status()?;
-        Ok(Response::new(pb::MarkRefusedEmailsSeenResponse { count: count.try_into().unwrap_or(i64::MAX) }))
+        Ok(reply(pb::MarkRefusedEmailsSeenResponse { count: count.try_into().unwrap_or(i64::MAX) }))
     }
 
     async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
@@ -214,7 +214,7 @@ impl OperatorService for OperatorApi {
         let is_preview = request.is_preview_of_ids();
         let result = self.operator().retry(&actor, request).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
-        Ok(Response::new(pb::RetryMessagesResponse {
+        Ok(reply(pb::RetryMessagesResponse {
             count: result.messages,
             skipped,
             may_have_arrived: result.skipped,
@@ -227,13 +227,13 @@ impl OperatorService for OperatorApi {
         let may_operate = may_operate(&request);
         let (actor, request) = split_actor(request);
         let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await.or_status()?;
-        Ok(Response::new(resend::response(resent)))
+        Ok(reply(resend::response(resent)))
     }
 
     async fn resend_messages(&self, request: Request<pb::ResendMessagesRequest>) -> Reply<pb::ResendMessagesResponse> {
         let (actor, request) = split_actor(request);
         let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await.or_status()?;
-        Ok(Response::new(resend::bulk_response(&request, page)))
+        Ok(reply(resend::bulk_response(&request, page)))
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
@@ -252,7 +252,7 @@ impl OperatorService for OperatorApi {
             Some(owner) => self.operator().cancel_own(owner, request).await.or_status()?,
             None => self.operator().cancel(&actor, request).await.or_status()?,
         };
-        Ok(Response::new(pb::CancelMessagesResponse {
+        Ok(reply(pb::CancelMessagesResponse {
             count: result.messages,
             may_have_been_sent: result.may_have_been_sent,
             message_ids: previewed_ids(&result, is_preview),
@@ -270,7 +270,7 @@ impl OperatorService for OperatorApi {
         let is_preview = request.is_preview_of_ids();
         let result = self.operator().confirm(&actor, request, &note).await.or_status()?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
-        Ok(Response::new(pb::ConfirmMessagesResponse {
+        Ok(reply(pb::ConfirmMessagesResponse {
             count: result.messages,
             skipped,
             message_ids: previewed_ids(&result, is_preview),
@@ -281,7 +281,7 @@ impl OperatorService for OperatorApi {
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
         let (actor, request) = split_actor(request);
         let page = self.operator().erase(&actor, erasure::read_request(&request)?).await;
-        Ok(Response::new(erasure::response(&request, page.or_status()?)))
+        Ok(reply(erasure::response(&request, page.or_status()?)))
     }
 
     async fn list_failed_webhooks(
@@ -303,7 +303,7 @@ impl OperatorService for OperatorApi {
         let (actor, request) = split_actor(request);
         let (client, event) = webhooks::read_retry(&request)?;
         let count = self.operator().retry_webhooks(&actor, &client, event).await.or_status()?;
-        Ok(Response::new(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) }))
+        Ok(reply(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) }))
     }
 
     async fn list_suppressions(
@@ -327,7 +327,7 @@ impl OperatorService for OperatorApi {
         let client = input::client("client", &request.client).or_status()?;
         let added =
             self.operator().add_suppression(&actor, &address, client, reason, request.detail).await.or_status()?;
-        Ok(Response::new(pb::AddSuppressionResponse { added }))
+        Ok(reply(pb::AddSuppressionResponse { added }))
     }
 
     async fn remove_suppression(
@@ -341,7 +341,7 @@ impl OperatorService for OperatorApi {
             .await
             .or_status()?;
         let providers = result.providers.into_iter().map(suppressions::removal).collect();
-        Ok(Response::new(pb::RemoveSuppressionResponse { removed: result.count, providers }))
+        Ok(reply(pb::RemoveSuppressionResponse { removed: result.count, providers }))
     }
 
     async fn remove_suppressions(
@@ -352,7 +352,7 @@ impl OperatorService for OperatorApi {
         let removal = suppressions::read_entry_removal(&request)?;
         let (removed, page) =
             self.operator().remove_matching_entries(&actor, removal, &request.page_token).await.or_status()?;
-        Ok(Response::new(pb::RemoveSuppressionsResponse {
+        Ok(reply(pb::RemoveSuppressionsResponse {
             removed,
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
@@ -367,7 +367,7 @@ impl OperatorService for OperatorApi {
         let result =
             self.operator().import_suppressions(&actor, suppressions::read_import(request)?).await.or_status()?;
         let Import { format, found, skipped, invalid, row_errors, entries: _ } = result.file;
-        Ok(Response::new(pb::ImportSuppressionsResponse {
+        Ok(reply(pb::ImportSuppressionsResponse {
             found,
             added: result.added,
             skipped,
@@ -405,14 +405,7 @@ impl OperatorService for OperatorApi {
         let versions = running.into_iter().map(overview::running_version).collect();
         let saved_by_failover = self.context.store.statistics.recent_totals().await.or_status()?.saved_by_failover();
         let overview = to_proto::overview(&counts, &oldest_due);
-        Ok(Response::new(pb::GetOverviewResponse {
-            deliveries,
-            demotions,
-            clients,
-            versions,
-            saved_by_failover,
-            ..overview
-        }))
+        Ok(reply(pb::GetOverviewResponse { deliveries, demotions, clients, versions, saved_by_failover, ..overview }))
     }
 
     async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
@@ -421,7 +414,7 @@ impl OperatorService for OperatorApi {
         if request.extensions().get::<HideAddresses>().is_some() {
             found.iter_mut().for_each(problems::hide_addresses);
         }
-        Ok(Response::new(problems::list(&found, &situation)))
+        Ok(reply(problems::list(&found, &situation)))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
@@ -436,7 +429,7 @@ impl OperatorService for OperatorApi {
         let chains = chains.into_iter().map(|chain| providers::chain(chain, &coverage)).collect();
         let usage = self.operator().provider_usage(&providers, &coverage).await.or_status()?;
         let providers = providers.into_iter().zip(usage).map(providers::provider_with_usage).collect();
-        Ok(Response::new(pb::ListProvidersResponse { providers, chains }))
+        Ok(reply(pb::ListProvidersResponse { providers, chains }))
     }
 
     async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
@@ -446,7 +439,7 @@ impl OperatorService for OperatorApi {
         } else {
             self.operator().test_providers(&actor, &provider, &from, &to).await.or_status()?
         };
-        Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
+        Ok(reply(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
     }
 
     async fn get_test_delivery(
@@ -455,7 +448,7 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::GetTestDeliveryResponse> {
         let delivery = self.operator().test_delivery(read_id(&request.get_ref().message_id)?).await.or_status()?;
         let step = Some(providers::test_step(delivery.step));
-        Ok(Response::new(pb::GetTestDeliveryResponse { step, awaited: delivery.is_awaited }))
+        Ok(reply(pb::GetTestDeliveryResponse { step, awaited: delivery.is_awaited }))
     }
 
     async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {
@@ -465,7 +458,7 @@ impl OperatorService for OperatorApi {
             failed: test.has_failed,
             detail: test.detail,
         });
-        Ok(Response::new(pb::TestAlertsResponse { tests: tests.collect() }))
+        Ok(reply(pb::TestAlertsResponse { tests: tests.collect() }))
     }
 
     async fn set_provider_mode(
@@ -478,7 +471,7 @@ impl OperatorService for OperatorApi {
             .set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?)
             .await
             .or_status()?;
-        Ok(Response::new(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
+        Ok(reply(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
     }
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
@@ -490,7 +483,7 @@ impl OperatorService for OperatorApi {
             Some(backlog) => self.operator().long_queues(backlog).await,
             None => Vec::new(),
         };
-        Ok(Response::new(pb::ListLanesResponse { lanes, queues: queues.into_iter().map(overview::queue).collect() }))
+        Ok(reply(pb::ListLanesResponse { lanes, queues: queues.into_iter().map(overview::queue).collect() }))
     }
 
     async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {
@@ -499,7 +492,7 @@ impl OperatorService for OperatorApi {
         let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
         let warning = self.operator().settings().unknown_client_warning(client.as_str()).unwrap_or_default();
         self.operator().set_lane_mode(&actor, LaneName { chain, priority, client }, mode).await.or_status()?;
-        Ok(Response::new(pb::SetLaneModeResponse { paused, warning }))
+        Ok(reply(pb::SetLaneModeResponse { paused, warning }))
     }
 
     async fn release_restored_messages(
@@ -513,7 +506,7 @@ impl OperatorService for OperatorApi {
         let request = BulkRequest { dry_run, include_outcome_unknown, ..BulkRequest::new(selection) };
         let is_preview = request.is_preview_of_ids();
         let result = self.operator().release(&actor, request).await.or_status()?;
-        Ok(Response::new(pb::ReleaseRestoredMessagesResponse {
+        Ok(reply(pb::ReleaseRestoredMessagesResponse {
             count: result.messages.try_into().unwrap_or(i64::MAX),
             still_held: result.skipped,
             too_old: result.too_old,
