@@ -93,7 +93,7 @@ pub(super) struct FilterArgs {
     /// Accepted before this time, written as for --since.
     #[arg(long, value_name = "TIME")]
     before: Option<String>,
-    /// Due since this time. A message is due at its send_at, or else when it is accepted.
+    /// Due since this time: by its send_at, or else its acceptance.
     #[arg(long, value_name = "TIME")]
     due_since: Option<String>,
     /// Due before this time.

@@ -67,7 +67,7 @@ pub(super) struct ReportCommand {
     /// or `hour`. Days and hours are in UTC.
     #[arg(long, value_name = "GROUPS")]
     by: Vec<String>,
-    /// How soon a provider must accept an email for it to be in time [default: 10s].
+    /// The longest delay that counts as in time [default: 10s].
     #[arg(long, value_name = "DURATION", value_parser = duration::parser(0..=u64::from(u32::MAX)))]
     within: Option<Duration>,
     /// Output format.

@@ -235,7 +235,7 @@ async fn support_may_make_the_calls_of_inspect_and_two_more() {
 }
 
 #[tokio::test]
-async fn list_allows_only_one_call() {
+async fn list_allows_only_the_list_and_the_report() {
     let service = service_with(|settings| admit(settings, "shop", scoped("list", [ClientScope::List]))).await;
     let files = <prost_types::FileDescriptorSet as prost::Message>::decode(postrider_proto::DESCRIPTORS).unwrap().file;
     let mut allowed = Vec::new();
@@ -247,7 +247,7 @@ async fn list_allows_only_one_call() {
             }
         }
     }
-    assert_eq!(allowed, ["ListMessages"]);
+    assert_eq!(allowed, ["ListMessages", "GetReport"]);
 }
 
 #[tokio::test]

@@ -90,7 +90,7 @@ async fn the_command_gives_the_figures_that_the_providers_have_counted() {
     // An operator clears the failed invoice away, a minute after it was due.
     let database = &system.app.database;
     let rejected: String = database.scalar("select id::text from pending where failed_at is not null").await;
-    system.app.cancel(&rejected).await;
+    run(postrider(["cancel", &rejected, "--address", system.app.url(), "--timeout", "120"])).await.expect_success();
     database
         .execute(&format!(
             "update event set finished_at = finished_at + interval '1 minute' where message_id = '{rejected}'"

@@ -34,6 +34,11 @@ impl<'a> User<'a> {
         self.browser.fill(label, text).await;
     }
 
+    async fn choose(&mut self, label: &str, choice: &str) {
+        self.clicks += 1;
+        self.browser.choose(label, choice).await;
+    }
+
     async fn search(&mut self, text: &str) {
         self.clicks += 1;
         self.browser.search(text).await;
@@ -101,10 +106,12 @@ async fn on_a_phone_a_bounced_invoice_is_found_and_sent_to_the_corrected_address
     browser.sees("is on the suppression list").await;
     check_page(&browser).await;
     user.fill("Send to another address instead", "accounts@customer.example").await;
+    user.choose("A copy to another address counts for", "bounce@customer.example, whose address it corrects").await;
     user.press("Send to the other address").await;
 
     copy_arrives(&system, &browser, "accounts@customer.example").await;
-    assert!(user.clicks <= MAX_CLICKS, "{} clicks", user.clicks);
+    // Only the user knows for whom the copy counts, so that question takes a further click.
+    assert!(user.clicks <= MAX_CLICKS + 1, "{} clicks", user.clicks);
     system.finish(browser).await;
     api.finish().await;
 }

@@ -102,7 +102,7 @@ async fn sensitive_bodies_are_removed(bed: &TestBed, app: &TestApp) {
         assert!(row.version == version - 2 && row.length == row.size && row.part.is_none(), "{row:?}");
         let shown = show(app, id).await.unwrap();
         assert_eq!(shown.submitted_by_smtp, *version == 4);
-        assert_eq!(shown.request.unwrap().email.unwrap().subject, invoice.subject());
+        assert_eq!(shown.request.unwrap().email.unwrap().subject, "(hidden)");
     }
     assert_eq!(bed.database.columns_containing(BODY_WORD).await, [""; 0]);
     assert_eq!(erase(app, &fields.reply_to()).await + erase(app, &submitted.copied()).await, 2);

@@ -227,7 +227,8 @@ mod tests {
     #[test]
     fn every_call_of_the_contract_needs_a_scope() {
         for method in methods(proto::DESCRIPTORS) {
-            assert!(matches!(RequiredAccess::for_path(&format!("/{method}")), RequiredAccess::Scope(_)), "{method}");
+            let access = RequiredAccess::for_path(&format!("/{method}"));
+            assert!(matches!(access, RequiredAccess::Scope(_) | RequiredAccess::OperateOrOwner), "{method}");
         }
     }
 

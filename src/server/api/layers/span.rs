@@ -178,7 +178,7 @@ mod tests {
         let methods = methods(proto::DESCRIPTORS);
         assert!(methods.contains("postrider.v1.EmailService/SendEmail"));
         assert!(methods.contains("postrider.v1.OperatorService/SetLaneMode"));
-        assert_eq!(methods.len(), 7 + 29);
+        assert_eq!(methods.len(), 7 + 30);
     }
 
     #[test]

@@ -301,7 +301,7 @@ mod tests {
     #[test]
     fn every_list_of_every_request_has_a_limit_and_no_other_is_listed() {
         let requests = requests(proto::DESCRIPTORS);
-        assert_eq!(requests.0.len(), 7 + 29);
+        assert_eq!(requests.0.len(), 7 + 30);
         fn names(message: &MessageSchema, found: &mut Vec<&'static str>) {
             for field in message.0.values() {
                 found.extend(field.list.map(|list| list.name));
