@@ -330,11 +330,11 @@ impl ResendForm<'_> {
                     @match refusal {
                         ResendRefusal::Suppressed(_) => "Nothing was sent: a recipient is on the suppression list.",
                         ResendRefusal::KeyReused(_) => {
-                            "Nothing was sent: this form had already sent a copy. Submit it again to send another."
+                            "Nothing was sent: this form had already sent a copy. Look at it before you send another."
                         }
                         ResendRefusal::CopiedMeanwhile(copy) => {
                             "Nothing was sent: another copy was made meanwhile, as "
-                            (format::message_link(&copy.to_string())) ". Submit the form again to send one more."
+                            (format::message_link(&copy.to_string())) ". Look at that copy before you send one more."
                         }
                         other => (sentence(&other.to_string())),
                     }
