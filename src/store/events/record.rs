@@ -138,6 +138,8 @@ impl EventLog {
         record_test_events(&mut tx, unmatched.iter().copied()).await?;
 
         let matched = Vec::from_iter(events.iter().map(|incoming| MatchedEvent::new(incoming, &messages)));
+        // The insert takes twice as long to plan as to run, and the rest of the transaction reads no table of a day.
+        sqlx::raw_sql("set local plan_cache_mode = force_generic_plan").execute(&mut tx).await?;
         let counts = self.insert_events(&mut tx, &matched, complaints).await?;
         record_suspensions(&mut tx, events).await?;
         tx.commit().await?;
