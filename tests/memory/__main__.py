@@ -1,4 +1,4 @@
-"""Measures the peak memory of Postrider in a burst of invoices, and with the largest email that it allows.
+"""Measures the peak memory of Postrider in a burst of invoices, with the largest email, and with nested attached ones.
 
 Each row is a fresh process with default settings, apart from process.memory_bytes. All calls of a row begin together,
 and none is retried. The provider is a mock on loopback. Needs Linux, and grpcio.
@@ -14,6 +14,7 @@ import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -25,9 +26,6 @@ from processes import LOOPBACK, Postgres, Workspace, post, spawn, wait_for_start
 MIB = 1024 * 1024
 SEND = "/postrider.v1.EmailService/SendEmail"
 
-# The number of emails, and the size of each attachment.
-LOADS = [(150, 400_000), (600, 400_000), (1, 25 * MIB - 1000), (4, 25 * MIB - 1000)]
-
 # The settings of each kind of provider, apart from its URL.
 MAPPING = "def request: {body: {to, subject, text, files: [.attachments[].content]}}; def response: .body;"
 KINDS = {
@@ -35,6 +33,32 @@ KINDS = {
     "gateway": 'kind = "http"',
     "mapping": f'kind = "http", mapping = "{MAPPING}"',
 }
+
+
+@dataclass
+class File:
+    label: str
+    name: str
+    content: bytes
+
+
+def pdf(size: int) -> File:
+    return File(f"{size / 1e6:.1f} MB", "invoice.pdf", b"%PDF-1.7\n" + os.urandom(size))
+
+
+def nested_email(levels: int) -> File:
+    """Each level is encoded, and has nearly the whole size."""
+    head = b"From: ada@example.org\r\nSubject: a\r\n"
+    level = head + b"Content-Type: message/rfc822\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n"
+    text = (b"a" * 62 + b"\r\n") * (20 * MIB // 64)
+    return File(f"20 MiB in {levels} levels", "forwarded.eml", level * levels + head + b"\r\n" + text)
+
+
+def loads() -> list[tuple[int, File]]:
+    """The number of emails, and the attachment of each. The last is refused."""
+    invoice = pdf(400_000)
+    largest = pdf(25 * MIB - 1000)
+    return [(150, invoice), (600, invoice), (1, largest), (4, largest), (8, nested_email(6)), (8, nested_email(35))]
 
 
 class Provider(ThreadingHTTPServer):
@@ -66,20 +90,20 @@ def field(number: int, value: bytes) -> bytes:
     return bytes([*prefix, length]) + value
 
 
-def by_http(port: int, pdf: bytes) -> Callable[[int], bool]:
-    attachments = [{"filename": "invoice.pdf", "content": base64.b64encode(pdf).decode()}]
+def by_http(port: int, file: File) -> Callable[[int], bool]:
+    attachments = [{"filename": file.name, "content": base64.b64encode(file.content).decode()}]
     email = {"from": "shop@example.com", "to": "ada@example.org", "text": "Thank you.", "attachments": attachments}
     return lambda index: post(port, "/emails", email | {"subject": str(index)}, {}, timeout=60)[0] == 200
 
 
-def by_grpc(port: int, pdf: bytes) -> Callable[[int], bool]:
+def by_grpc(port: int, file: File) -> Callable[[int], bool]:
     call = grpc.insecure_channel(f"{LOOPBACK}:{port}", [("grpc.enable_http_proxy", 0)]).unary_unary(SEND)
     email = field(1, field(1, b"shop@example.com")) + field(2, field(1, b"ada@example.org")) + field(7, b"Thank you.")
-    email += field(9, field(1, b"invoice.pdf") + field(3, pdf))
+    email += field(9, field(1, file.name.encode()) + field(3, file.content))
     return lambda index: call.future(field(2, email + field(6, b"%d" % index)), timeout=60).exception() is None
 
 
-def measure(program: Path, url: str, memory: int, kind: str, protocol: str, count: int, size: int) -> str:
+def measure(program: Path, url: str, memory: int, kind: str, protocol: str, count: int, file: File) -> str:
     with Workspace() as workspace:
         provider, port, log = Provider(), workspace.port(), workspace.folder / "postrider.log"
         spawn(provider.serve_forever)
@@ -96,14 +120,14 @@ def measure(program: Path, url: str, memory: int, kind: str, protocol: str, coun
         process = workspace.start([program, "serve", "--migrate"], log, signal.SIGTERM, env=variables)
         wait_for_start(process, log, lambda: "serving" in log.read_text())
 
-        send = {"HTTP": by_http, "gRPC": by_grpc}[protocol](port, b"%PDF-1.7\n" + os.urandom(size))
+        send = {"HTTP": by_http, "gRPC": by_grpc}[protocol](port, file)
         with ThreadPoolExecutor(count) as callers:
             accepted = sum(callers.map(send, range(count)))
         deadline = time.monotonic() + 120
         while len(provider.subjects) < accepted and time.monotonic() < deadline:
             time.sleep(0.1)
         peak = int(Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
-        return f"| {count} of {size / 1e6:.1f} MB | {protocol} | {accepted} | {len(provider.subjects)} | {peak} MiB |"
+        return f"| {count} of {file.label} | {protocol} | {accepted} | {len(provider.subjects)} | {peak} MiB |"
 
 
 def main() -> None:
@@ -116,10 +140,10 @@ def main() -> None:
     print("| emails | by | accepted | sent | peak |\n| --- | --- | --- | --- | --- |")
     with Workspace() as workspace:
         postgres = Postgres(workspace, 30)
-        for count, size in LOADS:
+        for index, (count, file) in enumerate(loads()):
             for protocol in ["HTTP", "gRPC"]:
-                url = postgres.create_database(f"{protocol.lower()}_{count}")
-                row = measure(arguments.program.resolve(), url, arguments.memory, arguments.provider, protocol, count, size)
+                url = postgres.create_database(f"{protocol.lower()}_{index}")
+                row = measure(arguments.program.resolve(), url, arguments.memory, arguments.provider, protocol, count, file)
                 print(row, flush=True)
 
 

@@ -10,6 +10,9 @@ use mail_parser::{Message, MessageParser, MessagePart, PartFlags};
 /// How deeply multiparts and emails may be nested. Postfix has the same limit (`mime_nesting_limit`).
 pub(crate) const MAX_DEPTH: usize = 100;
 
+/// How many parts an email may have, and how many headers. Each takes far more memory than its text.
+const MAX_ITEMS: usize = 100_000;
+
 /// Why an email is not parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Unreadable {
@@ -23,10 +26,12 @@ pub(crate) enum Unreadable {
 /// Returns `None` if the bytes are not an email.
 pub(crate) fn parse(email: &[u8]) -> Result<Option<Message<'_>>, Unreadable> {
     // The limit grows with the email, so that the digest of a busy mailing list fits.
-    let max_items = 32_768 + email.len() / 16;
+    let max_items = MAX_ITEMS.min(32_768 + email.len() / 16);
     // The parser counts the email itself as a level.
     let parser = MessageParser::new()
         .max_depth(1 + MAX_DEPTH)
+        // It keeps a decoded copy of each such level.
+        .max_encoded_nesting(1)
         .max_parts(max_items)
         .max_headers(max_items)
         .max_header_values(max_items)
@@ -111,6 +116,9 @@ mod tests {
             assert_eq!(error(&email), Some(Unreadable::TooManyParts), "{part}");
         }
         assert_eq!(error(&format!("{}\r\na", "A:\r\n".repeat(100_000))), Some(Unreadable::TooManyParts));
+
+        let tiny = format!("--a\r\n{MESSAGE}\r\n{}\r\n", "text ".repeat(20));
+        assert_eq!(error(&format!("{head}{}--a--\r\n", tiny.repeat(MAX_ITEMS))), Some(Unreadable::TooManyParts));
 
         let post = format!("--a\r\n{MESSAGE}From: a@b.example\r\nSubject: a\r\n\r\n{}\r\n", "text ".repeat(20));
         assert_eq!(error(&format!("{head}{}--a--\r\n", post.repeat(20_000))), None, "the digest of a mailing list");

@@ -48,7 +48,7 @@ pub(super) fn parse(
         check_filename(&format!("{field}.filename"), &draft.filename, violations);
         let declared = check_content_type(&format!("{field}.content_type"), &draft.content_type, violations);
         let Some(rules) = rules else { continue };
-        let mut checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed, 0);
+        let mut checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed);
         let essence = declared.as_ref().map_or("", MediaType::essence);
         let is_inline_image = !draft.content_id.is_empty() && is_image(&draft.filename, essence);
         // An attachment without any field has got this name as a repair. Its caller has lost the data.
@@ -126,7 +126,7 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
     let mut checked = if is_exempt {
         check_exempt(content, filename, declared.as_ref(), allowed)
     } else {
-        check(content, filename, declared.as_ref(), allowed, 0)
+        check(content, filename, declared.as_ref(), allowed)
     };
     let mut names = part.filenames.iter().flat_map(|name| pieces(name));
     checked.refused_extension = names.find_map(|name| refused_extension(&name, content, allowed));

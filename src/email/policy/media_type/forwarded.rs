@@ -1,46 +1,127 @@
 //! Checks the files inside attached emails.
 
-use std::iter;
+use std::{borrow::Cow, iter};
 
 use mail_parser::{HeaderForm, MessagePart, PartFlags, PartKind};
 use memchr::memmem;
 
-use super::{AllowedTypes, OCTET_STREAM, check, is_executable};
+use super::{AllowedTypes, OCTET_STREAM, check_without_opening, is_executable};
 use crate::message::{
-    MediaType,
+    EMAIL_TYPE, MediaType,
     parser::{self, Unreadable},
 };
 
-/// The limit on how deeply emails may be attached inside each other as files. It bounds the work, since each level
-/// parses its content again.
+/// The limit on how deeply emails may be attached inside each other as files, since each level is parsed again.
 const MAX_DEPTH: usize = 10;
 
-/// The depth of a [hidden part](hidden_parts). Nothing may be nested in it, since its bytes are also read as those of
-/// the part around it.
-const HIDDEN: usize = MAX_DEPTH + 1;
+/// The emails inside a forwarded one may together have this multiple of its size. Each is decoded and read once more.
+const MAX_SIZE_FACTOR: usize = 4;
+
+/// A smaller email counts as this large for [`MAX_SIZE_FACTOR`], so that a short thread can use every level.
+const MIN_COUNTED_BYTES: usize = 64 * 1024;
+
+const UNCLEAR_BOUNDARIES: &str = "parts with unclear boundaries";
+
+/// Where an email was found.
+#[derive(Clone, Copy)]
+enum Place {
+    /// Inside this many attached emails.
+    Depth(usize),
+    /// In a [hidden part](hidden_parts). Nothing may be nested in it, since its bytes are also read as those of the part
+    /// around it.
+    Hidden,
+}
 
 /// Describes the first part of a forwarded email that would be refused as an attachment. Signatures and other
-/// unrecognized data are allowed. `depth` is the number of attached emails that enclose this one, or [`HIDDEN`].
-pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, depth: usize) -> Option<String> {
-    if depth == MAX_DEPTH {
-        return Some(format!("emails attached inside each other more than {MAX_DEPTH} levels deep"));
+/// unrecognized data are allowed.
+pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes) -> Option<String> {
+    let bytes_left = MAX_SIZE_FACTOR * content.len().max(MIN_COUNTED_BYTES);
+    let mut search = Search { allowed, unread: Vec::new(), bytes_left };
+    search.read_all(content).err()
+}
+
+/// A search through a forwarded email, and through those inside it. An error describes a refused part.
+struct Search<'a> {
+    allowed: &'a AllowedTypes,
+    unread: Vec<(Vec<u8>, Place)>,
+    bytes_left: usize,
+}
+
+impl Search<'_> {
+    fn read_all(&mut self, content: &[u8]) -> Result<(), String> {
+        self.read(content, Place::Depth(0))?;
+        // Each email is freed before those inside it are read, so the memory does not grow with the depth.
+        while let Some((email, place)) = self.unread.pop() {
+            self.read(&email, place)?;
+        }
+        Ok(())
     }
-    if depth > HIDDEN {
-        return Some("parts with unclear boundaries".to_owned());
+
+    fn read(&mut self, content: &[u8], place: Place) -> Result<(), String> {
+        let parsed = parser::parse(content).map_err(|error| match error {
+            Unreadable::TooDeep => format!("emails nested more than {} levels deep", parser::MAX_DEPTH),
+            Unreadable::TooManyParts => "too many parts, or parts that never end".to_owned(),
+        });
+        let Some(email) = parsed? else { return Ok(()) };
+        for file in email.parts().filter(|part| !part.is_multipart() && !part.is_message() && !is_body(part)) {
+            self.check_file(&file, place)?;
+        }
+        for text in email.parts().flat_map(hidden_parts) {
+            if let Place::Hidden = place {
+                return Err(UNCLEAR_BOUNDARIES.to_owned());
+            }
+            self.read_later(text.into(), Place::Hidden)?;
+        }
+        Ok(())
     }
-    let email = match parser::parse(content) {
-        Ok(email) => email?,
-        Err(Unreadable::TooDeep) => return Some(format!("emails nested more than {} levels deep", parser::MAX_DEPTH)),
-        Err(Unreadable::TooManyParts) => return Some("too many parts, or parts that never end".to_owned()),
-    };
-    let mut files = email.parts().filter(|part| !part.is_multipart() && !part.is_message() && !is_body(part));
-    // The parser opens only three levels of encoded emails.
-    let mut unopened = email.parts().filter(|part| part.flags().contains(PartFlags::NESTING_LIMIT));
-    let mut hidden = email.parts().flat_map(hidden_parts);
-    files
-        .find_map(|part| refused_file(&part, allowed, depth))
-        .or_else(|| unopened.find_map(|part| first_refused_part(&part.decoded(), allowed, depth + 1)))
-        .or_else(|| hidden.find_map(|text| first_refused_part(text, allowed, HIDDEN.max(depth + 1))))
+
+    fn check_file(&mut self, part: &MessagePart<'_>, place: Place) -> Result<(), String> {
+        let name = part.attachment_name().map(with_decoded_words).unwrap_or_default();
+        // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
+        // unless it is the type of a program or a script.
+        let declared = part
+            .content_type()
+            .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
+            .filter(|declared| is_executable(declared.essence()));
+        let text = part.text();
+        let content = text.as_ref().map_or_else(|| part.decoded(), |text| text.as_bytes().into());
+        let checked = check_without_opening(&content, &name, declared.as_ref(), self.allowed);
+        // The parser leaves an encoded email unopened if it is inside another encoded one. Like the emails that it opens,
+        // that is no file, and may be named after a subject such as "Node.js".
+        let is_unopened = part.flags().contains(PartFlags::NESTING_LIMIT);
+        if is_unopened && checked.detected == EMAIL_TYPE {
+            return self.open_later(content, place);
+        }
+        if let Some(inside) = checked.refused_part {
+            return Err(inside);
+        }
+        if let Some(program) = checked.refused_extension {
+            return Err(format!("a file \".{}\"", program.extension));
+        }
+        if !checked.content_allowed && checked.detected != OCTET_STREAM {
+            return Err(checked.detected.to_owned());
+        }
+        if is_unopened || checked.detected == EMAIL_TYPE {
+            self.open_later(content, place)?;
+        }
+        Ok(())
+    }
+
+    /// Notes an email that is attached to the one at this place.
+    fn open_later(&mut self, email: Cow<'_, [u8]>, place: Place) -> Result<(), String> {
+        let Place::Depth(depth) = place else { return Err(UNCLEAR_BOUNDARIES.to_owned()) };
+        if depth + 1 == MAX_DEPTH {
+            return Err(format!("emails attached inside each other more than {MAX_DEPTH} levels deep"));
+        }
+        self.read_later(email, Place::Depth(depth + 1))
+    }
+
+    fn read_later(&mut self, email: Cow<'_, [u8]>, place: Place) -> Result<(), String> {
+        let too_large = || format!("emails inside each other that together have over {MAX_SIZE_FACTOR} times its size");
+        self.bytes_left = self.bytes_left.checked_sub(email.len()).ok_or_else(too_large)?;
+        self.unread.push((email.into_owned(), place));
+        Ok(())
+    }
 }
 
 /// Some mail clients also begin a part at a delimiter that is not on a line of its own. Returns what they take for
@@ -77,25 +158,6 @@ fn is_body(part: &MessagePart<'_>) -> bool {
     let has_name_in_type = part.content_type().is_some_and(|declared| declared.has_attribute("name"));
     let is_resource_or_file = is_in("related") || has_name_in_type;
     !is_attachment && (is_first || !is_resource_or_file)
-}
-
-fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, depth: usize) -> Option<String> {
-    let name = part.attachment_name().map(with_decoded_words).unwrap_or_default();
-    // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
-    // unless it is the type of a program or a script.
-    let declared = part
-        .content_type()
-        .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
-        .filter(|declared| is_executable(declared.essence()));
-    let text = part.text();
-    let content = text.as_ref().map_or_else(|| part.decoded(), |text| text.as_bytes().into());
-    let checked = check(&content, &name, declared.as_ref(), allowed, depth + 1);
-    let is_refused = !checked.content_allowed && checked.detected != OCTET_STREAM;
-    match (checked.refused_extension, checked.refused_part) {
-        (_, Some(inside)) => Some(inside),
-        (Some(program), _) => Some(format!("a file \".{}\"", program.extension)),
-        _ => is_refused.then(|| checked.detected.to_owned()),
-    }
 }
 
 /// Decodes the encoded words that were split over the sections of a file name, which the parser leaves as they are.

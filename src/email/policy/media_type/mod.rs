@@ -450,13 +450,26 @@ pub(super) struct MediaTypeCheck<'a> {
     pub(super) refused_extension: Option<ProgramExtension>,
 }
 
-/// Checks a file by its content, its declared type and its name. `depth` is the number of attached emails around it.
+/// Checks a file by its content, its declared type and its name. If it is an email, also checks the files inside it.
 pub(super) fn check<'a>(
     content: &[u8],
     filename: &str,
     declared: Option<&'a MediaType>,
     allowed: &AllowedTypes,
-    depth: usize,
+) -> MediaTypeCheck<'a> {
+    let mut checked = check_without_opening(content, filename, declared, allowed);
+    if checked.detected == EMAIL_TYPE && !allowed.all {
+        checked.refused_part = first_refused_part(content, allowed);
+    }
+    checked
+}
+
+/// Like [`check`], but does not look into an email.
+fn check_without_opening<'a>(
+    content: &[u8],
+    filename: &str,
+    declared: Option<&'a MediaType>,
+    allowed: &AllowedTypes,
 ) -> MediaTypeCheck<'a> {
     let declared_type = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
     let sniffed = match detect(content) {
@@ -473,17 +486,13 @@ pub(super) fn check<'a>(
     let is_text_data = sniffed == Detected::Text
         && allowed.covers(PLAIN_TEXT)
         && TEXT_DATA_TYPES.split(' ').any(|essence| declared == Some(essence));
+    let is_archive_to_search =
+        sniffed == Detected::Known(archive::ZIP) && allowed.all_but_programs && !allowed.lists(detected);
     MediaTypeCheck {
         detected,
         content_allowed: allowed.covers(detected),
         needed,
-        refused_part: if detected == EMAIL_TYPE && !allowed.all {
-            first_refused_part(content, allowed, depth)
-        } else if sniffed == Detected::Known(archive::ZIP) && allowed.all_but_programs && !allowed.lists(detected) {
-            first_program_in_archive(content, allowed)
-        } else {
-            None
-        },
+        refused_part: if is_archive_to_search { first_program_in_archive(content, allowed) } else { None },
         declared,
         // A file can only be declared as an email if it is one.
         declared_allowed: is_text_data
@@ -503,7 +512,7 @@ pub(super) fn check_exempt<'a>(
     allowed: &AllowedTypes,
 ) -> MediaTypeCheck<'a> {
     let declared = declared.filter(|declared| is_executable(declared.essence()));
-    let mut checked = check(content, filename, declared, allowed, 0);
+    let mut checked = check(content, filename, declared, allowed);
     checked.content_allowed |= [OCTET_STREAM, PLAIN_TEXT, EMAIL_TYPE].contains(&checked.detected);
     checked
 }

@@ -304,7 +304,7 @@ fn check_file(content: &[u8], filename: &str, declared: &str, extra_type: &str) 
     let mut patterns = with_listed_types().attachment_types.unwrap();
     patterns.push(extra_type.to_owned());
     let declared = Some(declared).filter(|d| !d.is_empty()).map(|d| MediaType::parse(d).expect("is a media type"));
-    let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns), 0);
+    let checked = check(content, filename, declared.as_ref(), &AllowedTypes::new(&patterns));
     let declared_refused = !checked.declared_allowed || checked.names_program;
     let refused = [!checked.content_allowed, declared_refused, checked.refused_extension.is_some()];
     (checked.detected.to_owned(), refused)
@@ -501,7 +501,7 @@ fn files_in_a_forwarded_email_are_checked() {
     let email = |part: &str| {
         format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\n{part}\r\n--x--\r\n")
     };
-    let refused_part = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed, 0).refused_part;
+    let refused_part = |content: &str| check(content.as_bytes(), "a.eml", None, &allowed).refused_part;
     let file = |name: &str, content: &str| {
         format!(
             "Content-Type: application/octet-stream\r\nContent-Disposition: attachment; filename={name}\r\n\r\n{content}"
@@ -519,8 +519,26 @@ fn files_in_a_forwarded_email_are_checked() {
         let head = format!("Subject: a\r\nContent-Type: multipart/mixed; boundary=b{n}.\r\n\r\n--b{n}.\r\n");
         head + &file("a.eml", "")
     };
+    let quoted = |name: &str, levels: usize, bytes: usize| {
+        let head = format!("From: a@b.example\r\nSubject: a\r\nContent-Type: message/rfc822{name}\r\n");
+        (head + "Content-Transfer-Encoding: quoted-printable\r\n\r\n").repeat(levels)
+            + "\r\n"
+            + &"a\r\n".repeat(bytes / 3)
+    };
+    let in_latin1 = "From: a@b.example\r\nSubject: a\r\nContent-Type: text/plain; charset=latin1\r\n\
+                     Content-Disposition: attachment; filename=a.eml\r\n\r\n";
+    let too_deep = "emails attached inside each other more than 10 levels deep";
+    let too_large = "emails inside each other that together have over 4 times its size";
     for (content, expected) in [
-        ((0..5_000).map(in_files).collect(), Some("emails attached inside each other more than 10 levels deep")),
+        ((0..50).map(in_files).collect(), Some(too_deep)),
+        ((0..5_000).map(in_files).collect(), Some(too_large)),
+        (quoted("", 30, 10), Some(too_deep)),
+        (quoted("", 30, 200_000), Some(too_large)),
+        (quoted("; name=a.eml", 30, 200_000), Some(too_large)),
+        (quoted("; name=a.eml", 6, 200_000), None),
+        (quoted("; name=\"About Node.js\"", 3, 0) + "From: a@b.example\r\nSubject: a\r\n\r\nb", None),
+        // Reading each level as Latin-1 doubles the bytes.
+        (in_latin1.repeat(9) + &"é".repeat(10_000), Some(too_large)),
         (email("Content-Type: text/html\r\n\r\n<script>"), None),
         (email("Content-Type: text/html; name=a.html\r\n\r\n<script>"), None),
         (email("\r\na\r\n--x\r\nContent-Type: text/html; name=a.html\r\n\r\n<script>"), Some("a file \".html\"")),
@@ -594,7 +612,7 @@ fn no_listed_type_and_no_wildcard_covers_a_program() {
 }
 
 fn is_allowed(settings: &config::Policy, filename: &str, content: &[u8]) -> bool {
-    let checked = check(content, filename, None, &AllowedTypes::from_settings(settings), 0);
+    let checked = check(content, filename, None, &AllowedTypes::from_settings(settings));
     checked.content_allowed && checked.refused_part.is_none() && checked.refused_extension.is_none()
 }
 
