@@ -64,6 +64,7 @@ fn hash_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
         send_after: _,
         derives_text: _,
         is_from_send_email: _,
+        is_from_resend_api: _,
         is_key_by_position: _,
         tracking_opt_outs: _,
     } = request;

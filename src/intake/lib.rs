@@ -544,6 +544,7 @@ fn idempotency_key(request: &EmailRequest) -> Option<IdempotencyKey> {
         fingerprint: fingerprint(request),
         redacted_fingerprint: redacted_fingerprint(request),
         is_marked_by_caller: request.sensitive,
+        max_owner_age: request.is_from_resend_api.then_some(mime::RESEND_KEY_LIFETIME),
         ..IdempotencyKey::default()
     })
 }

@@ -26,7 +26,7 @@ pub const DERIVED_KEY_PREFIX: &str = "smtp:";
 const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
 /// How long Resend remembers a key. Applications that were written for it may use the key again afterwards.
-const RESEND_KEY_LIFETIME: Duration = Duration::from_hours(24);
+pub(crate) const RESEND_KEY_LIFETIME: Duration = Duration::from_hours(24);
 
 /// A MIME email after parsing and validation.
 struct ParsedMime {
@@ -105,6 +105,7 @@ fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
         // A mail library takes a refusal for a failure, so a true retry must succeed.
         needs_body: false,
         lifetime: draft.has_resend_key.then_some(RESEND_KEY_LIFETIME),
+        max_owner_age: None,
     })
 }
 

@@ -36,6 +36,8 @@ pub struct EmailRequest {
     /// Whether it came by `SendEmail` or its batch, whose callers follow the message ID in `ALREADY_EXISTS`. To any other
     /// caller, that answer is a failure.
     pub is_from_send_email: bool,
+    /// Whether it came by Resend's API.
+    pub is_from_resend_api: bool,
     /// Whether its idempotency key, if it has one, was made of its batch's key and its position there.
     pub is_key_by_position: bool,
     /// The latest time to send.
@@ -404,7 +406,7 @@ mod tests {
 
     #[test]
     fn all_violations_are_listed() {
-        let send_at = Some(NOW + Duration::days(365));
+        let send_at = Some(NOW + Duration::days(401));
         assert_eq!(violations_of(&EmailRequest { send_at, expire_at: Some(NOW), ..with_ids("\0", "\0") }).len(), 4);
     }
 

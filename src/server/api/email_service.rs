@@ -193,10 +193,11 @@ fn email_requests(
     extensions: &Extensions,
 ) -> impl Iterator<Item = EmailRequest> + Send + use<> {
     let resend_call = extensions.get::<ResendCall>();
+    let is_from_resend_api = resend_call.is_some();
     let is_from_send_email = resend_call.is_none();
     let mut readers = resend_call.map(ResendCall::take_readers).unwrap_or_default().into_iter();
     requests.into_iter().map(move |request| {
-        let mut request = EmailRequest { is_from_send_email, ..from_proto::email_request(request) };
+        let mut request = EmailRequest { is_from_send_email, is_from_resend_api, ..from_proto::email_request(request) };
         readers.next().unwrap_or_default().complete(&mut request);
         request
     })

@@ -22,6 +22,7 @@ pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
         send_after: None,
         derives_text: false,
         is_from_send_email: false,
+        is_from_resend_api: false,
         is_key_by_position: false,
         idempotency_key: request.idempotency_key,
         email: request.email.map(draft),

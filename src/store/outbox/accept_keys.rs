@@ -7,6 +7,7 @@ use postrider_email::{
     message::{ClientId, MessageId},
 };
 use postrider_primitives::boxed;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
@@ -40,7 +41,7 @@ impl Outbox {
             if owner.id == new.message.id {
                 // This same call stored the message, and was retried because the reply was lost.
                 results.push(Some(AcceptResult::New));
-            } else if owner.is_key_expired {
+            } else if owner.gives_way_to(key, self.database.clock().now()) {
                 expired.push(owner.id.as_uuid());
                 results.push(None);
             } else {
@@ -63,12 +64,12 @@ impl Outbox {
     ) -> Result<Vec<Option<AcceptResult>>, StoreError> {
         let client = client.as_str();
         let distinct: HashSet<&str> = keys.iter().map(|key| key.key.as_str()).collect();
-        let mut owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
-        owners.retain(|_, owner| !owner.is_key_expired);
+        let owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
+        let now = self.database.clock().now();
 
         let mut results = Vec::with_capacity(keys.len());
         for key in keys {
-            let owner = owners.get(&(client, key.key.as_str()));
+            let owner = owners.get(&(client, key.key.as_str())).filter(|owner| !owner.gives_way_to(key, now));
             results.push(owner.map(|owner| owner.result_for(key)));
         }
         Ok(results)
@@ -180,6 +181,12 @@ struct KeyOwner {
 }
 
 impl KeyOwner {
+    /// Whether a request may use this message's key for another email.
+    fn gives_way_to(&self, key: &IdempotencyKey, now: OffsetDateTime) -> bool {
+        let is_too_old = key.max_owner_age.is_some_and(|age| self.id.time() + age <= now);
+        self.is_key_expired || (is_too_old && !self.status.is_some_and(Status::is_queued))
+    }
+
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
     fn result_for(&self, key: &IdempotencyKey) -> AcceptResult {
         // When the body of a sensitive email is removed, its stored fingerprint is replaced with the redacted one,

@@ -1,7 +1,10 @@
 //! The routes of Resend's API.
 
+use std::time::Duration;
+
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use postrider_config::{ClientScope, KeyHash, Settings};
+use postrider_email::message::MessageId;
 use postrider_test_support::{
     caller::until,
     json_caller::{JsonAnswer, JsonCaller, client_builder},
@@ -473,4 +476,34 @@ async fn a_loop_through_this_api_ends_after_five_passes() {
     .await;
     assert_eq!(database.count("message").await, 5);
     tokio::join!(entrance.finish(), sender.finish());
+}
+
+#[tokio::test]
+async fn a_key_lapses_after_a_day_unless_its_email_waits() {
+    let api = Api::start(|_| {}).await;
+    let database = &api.service.database;
+    let send = async |key: &str| {
+        JsonAnswer::to(api.post("/emails", &email(json!({}))).header("idempotency-key", key)).await.ok()["id"].take()
+    };
+    for (key, hours, is_canceled, lapses) in
+        [("young", 23, true, false), ("waiting", 25, false, false), ("payment-failed/cus_17", 25, true, true)]
+    {
+        let id = send(key).await;
+        let id = id.as_str().unwrap();
+        if is_canceled {
+            api.call(Method::POST, &format!("/emails/{id}/cancel")).await.ok();
+        }
+        let earlier = MessageId::new_at(time::OffsetDateTime::now_utc() - Duration::from_hours(hours));
+        let age = format!(
+            "update idempotency set message_id = '{earlier}' where message_id = '{id}';
+            update pending set id = '{earlier}' where id = '{id}'"
+        );
+        database.execute(&age).await;
+
+        let before = api.messages().await;
+        let again = send(key).await;
+        assert_eq!(again != earlier.to_string(), lapses, "{key}");
+        assert_eq!(send(key).await, again, "{key}");
+        assert_eq!(api.messages().await - before, i64::from(lapses), "{key}");
+    }
 }

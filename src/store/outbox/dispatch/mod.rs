@@ -279,6 +279,9 @@ pub struct IdempotencyKey {
     /// If set, the key expires after this time, or as soon as its message has failed, expired or was canceled.
     /// Otherwise the key is valid as long as its message is kept.
     pub lifetime: Option<Duration>,
+    /// If set, this request takes the key over from a message that is older than this, unless that still waits.
+    /// Unlike `lifetime`, it is not stored, and never frees a key early: Resend's callers may retry a canceled email.
+    pub max_owner_age: Option<Duration>,
 }
 
 /// The result of accepting a message.
