@@ -395,7 +395,7 @@ fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
     for (file, min) in
-        [("docs/production.md", 13), ("docs/operations.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/upgrade.md", 3)]
+        [("docs/production.md", 12), ("docs/operations.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/upgrade.md", 3)]
     {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
         assert!(commands.len() >= min, "{file}: {commands:#?}");

@@ -122,6 +122,8 @@ impl Machine {
             ("0".repeat(64), hashes[0].to_owned()),
             ("1".repeat(64), hashes[1].to_owned()),
             ("/postrider?host=/run/postgresql".into(), format!("127.0.0.1:{}/postrider", self.postgres.port())),
+            // The page on the backup adds this limit.
+            ("\n[chains]".into(), "messages_per_day = 1000\n\n[chains]".into()),
             ("[alerts]".into(), "[alerts]\nafter = \"3s\"".into()),
             ("\"postmark\"".into(), format!("\"postmark\"\nurl = {postmark:?}")),
             (
@@ -157,6 +159,7 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     commands.insert(events, "open_console\nreport_delivery\ncall_by_grpc".to_owned());
     let problems = commands.iter_mut().find(|block| block.trim() == "postrider problems").unwrap();
     *problems = "wait_for_alert Warning\npostrider problems || echo \"exit code $?\"".to_owned();
+    commands.extend(blocks_under("docs/backup-provider.md", "Keep it warm", "sh"));
     commands.push("wait_for_alert Resolved".to_owned());
     let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" check-config")).unwrap());
 

@@ -250,11 +250,11 @@ async fn the_manuals_query_for_the_share_in_time_counts_the_codes_that_expire() 
     })
     .await;
 
-    let manual = read("docs/report.md");
-    let query = manual.split("```promql\n").nth(1).unwrap().split("```").next().unwrap().trim();
+    let manual = read("docs/recipes/codes.md");
+    let query = manual.split("expr: |\n").nth(1).unwrap().split("```").next().unwrap().trim();
     // Prometheus extrapolates the increase of each series in its own way.
-    let is_three_in_four = |(_, share): &(_, f64)| (0.68..0.85).contains(share);
-    until("3 of 4 were in time", || async { prometheus.query(query).await.iter().any(is_three_in_four) }).await;
+    let is_four_in_five = |(_, share): &(_, f64)| (0.72..0.81).contains(share);
+    until("4 of 5 were in time", || async { prometheus.query(query).await.iter().any(is_four_in_five) }).await;
     assert!(query.ends_with("< 0.99"));
     process.finish().await;
 }

@@ -74,7 +74,7 @@ async fn check(client: impl Fn() -> Command) -> (String, CommandOutput) {
 
 #[test]
 fn the_page_shows_each_example_whole_or_links_to_it() {
-    let page = read("docs/sending.md");
+    let page = read("docs/http.md");
     for (_, example) in EXAMPLES {
         assert!(page.contains(&read(example)) || page.contains(&format!("(../{example})")), "{example}");
     }
@@ -114,7 +114,7 @@ async fn the_examples_report_an_answer_that_is_not_json() {
 
 #[test]
 fn the_page_and_the_description_name_the_statuses_to_retry() {
-    for file in ["docs/sending.md", "proto/openapi.json"] {
+    for file in ["docs/http.md", "proto/openapi.json"] {
         assert!(read(file).contains("429, 502, 503"), "{file}");
     }
 }

@@ -22,23 +22,27 @@ const KEY: &str = "postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4";
 const DAILY_LIMIT: i64 = 25;
 const REMINDERS: i64 = 60;
 
-/// The commented lines of the guide that a case turns on.
+/// The marks that a case sets for the shop, as the page on SMTP advises.
 const NO_MARKS: &[&str] = &[];
 const SENSITIVE: &[&str] = &["sensitive"];
-const BOTH_LINES: &[&str] = &["sensitive", "sensitive_subjects"];
+const BOTH_MARKS: &[&str] = &["sensitive", "sensitive_subjects"];
 
-/// The guide's file with these of its commented settings.
-fn guide(uncommented: &[&str]) -> Setup {
+/// The guide's file with these marks, and with the plan limits of a warm backup.
+fn guide(marks: &[&str]) -> Setup {
     let file = blocks("docs/production.md", "toml").remove(0);
-    assert!(uncommented.iter().all(|name| file.contains(&format!("\n# {name} = "))));
-    let mut setup = Setup::defaults();
+    let mut setup = Setup::defaults()
+        .set("providers.backup.messages_per_day", 1000)
+        .set("providers.backup.messages_per_month", 10000);
+    for (name, value) in [("sensitive", json!(true)), ("sensitive_subjects", json!(["password reset"]))] {
+        if marks.contains(&name) {
+            setup = setup.set(&format!("clients.shop.{name}"), value);
+        }
+    }
     let mut section = "";
     for line in file.lines().filter_map(|line| line.split("  #").next()) {
-        if let Some((name, value)) = line.trim_start_matches("# ").split_once(" = ") {
-            if !line.starts_with('#') || uncommented.contains(&name) {
-                let value: Value = serde_json::from_str(&value.replace('\'', "\"")).unwrap();
-                setup = setup.set(&format!("{section}.{name}"), value);
-            }
+        if let Some((name, value)) = line.split_once(" = ") {
+            let value: Value = serde_json::from_str(&value.replace('\'', "\"")).unwrap();
+            setup = setup.set(&format!("{section}.{name}"), value);
         } else if line.starts_with('[') {
             section = line.trim_matches(['[', ']']);
         }
@@ -132,7 +136,7 @@ impl Shop {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_mailing_leaves_a_fifth_of_the_backups_day_while_the_first_provider_is_busy() {
-    let throttled = [NO_MARKS, SENSITIVE, BOTH_LINES].map(|marks| (guide(marks), 5));
+    let throttled = [NO_MARKS, SENSITIVE, BOTH_MARKS].map(|marks| (guide(marks), 5));
     let limited = (guide(SENSITIVE).set("providers.primary.rate_per_second", 5), usize::MAX);
     let with_cooldowns = (guide(NO_MARKS).set("providers.primary.throttle_rest", "1s"), 5);
     let cases = throttled.into_iter().chain([limited, with_cooldowns]).map(async |(setup, per_second)| {
@@ -147,7 +151,7 @@ async fn a_mailing_leaves_a_fifth_of_the_backups_day_while_the_first_provider_is
 #[tokio::test]
 #[ignore = "slow"]
 async fn with_phrases_a_sensitive_mailing_waits_for_the_rate_limit() {
-    let shop = Shop::start(guide(BOTH_LINES).set("providers.primary.rate_per_second", 5), usize::MAX).await;
+    let shop = Shop::start(guide(BOTH_MARKS).set("providers.primary.rate_per_second", 5), usize::MAX).await;
     assert_eq!(shop.send_mailing().await, 0);
     shop.assert_that_a_reset_survives_an_outage().await;
 }
@@ -156,7 +160,7 @@ async fn with_phrases_a_sensitive_mailing_waits_for_the_rate_limit() {
 #[ignore = "slow"]
 async fn a_warm_backup_with_100_a_month_takes_a_reset_in_an_outage_on_the_25th() {
     let weights = "[{ primary = 19, backup = 1 }]";
-    assert!(blocks("docs/production.md", "sh").iter().any(|block| block.contains(weights)));
+    assert!(blocks("docs/backup-provider.md", "sh").iter().any(|block| block.contains(weights)));
     let setup =
         guide(SENSITIVE).unset("chains.default").default_chain(weights).set("providers.backup.messages_per_month", 100);
     let database = Arc::new(Database::new().await);

@@ -9,7 +9,7 @@ use super::taken_by;
 #[tokio::test]
 async fn only_the_domain_of_the_team_reaches_the_real_provider() {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
-    let recipe = blocks("docs/develop.md", "toml").pop().unwrap();
+    let recipe = blocks("docs/testing.md", "toml").pop().unwrap();
     let chains_and_routes = &recipe[recipe.find("[chains]").unwrap()..];
     let setup = Setup::new().smtp("mailpit", relay.address()).smtp("real", relay.address());
     let app = TestApp::start(&setup.unset("chains.default").toml(chains_and_routes)).await;

@@ -5,6 +5,7 @@
 mod every_field;
 mod reader;
 mod receivers;
+mod recipes;
 
 use postrider_test_support::{
     dev::Dev,
@@ -18,7 +19,19 @@ use serde_json::{Value, json};
 use self::reader::Reader;
 
 /// The last page ends with a request that lets a provider fail.
-const PAGES: [&str; 5] = ["README.md", "docs/sending.md", "docs/smtp.md", "docs/sql.md", "docs/develop.md"];
+const PAGES: [&str; 8] = [
+    "README.md",
+    "docs/sending.md",
+    "docs/http.md",
+    "docs/smtp.md",
+    "docs/sql.md",
+    "docs/develop.md",
+    "docs/customers.md",
+    "docs/testing.md",
+];
+
+/// These pages only ask about the emails of the others.
+const PAGES_WITHOUT_EMAILS: [&str; 2] = ["docs/customers.md", "docs/testing.md"];
 
 /// The ID that the examples of `openapi.json` give the first message.
 const EXAMPLE_ID: &str = "01a231ab-bfb8-7e39-84bf-7aabb408eade";
@@ -39,7 +52,7 @@ async fn all_examples_work_one_after_the_other() {
         for (language, block) in all_blocks(page) {
             reader.follow(&language, &block).await;
         }
-        assert!(reader.emails > before, "no example of {page} has sent an email");
+        assert_eq!(reader.emails == before, PAGES_WITHOUT_EMAILS.contains(&page), "the emails of {page}");
     }
 
     let mut bounce = endpoint.request().await;

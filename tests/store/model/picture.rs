@@ -33,8 +33,7 @@ use super::{
 /// The status before and after.
 type Transition = (&'static str, &'static str);
 
-const PICTURE_PAGE: &str = "docs/sending.md";
-const TABLE_PAGE: &str = "docs/reference.md";
+const PAGE: &str = "docs/results.md";
 
 /// The node at which the picture begins.
 const START: &str = "SendEmail";
@@ -71,9 +70,9 @@ async fn the_picture_and_its_table_show_every_transition_and_no_other() {
     transitions.extend(transitions_by_operator().await);
     transitions.extend(setups.into_iter().flat_map(transitions_of_model));
 
-    let pictures = blocks(PICTURE_PAGE, "mermaid");
+    let pictures = blocks(PAGE, "mermaid");
     let picture = &pictures[0];
-    let page = read(TABLE_PAGE);
+    let page = read(PAGE);
     let mut not_drawn = transitions.clone();
     for (tail, head) in arrows(picture).into_iter().chain(table_rows(&page)) {
         let (sources, targets) = (statuses(picture, tail), statuses(picture, head));
