@@ -19,12 +19,12 @@ pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     panic::set_hook(Box::new(|_| {}));
     let result = eml::read(file);
     panic::set_hook(hook);
-    let EmlFile { draft, warnings } =
+    let EmlFile { draft, idempotency_key, warnings } =
         result.map_err(|cause| CommandError::Usage(format!("{}: {cause}", path.display())))?;
     for warning in warnings {
         output::print_note(&format!("{}: {warning}", path.display()))?;
     }
-    Ok(v1::SendEmailRequest { email: Some(email(draft)), sensitive, ..Default::default() })
+    Ok(v1::SendEmailRequest { email: Some(email(draft)), idempotency_key, sensitive, ..Default::default() })
 }
 
 fn email(draft: Draft) -> v1::Email {

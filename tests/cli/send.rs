@@ -150,6 +150,20 @@ async fn the_recipient_option_replaces_those_of_an_eml_file() {
 }
 
 #[tokio::test]
+async fn an_eml_file_with_an_idempotency_key_is_sent_once() {
+    let (_gateway, program) = service().await;
+    let text = "From: billing@shop.example\nTo: anna@example.com\nx-postrider-idempotency-key: invoice-7\n\nHello.\n";
+    program.workspace.write("invoice.eml", text);
+    for _ in 0..2 {
+        program.run(["send", "--eml", "invoice.eml"]).await.expect_success();
+    }
+    assert_eq!(program.database().count("message where idempotency_key = 'invoice-7'").await, 1);
+    program.run(["send", "--eml", "invoice.eml", "--idempotency-key", "another"]).await.expect_success();
+    assert_eq!(program.database().count("message").await, 2);
+    program.stop().await;
+}
+
+#[tokio::test]
 async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
     let (_gateway, program) = service().await;
     let keyed = |text: &'static str| [&EMAIL[..], &["--idempotency-key", "invoice-4711", "--subject", text]].concat();

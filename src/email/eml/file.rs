@@ -27,7 +27,7 @@ use crate::{
         parser::{self, Unreadable},
         unfold,
     },
-    policy::{Draft, DraftHeader, DraftMailbox, PartRole, Violation, non_empty},
+    policy::{Draft, DraftHeader, DraftMailbox, PartRole, Violation, non_empty, own_headers},
 };
 
 /// The headers that are kept besides the addresses and the subject. The other headers of an .eml file mostly record how
@@ -38,6 +38,8 @@ const PRESERVED_HEADERS: [&str; 6] =
 /// What an .eml file contains.
 pub struct EmlFile {
     pub draft: Draft,
+    /// The value of `X-Postrider-Idempotency-Key`; empty without that header.
+    pub idempotency_key: String,
     /// What its sender may have meant differently. The texts quote the file, so they are not for logs.
     pub warnings: Vec<String>,
 }
@@ -88,7 +90,8 @@ fn parse(source: &Source) -> Result<EmlFile, String> {
     let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source)).collect::<Result<_, _>>()?;
     let section = HeaderSection::read(&email, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
     let draft = draft(&section, &parts).ok_or(MALFORMED)?;
-    Ok(EmlFile { draft, warnings: address_warnings(&section) })
+    let idempotency_key = section.first(own_headers::IDEMPOTENCY_KEY).map(headers::text).unwrap_or_default();
+    Ok(EmlFile { draft, idempotency_key, warnings: address_warnings(&section) })
 }
 
 /// Returns `None` if a file cannot be decoded.

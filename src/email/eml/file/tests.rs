@@ -527,7 +527,7 @@ fn a_text_that_may_be_a_mistyped_recipient_is_named() {
         ("=?utf-8?Q?Ada_=3Cada=40example.org=3E?=", None),
         ("undisclosed-recipients:;, ada@example.org", None),
     ] {
-        let EmlFile { draft, warnings } = read(format!("Cc: {list}\n\nHello").into()).expect("an email");
+        let EmlFile { draft, warnings, .. } = read(format!("Cc: {list}\n\nHello").into()).expect("an email");
         let expected = unused.map(|text| format!("{text:?} in Cc is not read as an address"));
         assert_eq!(warnings, expected.as_slice(), "{list}");
         assert_eq!(Vec::from_iter(draft.cc.iter().map(|mailbox| &mailbox.address)), ["ada@example.org"], "{list}");
