@@ -92,6 +92,8 @@ async fn an_address_in_the_emails_of_more_than_ten_other_people_is_erased_only_o
             assert!(refused.err.contains("--allow-other-people"), "{refused:?}");
         }
     }
+    let by_filter = program.run(["erase", "--recipient", "Archive@shop.example"]).await;
+    assert!(by_filter.code == 5 && by_filter.err.contains("selects emails to 11 other people"), "{by_filter:?}");
     for wildcard in ["*@example.org", "customer-*@example.org"] {
         let refused = program.run(["erase", wildcard, "--dry-run"]).await;
         assert!(refused.code == 5 && refused.err.contains("* is not a wildcard"), "{refused:?}");
@@ -101,6 +103,8 @@ async fn an_address_in_the_emails_of_more_than_ten_other_people_is_erased_only_o
     // An erased person counts no more, so this leaves ten.
     assert_eq!(program.run(["erase", "customer-0@example.org"]).await.expect_success(), "1 was erased\n");
     let ten = program.run(["erase", "archive@shop.example", "--dry-run"]).await;
+    assert_eq!(ten.expect_success(), "2 would be erased\n");
+    let ten = program.run(["erase", "--recipient", "archive@shop.example", "--dry-run"]).await;
     assert_eq!(ten.expect_success(), "2 would be erased\n");
     let allowed = program.run(["erase", "billing@shop.example", "--allow-other-people"]).await;
     assert_eq!(allowed.expect_success(), "2 were erased\n");

@@ -1,8 +1,8 @@
 //! Erases the messages of a person, or a selection of messages, a page at a time.
 //!
 //! An application's own address is in the emails of all its customers, as their sender, Reply-To or archive. So the
-//! erasure of a person first goes through the whole outbox, and counts the other people whose emails it would reach. So does a
-//! filter that names no tag, correlation ID or recipient: a job with a missing value sends just that.
+//! erasure of a person first goes through the whole outbox, and counts the other people whose emails it would reach. So
+//! does a filter that names no tag or correlation ID: a job with a missing value sends just that.
 //!
 //! A call that ends early has erased some of the messages, and can be retried. No address is logged.
 
@@ -112,9 +112,7 @@ impl Operator {
                 ),
                 Erased::Selection(_) => (
                     "selection.filter",
-                    format!(
-                        "names no tag, correlation ID or recipient, and selects emails to {at_least}{people} people"
-                    ),
+                    format!("names no tag or correlation ID, and selects emails to {at_least}{people} other people"),
                 ),
             };
             let advice = "to erase all these emails, set allow_other_people (--allow-other-people)";
@@ -168,6 +166,7 @@ impl Operator {
         uncompared_subjects: &mut u64,
     ) -> Result<(Vec<MessageId>, Option<PageCursor>), Error> {
         let query = ListQuery { filter: filter.clone(), search: None };
+        let named = filter.recipient.as_deref().map(address_key);
         let mut ids = Vec::new();
         // A part of the list counts in full even if it finds nothing, so that a page ends soon in a large outbox.
         let mut remaining = request.page_size.unwrap_or(usize::MAX);
@@ -178,7 +177,8 @@ impl Operator {
             ids.extend(page.messages.iter().map(|row| row.summary.id));
             if !request.allow_other_people {
                 let people = page.messages.iter().flat_map(|row| &row.summary.recipients);
-                others.extend(people.filter(|to| *to != ERASED_ADDRESS).map(|to| person_hash(&address_key(to))));
+                let keys = people.filter(|to| *to != ERASED_ADDRESS).map(|to| address_key(to));
+                others.extend(keys.filter(|key| Some(key) != named.as_ref()).map(|key| person_hash(&key)));
             }
             from = page.next;
             remaining -= size;
@@ -260,9 +260,7 @@ impl ErasedPage {
 fn names_its_messages(selection: &Selection) -> bool {
     match selection {
         Selection::Ids(_) => true,
-        Selection::Filter(filter) => {
-            filter.tag.is_some() || filter.correlation_id.is_some() || filter.recipient.is_some()
-        }
+        Selection::Filter(filter) => filter.tag.is_some() || filter.correlation_id.is_some(),
     }
 }
 
