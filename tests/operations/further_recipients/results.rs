@@ -72,7 +72,7 @@ async fn the_archive_does_not_decide() {
     let text = page(&shop, &suppressed).await;
     let banner = format!("Not arrived The address was on the suppression list (recipient {}).", customer(2));
     assert!(text.contains(&banner), "{text}");
-    assert_eq!(shop.last_event(&suppressed).await, "failed");
+    assert_eq!(shop.last_event(&suppressed).await, "suppressed");
     shop.app.finish().await;
 }
 

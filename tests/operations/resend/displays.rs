@@ -75,7 +75,7 @@ impl Displays {
         let last_event = email["last_event"].as_str().unwrap_or_default();
         let is_right = match status.result() {
             pb::EmailResult::Delivered => last_event == "delivered",
-            pb::EmailResult::NotArrived => ["bounced", "failed", "canceled"].contains(&last_event),
+            pb::EmailResult::NotArrived => ["bounced", "failed", "canceled", "suppressed"].contains(&last_event),
             _ => !last_event.is_empty(),
         };
         ensure(&format!("last_event of an email that is {result}"), last_event, is_right)

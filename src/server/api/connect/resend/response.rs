@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
+use postrider_email::delivery::SUPPRESSED;
 use postrider_operations::status::Fate;
 use postrider_proto::{v1 as pb, v1::send_email_batch_result::Result as ItemResult};
 use serde_json::{Value, json};
@@ -132,6 +133,7 @@ fn failure_event(status: &pb::GetStatusResponse, recipient: &pb::RecipientStatus
     match deciding_fate(recipient) {
         Some(Fate::Bounced) => "bounced",
         Some(Fate::Canceled) => "canceled",
+        None if recipient.provider.is_empty() && recipient.code == SUPPRESSED => "suppressed",
         None if is_canceled => "canceled",
         _ => "failed",
     }
