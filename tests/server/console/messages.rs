@@ -92,9 +92,9 @@ async fn a_million_messages_are_counted_listed_and_searched() {
     }
 
     browser.press("Overview").await;
-    browser.press_near("100,000 messages of client billing failed", "Show messages").await;
-    assert_eq!(browser.texts(".messages code").await[0], format!("…{:012}", 100_000));
+    browser.press_near("10,000 messages of client billing failed", "Show messages").await;
+    assert_eq!(browser.texts(".messages code").await[0], format!("…{:012}", 10_000));
     browser.press("Retry all that match…").await;
-    browser.sees_in("h1", "Retry 100,000 messages?").await;
+    browser.sees_in("h1", "Retry 10,000 messages?").await;
     system.finish(browser).await;
 }

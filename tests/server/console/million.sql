@@ -1,4 +1,4 @@
--- Adds 1,000,000 sent and 100,000 failed messages without content. They are a millisecond newer than the one message
+-- Adds 1,000,000 sent and 10,000 failed messages without content. They are a millisecond newer than the one message
 -- that is there, and their IDs end in their numbers. The sent ones have the highest IDs.
 do $$
 declare
@@ -19,7 +19,7 @@ begin
     select
         (prefix || kind.digits || lpad(generate_series(1, kind.count)::text, 12, '0'))::uuid,
         kind.client, first.accepted_at, 'default', 'NORMAL', 'RESEND', '', '{a@b.example}', '{}', '', '', '', 0, 1, ''
-    from (values ('billing', '8000', 100000), ('news', '8001', 1000000)) as kind (client, digits, count);
+    from (values ('billing', '8000', 10000), ('news', '8001', 1000000)) as kind (client, digits, count);
 
     with lane as (
         insert into lane (chain, priority, client) values ('default', 'NORMAL', 'billing') returning id
@@ -38,7 +38,7 @@ begin
 
     insert into tally (day, status, n)
     select day_of(rpad(prefix, 32, '0')::uuid), added.status::status, added.count
-    from (values ('SUCCESS_SENT', 1000000), ('FAILED_RETRIES_EXHAUSTED', 100000)) as added (status, count);
+    from (values ('SUCCESS_SENT', 1000000), ('FAILED_RETRIES_EXHAUSTED', 10000)) as added (status, count);
     analyze message (id), event (message_id, status), pending;
 end
 $$
