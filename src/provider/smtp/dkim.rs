@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use memchr::{memchr, memchr2, memmem};
+use memchr::{memchr, memchr2_iter};
 use postrider_config as config;
 use postrider_email::message::{EmailAddress, header_section};
 use postrider_net::outbound::{SettingsError, tls::bad_pem};
@@ -76,42 +76,35 @@ fn collapse_whitespace<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>
     }
 }
 
-/// The SHA-256 of the body in canonical form.
+/// The SHA-256 of the body in canonical form. Most of a body has that form already, and is hashed without a copy.
 fn body_hash(body: &[u8]) -> [u8; 32] {
+    let body = without_blank_end(body);
     let mut hash = sha256::Hasher::default();
-    // Empty lines at the end do not count, so empty lines are hashed only once a non-empty line follows.
-    let mut empty_lines = 0;
-    let mut relaxed = Vec::new();
-    let mut rest = body;
-    while !rest.is_empty() {
-        let (line, after) = match memmem::find(rest, b"\r\n") {
-            Some(end) => (&rest[..end], &rest[end + 2..]),
-            None => (rest, &rest[rest.len()..]),
+    let mut hashed = 0;
+    for at in memchr2_iter(b' ', b'\t', body) {
+        // A run of white space becomes one space, or none at the end of a line.
+        let replacement = match &body[at..] {
+            [_, b' ' | b'\t', ..] | [_, b'\r', b'\n', ..] => "",
+            [b'\t', ..] => " ",
+            _ => continue,
         };
-        rest = after;
-        let line = relax_line(line, &mut relaxed);
-        if line.is_empty() {
-            empty_lines += 1;
-            continue;
-        }
-        for _ in 0..empty_lines {
-            hash.update(b"\r\n");
-        }
-        empty_lines = 0;
-        hash.update(line);
-        hash.update(b"\r\n");
+        hash.update(&body[hashed..at]);
+        hash.update(replacement);
+        hashed = at + 1;
+    }
+    if !body.is_empty() {
+        hash.update(&body[hashed..]);
+        hash.update("\r\n");
     }
     hash.finish()
 }
 
-/// The line in canonical form. Most lines need no copy.
-fn relax_line<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
-    if memchr2(b' ', b'\t', line).is_none() {
-        return line;
+/// The body without the white space and the line ends at its end.
+fn without_blank_end(mut body: &[u8]) -> &[u8] {
+    while let [rest @ .., b' ' | b'\t'] | [rest @ .., b'\r', b'\n'] = body {
+        body = rest;
     }
-    relaxed.clear();
-    collapse_whitespace(line.iter(), relaxed);
-    relaxed
+    body
 }
 
 /// The header fields to oversign: the signature lists each once more than it occurs. The signature then breaks if

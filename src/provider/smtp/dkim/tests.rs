@@ -129,7 +129,7 @@ fn header_fields_are_relaxed() {
 
 #[test]
 fn bodies_are_relaxed() {
-    let table: [(&str, &str); 9] = [
+    let table: [(&str, &str); 12] = [
         (" C \r\nD \t E\r\n\r\n\r\n", " C\r\nD E\r\n"),
         ("a\r\n", "a\r\n"),
         ("a", "a\r\n"),
@@ -139,6 +139,9 @@ fn bodies_are_relaxed() {
         (" \r\n", ""),
         ("\r\na\r\n\r\nb\r\n", "\r\na\r\n\r\nb\r\n"),
         ("\ta\tb", " a b\r\n"),
+        ("a \t\r\n \t \r\nb  c \td\t e", "a\r\n\r\nb c d e\r\n"),
+        ("a \r\n\t\r\n ", "a\r\n"),
+        ("a \rb \nc", "a \rb \nc\r\n"),
     ];
     for (body, canonical) in table {
         let expected: [u8; 32] = Sha256::digest(canonical).into();
