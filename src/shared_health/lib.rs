@@ -11,8 +11,8 @@
 //! | *trial* | a client's email, or a test email | it delivers emails again | while it is demoted |
 //!
 //! So the provider's reply decides a probe, and a later delivery event decides a trial. The results of checks, test
-//! emails and clients' emails are the provider's [`Evidence`], from which [`Evidence::rank`] makes its position in a
-//! chain.
+//! emails and clients' emails are the provider's [`Evidence`], from which [`Evidence::rank_for_email`] makes its
+//! position in a chain.
 
 mod availability;
 mod avoidance;

@@ -1,5 +1,5 @@
-//! The one way to change a stored message: [`lock`] it, [`read`] it, let [`StoredMessage::apply`] decide, and [`write`]
-//! the difference. Nothing here decides anything.
+//! The one way to change a stored message: [`lock`] it, [`read`] it, let [`StoredMessage::apply`] decide, and
+//! [`write`](write()) the difference. Nothing here decides anything.
 //!
 //! **An email and its copies change as one.** Whoever makes a copy locks all messages of the family, and whoever changes
 //! one of them locks that one. Only a reclaim takes no lock. It writes only rows that have not changed since the read.
