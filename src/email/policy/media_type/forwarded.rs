@@ -76,7 +76,10 @@ impl Search<'_> {
     }
 
     fn check_file(&mut self, part: &MessagePart<'_>, place: Place) -> Result<(), String> {
-        let name = part.attachment_name().map(with_decoded_words).unwrap_or_default();
+        // The parser leaves an encoded email unopened if it is inside another encoded one. As with the emails that it
+        // opens, its name does not count, which may be a subject such as "About Node.js".
+        let is_unopened = part.flags().contains(PartFlags::NESTING_LIMIT);
+        let name = part.attachment_name().filter(|_| !is_unopened).map(with_decoded_words).unwrap_or_default();
         // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
         // unless it is the type of a program or a script.
         let declared = part
@@ -86,12 +89,6 @@ impl Search<'_> {
         let text = part.text();
         let content = text.as_ref().map_or_else(|| part.decoded(), |text| text.as_bytes().into());
         let checked = check_without_opening(&content, &name, declared.as_ref(), self.allowed);
-        // The parser leaves an encoded email unopened if it is inside another encoded one. Like the emails that it opens,
-        // that is no file, and may be named after a subject such as "Node.js".
-        let is_unopened = part.flags().contains(PartFlags::NESTING_LIMIT);
-        if is_unopened && checked.detected == EMAIL_TYPE {
-            return self.open_later(content, place);
-        }
         if let Some(inside) = checked.refused_part {
             return Err(inside);
         }
