@@ -39,7 +39,9 @@ async fn undoing_an_import_keeps_the_entries_from_before_it() {
     assert!(imported.expect_success().contains("1499 added"), "{imported:?}");
     let undo = imported.err.lines().find_map(|line| line.split_once("to undo it: postrider suppressions ")).unwrap().1;
     let too_much = command(&app, "remove --file -", &file).await;
-    assert!(too_much.code == 2 && too_much.err.contains(undo), "{too_much:?}");
+    // That advice is for every choice of rows from this file, so it has only the beginning of the import's ID.
+    let advice = too_much.err.trim_end().split_once("to undo the import: postrider suppressions ");
+    assert!(too_much.code == 2 && advice.is_some_and(|(_, command)| undo.starts_with(command)), "{too_much:?}");
     let counted = command(&app, "remove --imported-from - --dry-run", &file).await;
     assert!(
         counted.expect_success().ends_with("(all)   MANUAL  1499\nentries that would be removed: 1499\n"),
