@@ -220,7 +220,8 @@ impl ListRow {
     /// How the email has first left for the recipient who decides, not counting a try that has missed them. So a copy of
     /// an email that has arrived changes nothing.
     pub(crate) fn first_departure(&self) -> Option<Departure> {
-        let (status, recipient) = (self.status.as_ref()?, RecipientIndex(u16::try_from(self.deciding).ok()?));
+        let status = self.status.as_ref()?;
+        let recipient = RecipientIndex(u16::try_from(self.deciding).ok()?);
         let has_it = matches!(status.history().reach(recipient), Reach::Delivered | Reach::Accepted);
         if has_it { Departure::of(status, recipient) } else { self.departure(self.deciding) }
     }

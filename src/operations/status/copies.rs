@@ -196,7 +196,9 @@ fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
     let results = all.map(|(((fate, result), address), recipient)| {
         let is_closed = is_closed && !copy.history().is_accepted(recipient);
         let departure = Departure::of(copy, recipient).map(Box::new);
-        let (id, status, address) = (copy.id, copy.status, address.clone());
+        let id = copy.id;
+        let status = copy.status;
+        let address = address.clone();
         let copy = DecidingCopy { id, status, recipient, address, fate, is_closed, departure };
         RecipientEmailResult { copy: Some(copy), ..result }
     });

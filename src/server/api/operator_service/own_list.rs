@@ -43,7 +43,8 @@ pub(super) async fn restrict(
     operator: &Operator,
     request: Request<pb::ListMessagesRequest>,
 ) -> Result<(Option<OwnList>, pb::ListMessagesRequest), Status> {
-    let (owner, mut request) = (owner(&request)?, request.into_inner());
+    let owner = owner(&request)?;
+    let mut request = request.into_inner();
     let Some(owner) = owner else { return Ok((None, request)) };
     narrow(request.filter.get_or_insert_default(), &owner, ClientScope::Inspect)?;
 
