@@ -81,7 +81,7 @@ info:
     | 409 | OUTCOME_UNKNOWN | you get the request again after a delay |
     | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried immediately |
     | other 4xx with Retry-After | THROTTLED | as 429 |
-    | 503 that is not JSON and takes 25 s or more, or in which Envoy reports a reset | as 500 | |
+    | 503 that takes 25 s or more and has no `error` of this contract, or in which Envoy reports a reset | as 500 | |
     | 425, any other 503 | UNAVAILABLE | certainly not sent: the next provider is tried immediately; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
     | 502, 504, other 5xx | OUTCOME_UNKNOWN | you get the request again after a delay; counts as a failure for your circuit breaker |
     | none: timeout, connection lost, unreadable | OUTCOME_UNKNOWN | as 504 |
@@ -324,8 +324,8 @@ paths:
                   value: {"error": {"detail": "no reply from the relay"}}
         '503':
           description: >-
-            Certainly not accepted. Retry-After says how long to wait. A 503 that is not JSON and takes 25 s or more
-            counts like a 500, and so does one in which Envoy reports a reset.
+            Certainly not accepted. Retry-After says how long to wait. A 503 that takes 25 s or more and has no `error`
+            of this contract counts like a 500, and so does one in which Envoy reports a reset.
           headers: {Retry-After: {$ref: '#/components/headers/RetryAfter'}}
           content:
             application/json:

@@ -112,9 +112,14 @@ fn event_source(kind: &ProviderKind, settings: &ProviderEvents) -> Result<Box<dy
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use postrider_config::{HttpProvider, SmtpProvider};
+    use postrider_email::{delivery::OutcomeClass, message::UnknownOutcome};
+    use postrider_net::outbound::ApiResponse;
 
     use super::*;
+    use crate::http_api::RequestContext;
 
     fn http(url: &str) -> config::Provider {
         config::Provider::new(ProviderKind::Http(HttpProvider::new(url)))
@@ -140,6 +145,34 @@ mod tests {
             let provider = build("primary", &settings).expect("valid settings");
             assert_eq!(provider.name().as_str(), "primary");
         }
+    }
+
+    #[test]
+    fn a_late_503_may_have_been_sent_unless_it_has_an_error_of_the_vendor() {
+        let settings = ApiProvider { key: Some("k3y".to_owned().into()), ..ApiProvider::new(ApiService::Resend) };
+        let adapters: [(Box<dyn Api>, &str); 4] = [
+            (Box::new(Resend::new(&settings).unwrap()), r#"{"name": "application_error", "message": "a"}"#),
+            (Box::new(Brevo::new(&settings).unwrap()), r#"{"code": "unavailable", "message": "a"}"#),
+            (Box::new(Postmark::new(&settings, None).unwrap()), r#"{"ErrorCode": 100, "Message": "a"}"#),
+            (
+                Box::new(Sendgrid::new(&settings, config::SendgridRegion::Global).unwrap()),
+                r#"{"errors": [{"message": "a"}]}"#,
+            ),
+        ];
+        let context = RequestContext::example(&["ada@example.com"], UnknownOutcome::Hold);
+        let class = |api: &dyn Api, body: &str| {
+            let late = ApiResponse { waited: Duration::from_secs(30), ..ApiResponse::example(503, &[], body) };
+            api.outcome(&context, &late).verdicts[0].1.class
+        };
+        let of_proxy = r#"{"message": "Service Unavailable"}"#;
+        for (api, own_error) in adapters {
+            assert_eq!(class(&*api, own_error), OutcomeClass::Unavailable, "{own_error}");
+            assert_eq!(class(&*api, of_proxy), OutcomeClass::OutcomeUnknown, "{own_error}");
+            let of_envoy = own_error.replace(r#""a""#, r#""reset reason: remote reset""#);
+            assert_eq!(class(&*api, &of_envoy), OutcomeClass::OutcomeUnknown, "{of_envoy}");
+        }
+        let mailgun = Mailgun::new(&settings, config::MailgunRegion::Us, None).unwrap();
+        assert_eq!(class(&mailgun, of_proxy), OutcomeClass::OutcomeUnknown);
     }
 
     #[test]

@@ -33,7 +33,7 @@ use super::{
     check::{CheckFinding, without_secrets},
     http_api::{
         Api, Classification, HttpApiProvider, RequestContext, UnsupportedMessage,
-        classify::{by_status, server_error, was_passed_on},
+        classify::{by_status, is_reset_at_envoy, may_be_passed_on, server_error, without_api_error},
         fields, secrets_in,
     },
 };
@@ -264,9 +264,10 @@ fn doubt_foreign_answer(context: &RequestContext<'_>, response: &ApiResponse, mu
 fn classify(context: &RequestContext<'_>, response: &ApiResponse, report: Option<&GatewayResponse>) -> Classification {
     // A redirect does not come from the gateway, whatever the body says.
     let is_redirect = (300..400).contains(&response.status);
+    let has_own_error = report.is_some_and(GatewayResponse::has_error_of_contract) && !is_reset_at_envoy(response);
     let report = match report {
-        Some(report) if !is_redirect && !was_passed_on(response) => report,
-        _ => return by_status(context.unknown_outcome, response),
+        Some(report) if !is_redirect && (has_own_error || !may_be_passed_on(response)) => report,
+        _ => return without_api_error(context.unknown_outcome, response),
     };
     let (classification, code, detail) = match &report.refusal {
         None => (by_status(context.unknown_outcome, response), None, ""),

@@ -47,6 +47,11 @@ impl GatewayResponse {
         let recipients = json["recipients"].as_array().into_iter().flatten().filter_map(recipient_result).collect();
         Some(Self { id: provider_id(&json["id"]), refusal: find_refusal(&json), recipients })
     }
+
+    /// Whether it has an error as the contract describes it, which no proxy would write.
+    pub(super) fn has_error_of_contract(&self) -> bool {
+        self.refusal.as_ref().is_some_and(|error| error.follows_contract || error.class.is_some())
+    }
 }
 
 /// Whether the body of an acceptance is JSON that the contract does not describe: a list, `false`, an object with

@@ -270,3 +270,17 @@ fn examples_of_the_contract_are_classified_as_described() {
         assert_eq!(actual, expected, "{status} {body}");
     }
 }
+
+#[test]
+fn a_late_503_may_have_been_sent_unless_it_has_an_error_of_the_contract() {
+    for (body, expected) in [
+        (r#"{"message": "Service Unavailable"}"#, "OUTCOME_UNKNOWN WIRE 503 PASSED_ON / failing"),
+        (r#"{"error": "upstream timed out"}"#, "OUTCOME_UNKNOWN WIRE 503 PASSED_ON / failing"),
+        (r#"{"error": {"detail": "reset reason: remote reset"}}"#, "OUTCOME_UNKNOWN WIRE 503 PASSED_ON / failing"),
+        (r#"{"error": {"detail": "maintenance"}}"#, "UNAVAILABLE PROVIDER 503 / failing"),
+        (r#"{"error": {"class": "unavailable"}}"#, "UNAVAILABLE PROVIDER 503 / failing"),
+    ] {
+        let late = ApiResponse { waited: std::time::Duration::from_secs(30), ..ApiResponse::example(503, &[], body) };
+        assert_eq!(summary(&outcome(&context(1, UnknownOutcome::Hold), &late)), expected, "{body}");
+    }
+}

@@ -34,6 +34,8 @@ pub(crate) struct Classification {
     is_unconfirmed: bool,
     /// Whether the response names the class, or a reason that settles it.
     is_named: bool,
+    /// Whether it is a 503 from a proxy that had passed the request on.
+    is_passed_on: bool,
 }
 
 impl Classification {
@@ -52,6 +54,7 @@ impl Classification {
             recipient_classes: Vec::new(),
             is_unconfirmed: false,
             is_named: false,
+            is_passed_on: false,
         }
     }
 
@@ -192,7 +195,7 @@ impl Classification {
 
     pub(crate) fn verdict(&self, response: &ApiResponse) -> Verdict {
         let code = match &self.code {
-            _ if was_passed_on(response) => Verdict::PASSED_ON.to_owned(),
+            _ if self.is_passed_on => Verdict::PASSED_ON.to_owned(),
             Some(code) => format!("{} {code}", response.status),
             None => response.status.to_string(),
         };
@@ -285,8 +288,8 @@ pub(crate) fn outcome(
     response: &ApiResponse,
     by_adapter: Option<Classification>,
 ) -> Outcome {
-    let classification = not_the_provider(response).or(by_adapter.filter(|_| !was_passed_on(response)));
-    let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
+    let classification = not_the_provider(response).or(by_adapter.filter(|_| !is_reset_at_envoy(response)));
+    let classification = classification.unwrap_or_else(|| without_api_error(context.unknown_outcome, response));
     classification.detect_account_fault(context, response).soften_unexplained_403(response).outcome(context, response)
 }
 
@@ -325,21 +328,30 @@ pub(crate) fn by_status(unknown: UnknownOutcome, response: &ApiResponse) -> Clas
         400..500 if response.header("retry-after").is_some() => Classification::new(OutcomeClass::Throttled),
         400..500 => Classification::new(OutcomeClass::Declined),
         500 => server_error(unknown),
-        503 if was_passed_on(response) => server_error(unknown),
         503 => Classification::new(OutcomeClass::Unavailable),
         // 502 and 504 come from a proxy, which may have passed the message on. Other codes are not defined.
         _ => Classification::new(OutcomeClass::OutcomeUnknown),
     }
 }
 
-/// Whether it is a 503 from a proxy that had passed the request on. Envoy says so when the server behind it hangs up.
-/// Heroku's router gives up after 30 seconds, and answers with a web page.
-pub(crate) fn was_passed_on(response: &ApiResponse) -> bool {
+/// Classifies a response that has no error in the format of the API, so that a proxy may have written it.
+pub(crate) fn without_api_error(unknown: UnknownOutcome, response: &ApiResponse) -> Classification {
+    if may_be_passed_on(response) {
+        return Classification { is_passed_on: true, ..server_error(unknown) };
+    }
+    by_status(unknown, response)
+}
+
+/// Whether it is a 503 as a proxy gives it after it has passed the request on. Heroku's router and Amazon's API Gateway
+/// give up after 30 seconds, with a web page and with JSON.
+pub(crate) fn may_be_passed_on(response: &ApiResponse) -> bool {
+    is_reset_at_envoy(response) || (response.status == 503 && response.waited >= Duration::from_secs(25))
+}
+
+/// Whether Envoy says that the server behind it has hung up. That counts even inside an error in the API's format.
+pub(crate) fn is_reset_at_envoy(response: &ApiResponse) -> bool {
     let says = |reason: &str| String::from_utf8_lossy(response.bytes()).contains(reason);
-    response.status == 503
-        && (says("reset reason: connection termination")
-            || says("reset reason: remote reset")
-            || (response.waited >= Duration::from_secs(25) && response.json().is_none()))
+    response.status == 503 && (says("reset reason: connection termination") || says("reset reason: remote reset"))
 }
 
 /// Classifies an internal error of the provider. It has probably not sent the message, but this is not certain, so the
@@ -379,11 +391,12 @@ mod tests {
             (envoy("overflow"), 0, false),
             ("<html>Application Error</html>".to_owned(), 25, true),
             ("<html>Application Error</html>".to_owned(), 24, false),
-            (r#"{"message": "maintenance"}"#.to_owned(), 30, false),
+            (r#"{"message": "Service Unavailable"}"#.to_owned(), 30, true),
+            (r#"{"message": "Service Unavailable"}"#.to_owned(), 0, false),
         ] {
             let response =
                 ApiResponse { waited: Duration::from_secs(seconds), ..ApiResponse::example(503, &[], &body) };
-            let verdict = |policy| by_status(policy, &response).verdict(&response);
+            let verdict = |policy| without_api_error(policy, &response).verdict(&response);
             assert_eq!(verdict(UnknownOutcome::Resend).is_server_error(), is_server_error, "{body}");
             assert_eq!(verdict(UnknownOutcome::Hold).class == OutcomeClass::OutcomeUnknown, is_server_error, "{body}");
         }

@@ -87,7 +87,7 @@ pub(super) trait Api: Send + Sync {
         None
     }
 
-    /// Classifies a response by the provider's own errors; `None` leaves the decision to the HTTP status.
+    /// Classifies a response by the provider's own errors; `None` if it has none of them, so the HTTP status decides.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification>;
 
     /// The outcome of a response. It has no side effects.
@@ -305,7 +305,7 @@ impl HttpApiProvider {
         if let Ok(response) = &response {
             telemetry::record_http_status(response.status);
             // After a whole upload, these statuses would leave it open whether the email was sent.
-            if (matches!(response.status, 408 | 500..=502 | 504..) || classify::was_passed_on(response))
+            if (matches!(response.status, 408 | 500..=502 | 504..) || classify::may_be_passed_on(response))
                 && body_end.withhold() == BodyProgress::Incomplete
             {
                 let detail = format!("HTTP {} before the end of the upload", response.status);

@@ -169,7 +169,10 @@ impl Api for Mailgun {
             429 => with_retry_after(OutcomeClass::Throttled),
             400 if message.is_some() => classify_bad_request(context, &lowercase),
             401 if lowercase.trim() == "forbidden" => Classification::new(OutcomeClass::Misconfigured),
-            _ if message.is_some() => classify::by_status(context.unknown_outcome, response),
+            // A proxy's 503 looks like an error of Mailgun.
+            _ if message.is_some() && !classify::may_be_passed_on(response) => {
+                classify::by_status(context.unknown_outcome, response)
+            }
             _ => return None,
         };
         let may_be_other_region = response.status == 401 || lowercase.contains("domain not found");

@@ -100,7 +100,8 @@ impl Api for Resend {
         if name.is_none() && (200..300).contains(&response.status) {
             return Some(Classification::accepted(fields::provider_id(&json["id"])));
         }
-        if name.is_none() && message.is_empty() {
+        // A proxy's 503 may have a `message` too.
+        if name.is_none() && (message.is_empty() || classify::may_be_passed_on(response)) {
             return None;
         }
         let classification = match name.unwrap_or_default() {
