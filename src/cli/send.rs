@@ -38,7 +38,7 @@ pub(super) struct Send {
     /// Read the email from an .eml file ("-" for standard input).
     ///
     /// Besides the addresses and the subject, only these headers are kept: In-Reply-To, References, Auto-Submitted and
-    /// the common List- headers.
+    /// the common List- headers. With X-Postrider-Idempotency-Key, the file is sent only once.
     #[arg(long, value_name = "FILE")]
     eml: Option<PathBuf>,
     /// The sender: `address` or `Name <address>`.

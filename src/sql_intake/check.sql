@@ -257,8 +257,8 @@ begin
         perform postrider_intake.refuse('email', format('is larger than %s bytes, which is the limit', max_bytes));
     elsif fields -> 'validate_only' = 'true' then
         perform postrider_intake.refuse('validate_only', 'is not supported here; roll the transaction back instead');
-    elsif octet_length(fields ->> 'idempotency_key') > 255 then
-        perform postrider_intake.refuse('idempotency_key', 'is longer than 255 bytes');
+    elsif octet_length(fields ->> 'idempotency_key') > 256 then
+        perform postrider_intake.refuse('idempotency_key', 'is longer than 256 bytes');
     elsif length(fields ->> 'correlation_id') > 128 or fields ->> 'correlation_id' ~ '[^ -~]' then
         perform postrider_intake.refuse('correlation_id', 'must be at most 128 printable ASCII characters');
     elsif (fields -> 'priority')::text !~* '^([0-3]|"(PRIORITY_|)(UNSPECIFIED|HIGH|NORMAL|BULK)")$' then

@@ -17,7 +17,7 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
     MALFORMED,
-    addresses::{Entry, entries, repair_lists},
+    addresses::{ADDRESS_LIST_HEADERS, Entry, entries, repair_lists},
     fields::{Field, HeaderSection, with_crlf},
     header_end::{self, read_header_section},
     headers,
@@ -48,11 +48,16 @@ const MAX_POSTRIDER_HEADER_BYTES: usize = 8 * 1024;
 /// The headers besides From that name a sender.
 const SENDER_HEADERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 
+/// The headers besides From that RFC 5322 allows only once (section 3.6).
+const SINGLE_HEADERS: [&str; 9] =
+    ["Date", "Sender", "Reply-To", "To", "Cc", "Message-ID", "In-Reply-To", "References", "Subject"];
+
 /// The header that records a repair in the original, for the history. It is written near the top.
 pub(super) const REPAIR_HEADER: &str = "X-Repaired-By-Postrider";
 
 /// The repairs that are recorded in `REPAIR_HEADER`.
-const RECORDED_REPAIRS: [Repair; 7] = [
+const RECORDED_REPAIRS: [Repair; 8] = [
+    Repair::RepeatedHeader,
     Repair::BrokenHeader,
     Repair::HeaderLeftOut,
     Repair::FromRewritten,
@@ -109,6 +114,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
         None => section,
     };
     count_pass(&section).map_err(|cause| Violation::new("email", cause))?;
+    repairs.extend(remove_equal_headers(&mut section));
     let repaired_headers = repair_lists(&section);
     if let Some(headers) = &repaired_headers {
         section.fields = read_header_section(headers)?.fields;
@@ -160,6 +166,25 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let has_id_and_date = has_value(&section, "Message-ID") && has_value(&section, "Date");
     let senders = other_senders(&section);
     Ok(MimeDraft { email, request: options, senders, parts, has_id_and_date, has_resend_key, essential_instructions })
+}
+
+/// Removes the equal copies of a header that is allowed only once, since receivers refuse an email with them.
+fn remove_equal_headers(section: &mut HeaderSection<'_>) -> Option<Repair> {
+    let count = section.fields.len();
+    let repeated = Vec::from_iter(SINGLE_HEADERS.into_iter().filter(|name| section.all(name).nth(1).is_some()));
+    let mut seen = HashSet::new();
+    section.fields.retain(|field| {
+        let name = repeated.iter().copied().find(|name| field.is(name));
+        name.is_none_or(|name| seen.insert((name, meaning(name, field.value))))
+    });
+    (section.fields.len() < count).then_some(Repair::RepeatedHeader)
+}
+
+/// What a header says, however it is written: its addresses, or else its words.
+fn meaning(name: &str, value: &[u8]) -> Vec<Vec<u8>> {
+    let addresses = || entries(value).map(|entry| Some(entry.address()?.key().into_bytes())).collect();
+    let words = || value.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).map(<[u8]>::to_vec).collect();
+    ADDRESS_LIST_HEADERS.contains(&name).then(addresses).flatten().unwrap_or_else(words)
 }
 
 fn count_pass(section: &HeaderSection<'_>) -> Result<Option<u8>, String> {

@@ -17,7 +17,7 @@ use super::{
     transfer_encoding::{decode, decode_base64},
 };
 use crate::{
-    message::{EMAIL_TYPE, header_section},
+    message::{EMAIL_TYPE, header_section, opens_as_email},
     policy::{DraftPart, PartRole, Violation},
 };
 
@@ -402,12 +402,8 @@ impl Part {
     /// Whether a mail client may open it as an email.
     pub(super) fn is_email(&self) -> bool {
         let ContentHeaders { essence, filenames, .. } = &self.headers;
-        essence.ends_with("rfc822") || essence.ends_with("eml") || filenames.iter().any(|name| has_eml_extension(name))
+        opens_as_email(essence, "") || filenames.iter().any(|name| opens_as_email("", name))
     }
-}
-
-fn has_eml_extension(filename: &str) -> bool {
-    filename.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml")
 }
 
 /// Whether the delimiter occurs in the text with headers after it. A lenient mail client would find a part there.

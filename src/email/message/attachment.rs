@@ -123,6 +123,12 @@ pub fn split_extension(name: &str) -> (&str, &str) {
 /// The media type of a forwarded email.
 pub const EMAIL_TYPE: &str = "message/rfc822";
 
+/// Whether a mail client may open a file with this declared type or this name as an email, whatever it contains.
+pub(crate) fn opens_as_email(essence: &str, filename: &str) -> bool {
+    let name = filename.trim_end_matches(['.', ' ']).to_ascii_lowercase();
+    essence.ends_with("rfc822") || essence.ends_with("eml") || name.ends_with(".eml")
+}
+
 /// The longest media type including parameters, in bytes.
 const MAX_MEDIA_TYPE_BYTES: usize = 500;
 /// The longest type or subtype (RFC 6838, section 4.2).

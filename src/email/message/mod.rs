@@ -36,7 +36,7 @@ pub use address::{AddressError, EmailAddress, Mailbox, address_key, may_hold_add
 pub use attachment::{Attachment, EMAIL_TYPE, MediaType, default_name, safe_filename, split_extension};
 pub(crate) use attachment::{
     FALLBACK_NAME, MAX_FILENAME_BYTES, bare_content_id, file_name, is_content_id, is_direction_bracket,
-    is_direction_mark, valid_name,
+    is_direction_mark, opens_as_email, valid_name,
 };
 pub use clock::{Clock, MIN_CLOCK_STEP};
 pub use id::MessageId;

@@ -166,7 +166,7 @@ fn report(
     }
     if let Some(refused_part) = &checked.refused_part {
         let setting = &rules.setting;
-        let container = if *detected == EMAIL_TYPE { "an email" } else { "an archive" };
+        let container = if checked.is_email { "an email" } else { "an archive" };
         let description =
             format!("is {container} that contains {refused_part}, which may not be attached; see {setting}");
         violations.add(field("content"), description);

@@ -11,8 +11,8 @@ use time::{Duration, OffsetDateTime};
 
 use crate::message::{Mailbox, Priority, UnknownOutcome, is_control};
 
-/// The longest idempotency key in bytes.
-pub const MAX_IDEMPOTENCY_KEY_BYTES: usize = 255;
+/// The longest idempotency key in bytes, as at Resend. A position in a batch at its end does not count.
+pub const MAX_IDEMPOTENCY_KEY_BYTES: usize = 256;
 
 /// The longest correlation id in characters.
 pub(crate) const MAX_CORRELATION_ID_CHARS: usize = 128;
@@ -66,7 +66,7 @@ pub struct EmailRequest {
 impl EmailRequest {
     /// Checks the fields outside the email; `now` is the database's time.
     pub(super) fn check(&self, now: OffsetDateTime, violations: &mut Violations) {
-        check_bytes("idempotency_key", &self.idempotency_key, MAX_IDEMPOTENCY_KEY_BYTES, violations);
+        check_bytes("idempotency_key", without_position(&self.idempotency_key), MAX_IDEMPOTENCY_KEY_BYTES, violations);
         if !self.correlation_id.is_empty() && !is_correlation_id(&self.correlation_id) {
             let description = format!("must be at most {MAX_CORRELATION_ID_CHARS} printable ASCII characters");
             violations.add("correlation_id", description);
@@ -85,9 +85,17 @@ impl EmailRequest {
     }
 }
 
-/// Whether the text is a valid idempotency key: up to 255 bytes without control characters.
+/// Whether the text is a valid idempotency key: not too long, and without control characters.
 pub fn is_idempotency_key(text: &str) -> bool {
-    text.len() <= MAX_IDEMPOTENCY_KEY_BYTES && !text.contains(is_control)
+    without_position(text).len() <= MAX_IDEMPOTENCY_KEY_BYTES && !text.contains(is_control)
+}
+
+/// The key of a batch, if this is the key of one of its emails, such as `order-1[0]`.
+fn without_position(key: &str) -> &str {
+    match key.strip_suffix(']').and_then(|rest| rest.rsplit_once('[')) {
+        Some((batch_key, position)) if position.len() <= 3 && position.parse::<u16>().is_ok() => batch_key,
+        _ => key,
+    }
 }
 
 /// Whether the text is a valid correlation id: 1 to 128 printable ASCII characters, including spaces. The same rule
@@ -391,7 +399,8 @@ mod tests {
             (with_ids("счёт-7 ", "order 7"), None),
             (times(at(400, 0), at(401, 0)), None),
             (times(at(-400, 0), at(0, 1)), None),
-            (with_ids(&"k".repeat(256), ""), Some("idempotency_key has 256 bytes; the limit is 255")),
+            (with_ids(&"k".repeat(257), ""), Some("idempotency_key has 257 bytes; the limit is 256")),
+            (with_ids(&format!("{}[999]", "k".repeat(256)), ""), None),
             (with_ids("a\nb", ""), Some("idempotency_key has a control character, such as a line end or a tab")),
             (with_ids("", &"i".repeat(129)), bad_id),
             (with_ids("", "a\r\nX-Evil: b"), bad_id),

@@ -31,7 +31,7 @@ fn image(content_id: &str) -> DraftAttachment {
     DraftAttachment { content_id, ..file("a.gif", b"GIF89a\x01\0\x01\0\0\0\0") }
 }
 
-fn draft() -> Draft {
+pub(crate) fn draft() -> Draft {
     Draft {
         from: Some(mailbox("shop@shop.example")),
         to: vec![mailbox("ann@example.com")],

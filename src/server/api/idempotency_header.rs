@@ -42,8 +42,8 @@ fn apply_with_suffix(headers: &HeaderMap, request: &mut pb::SendEmailRequest, su
             return Ok(());
         }
     }
-    let max = MAX_IDEMPOTENCY_KEY_BYTES - suffix.len();
-    Err(errors::invalid_field(HEADER, format!("is not up to {max} bytes of UTF-8 without control characters")))
+    let cause = format!("is not up to {MAX_IDEMPOTENCY_KEY_BYTES} bytes of UTF-8 without control characters");
+    Err(errors::invalid_field(HEADER, cause))
 }
 
 #[cfg(test)]
@@ -71,12 +71,18 @@ mod tests {
     }
 
     #[test]
+    fn the_longest_key_fits_each_position_of_a_batch() {
+        let keys = keys(&[&[b'k'; 256]], &[""; 1_000]).expect("valid");
+        assert_eq!(keys[999], format!("{}[999]", "k".repeat(256)));
+    }
+
+    #[test]
     fn an_invalid_header_is_refused() {
         let cases: [(&[&[u8]], &str); 4] = [
             (&[b"a", b"b"], "is given twice"),
-            (&[b"\xff"], "is not up to 252 bytes"),
-            (&[b"a\tb"], "is not up to 252 bytes"),
-            (&[&[b'k'; 253]], "is not up to 252 bytes"),
+            (&[b"\xff"], "is not up to 256 bytes"),
+            (&[b"a\tb"], "is not up to 256 bytes"),
+            (&[&[b'k'; 257]], "is not up to 256 bytes"),
         ];
         for (values, cause) in cases {
             let message = keys(values, &[""]).expect_err("refused");

@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn all_violations_are_reported_together() {
         let mut request = request();
-        request.idempotency_key = "k".repeat(256);
+        request.idempotency_key = "k".repeat(257);
         request.email.as_mut().expect("an email").to[0].address = "nobody".into();
         request.send_at = Some(Timestamp { seconds: i64::MAX, nanos: 0 });
         request.expire_at = Some(Timestamp { seconds: NOW.unix_timestamp() - 1, nanos: 0 });

@@ -207,7 +207,7 @@ async fn a_message_that_cannot_be_sent_again_is_refused_with_the_reason() {
     let erasure = EraseMessagesRequest { address: HIDDEN.into(), ..Default::default() };
     operator(&system.app).erase_messages(erasure).await.unwrap();
     let secret = system.failed(SendEmailRequest { sensitive: true, ..email_to(OTHER) }).await;
-    let long_key = ResendMessageRequest { idempotency_key: "k".repeat(256), ..again(&sent, "") };
+    let long_key = ResendMessageRequest { idempotency_key: "k".repeat(257), ..again(&sent, "") };
     for (request, refusal) in [
         (again(&waiting, ""), "RESEND_REFUSED: the message is still on its way"),
         (again(&secret, ""), "RESEND_REFUSED: the email is marked as sensitive"),

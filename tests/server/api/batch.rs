@@ -36,7 +36,7 @@ fn mistakes() -> Vec<(SendEmailRequest, Vec<&'static str>)> {
     vec![
         (SendEmailRequest::default(), vec!["email"]),
         (to("nobody"), vec!["email.to[0].address"]),
-        (keyed(&"k".repeat(256)), vec!["idempotency_key"]),
+        (keyed(&"k".repeat(257)), vec!["idempotency_key"]),
         (
             SendEmailRequest { priority: 77, expire_at: past, ..to("nobody") },
             vec!["email.to[0].address", "expire_at", "priority"],

@@ -116,7 +116,7 @@ async fn both_neither_and_a_malformed_key_are_invalid() {
     let service = service().await;
     let mut client = client(&service).await;
     let id = send(&service, "invoice").await;
-    let too_long = "k".repeat(256);
+    let too_long = "k".repeat(257);
     for (message_id, key, field) in [
         ("", "", "message_id"),
         (id.as_str(), "invoice", "idempotency_key"),

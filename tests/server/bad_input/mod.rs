@@ -192,8 +192,8 @@ async fn values_beyond_their_limits_and_unknown_ones_are_refused() {
         case("nothing to read", &["email.text"], |_, e| e.text.clear()),
         case("30 MB", &["email"], |_, e| e.attachments = vec![file("a.txt", &vec![b'a'; 30 * 1024 * 1024])]),
         case("51 attachments", &["email.attachments"], |_, e| e.attachments = vec![file("a.txt", b"text"); 51]),
-        case("a key of 256 bytes", &["idempotency_key"], |r, _| r.idempotency_key = "k".repeat(256)),
-        case("a key of 256 bytes in 128 letters", &["idempotency_key"], |r, _| r.idempotency_key = "ы".repeat(128)),
+        case("a key of 257 bytes", &["idempotency_key"], |r, _| r.idempotency_key = "k".repeat(257)),
+        case("a key of 258 bytes in 129 letters", &["idempotency_key"], |r, _| r.idempotency_key = "ы".repeat(129)),
         case("a long correlation id", &["correlation_id"], |r, _| r.correlation_id = "c".repeat(129)),
         case("sent in 401 days", &["send_at"], |r, _| r.send_at = ahead(401)),
         case("a time that is none", &["send_at"], |r, _| r.send_at = Some(Timestamp { seconds: 0, nanos: -1 })),
@@ -232,7 +232,7 @@ async fn all_wrong_fields_are_named_together() {
         "unknown_outcome_policy",
     ];
     let everything = case("everything", &fields, |r, e| {
-        r.idempotency_key = "k".repeat(256);
+        r.idempotency_key = "k".repeat(257);
         r.correlation_id = "\n".into();
         r.send_at = Some(Timestamp { seconds: i64::MAX, nanos: 0 });
         r.expire_at = Some(Timestamp { seconds: 1, nanos: 0 });

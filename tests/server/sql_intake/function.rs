@@ -107,7 +107,7 @@ async fn what_is_plainly_wrong_is_refused_with_its_field_and_without_its_value()
         ("unknown_outcome_policy", json!(3)),
         ("validate_only", json!(true)),
         ("sensitive", json!("yes")),
-        ("idempotency_key", json!("k".repeat(256))),
+        ("idempotency_key", json!("k".repeat(257))),
     ];
     for (path, value) in addresses.map(|address| ("email.to.0.address", json!(address))).into_iter().chain(others) {
         let (field, text) = send(&app, request_with(path, value)).await.expect_err(path);

@@ -2,7 +2,12 @@
 
 use postrider_config as config;
 use postrider_test_base::generated;
-use proptest::{collection::vec, prelude::*, sample::select, test_runner::TestCaseResult};
+use proptest::{
+    collection::vec,
+    prelude::*,
+    sample::{select, subsequence},
+    test_runner::TestCaseResult,
+};
 
 use super::{
     tests::{COMPLETE, NOW, accepted, checked, format_list, original, request, to_ada},
@@ -33,7 +38,7 @@ const HEADERS: [(&str, bool); 10] = [
 #[test]
 fn repairs_change_nothing_else_in_generated_emails() {
     let line = vec(any::<u8>().prop_filter("not a line end", |byte| !b"\r\n".contains(byte)), 0..20);
-    let values = (vec(select(&HEADERS[..]), 0..8), vec(line, 0..6), select(&LINE_ENDS[..]));
+    let values = (subsequence(&HEADERS[..], 0..8).prop_shuffle(), vec(line, 0..6), select(&LINE_ENDS[..]));
     generated::check(500, values, |(headers, lines, line_end)| {
         let write = |headers: &[(&str, bool)], line_end: &str| {
             let header_lines: String = headers.iter().map(|(header, _)| format!("{header}\n")).collect();

@@ -370,7 +370,7 @@ fn an_invalid_postrider_header_is_named() {
         ("Priority", "urgent", "must be HIGH, NORMAL or BULK"),
         ("Priority", "HIGH\nX-Postrider-Priority: BULK", "is given twice, with different values"),
         ("Sensitive", "yes", "must be true or false"),
-        ("Idempotency-Key", &"k".repeat(256), "has 256 bytes; the limit is 255"),
+        ("Idempotency-Key", &"k".repeat(257), "has 257 bytes; the limit is 256"),
         ("Idempotency-Key", "=?utf-8?q?a=0Ab?=", "has a control character, such as a line end or a tab"),
         ("Correlation-Id", "é", "must be at most 128 printable ASCII characters"),
         ("Tags", &"a,".repeat(11), "has 11 tags; the limit is 10"),
@@ -416,4 +416,55 @@ fn a_pdf_that_is_none_is_accepted_with_a_warning() {
         let draft = accepted(&to_ada(format!("Content-Type: application/pdf; name=invoice.pdf\n\n{content}")));
         assert_eq!((draft.email.has_invalid_pdf, draft.email.repairs.len()), (is_invalid, 0));
     }
+}
+
+#[test]
+fn an_attached_email_gets_the_same_answer_by_the_api_and_by_smtp() {
+    let inner = |part: &str| format!("From: a@b.example\r\nSubject: a\r\n{part}\r\n");
+    let beside_text = |part: &str| {
+        inner(&format!("Content-Type: multipart/mixed; boundary=i\r\n\r\n--i\r\n\r\na\r\n--i\r\n{part}\r\n--i--"))
+    };
+    let program = beside_text("Content-Type: application/octet-stream; name=a.exe\r\n\r\na");
+    let policy = Policy::new(&config::Policy::default());
+    for (content, content_type, is_refused) in [
+        (beside_text("Content-Type: text/javascript\r\n\r\nrun()"), "message/rfc822", true),
+        (beside_text("Content-Disposition: attachment\r\n\r\n#!/bin/sh"), "message/rfc822", true),
+        (inner("Content-Type: text/x-shellscript\r\n\r\n#!/bin/sh"), "message/rfc822", true),
+        (inner("Content-Type: text/plain; name=run.bat\r\n\r\ndel a"), "message/rfc822", true),
+        (inner("Content-Type: text/html; name=run.hta\r\n\r\n<p>a"), "message/rfc822", true),
+        (
+            inner("Content-Type: text/plain; name=run.bat\r\nContent-Disposition: inline; filename=a.txt\r\n\r\na"),
+            "message/rfc822",
+            true,
+        ),
+        (program.clone(), "text/plain", true),
+        (program, "application/octet-stream", true),
+        (beside_text("Content-Type: text/calendar\r\n\r\nBEGIN:VCALENDAR"), "message/rfc822", false),
+        (inner("Content-Type: text/plain; name=a.txt\r\n\r\nHello"), "message/rfc822", false),
+        (inner("\r\n#!/bin/sh is the first line"), "text/plain", false),
+    ] {
+        let file = crate::policy::DraftAttachment {
+            filename: "a.eml".to_owned(),
+            content_type: content_type.to_owned(),
+            content: content.clone().into(),
+            ..Default::default()
+        };
+        let by_api = policy.admit(crate::policy::Draft { attachments: vec![file], ..crate::policy::tests::draft() });
+        assert_eq!(by_api.is_err(), is_refused, "by the API: {content_type} {content}");
+
+        let head = "Content-Type: multipart/mixed; boundary=o\r\n\r\n--o\r\n\r\na\r\n--o";
+        let data = format!("{head}\r\nContent-Type: {content_type}; name=a.eml\r\n\r\n{content}\r\n--o--\r\n");
+        let by_smtp = refusal(&config::Policy::default(), &to_ada(data));
+        assert_eq!(!by_smtp.is_empty(), is_refused, "by SMTP: {content_type} {content} {by_smtp}");
+    }
+}
+
+#[test]
+fn an_equal_second_header_is_dropped_if_only_one_is_allowed() {
+    let once = "To: ada@example.com\r\nSubject: Hello Ada\r\nComments: a\r\nComments: a\r\n";
+    let again = "subject:  Hello\r\n Ada\r\nTo: <ada@example.com>\r\nMessage-ID: <1@shop>\r\n";
+    let draft = accepted(&to_ada(format!("{COMPLETE}{once}{again}\r\na\r\n")));
+    let original = draft.email.original().expect("an original");
+    assert!(original.mime.ends_with(format!("{COMPLETE}{once}\r\na\r\n").as_bytes()), "{:?}", original.mime);
+    assert_eq!(repairs_at_intake(original), [Repair::RepeatedHeader].into());
 }

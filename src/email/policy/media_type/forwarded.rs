@@ -5,9 +5,9 @@ use std::{borrow::Cow, iter};
 use mail_parser::{HeaderForm, MessagePart, PartFlags, PartKind};
 use memchr::memmem;
 
-use super::{AllowedTypes, OCTET_STREAM, check_without_opening, is_executable};
+use super::{AllowedTypes, OCTET_STREAM, check_without_opening, is_executable, is_program_name, refused_extension};
 use crate::message::{
-    EMAIL_TYPE, MediaType,
+    MediaType, opens_as_email,
     parser::{self, Unreadable},
 };
 
@@ -82,23 +82,23 @@ impl Search<'_> {
         let name = part.attachment_name().filter(|_| !is_unopened).map(with_decoded_words).unwrap_or_default();
         // Signatures and delivery reports are harmless text with special media types. So the declared type is ignored,
         // unless it is the type of a program or a script.
-        let declared = part
-            .content_type()
-            .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
-            .filter(|declared| is_executable(declared.essence()));
+        let declared = declared_type(part);
+        let is_declared_email = declared.as_ref().is_some_and(|declared| opens_as_email(declared.essence(), ""));
+        let declared = declared.filter(|declared| is_executable(declared.essence()));
         let text = part.text();
         let content = text.as_ref().map_or_else(|| part.decoded(), |text| text.as_bytes().into());
         let checked = check_without_opening(&content, &name, declared.as_ref(), self.allowed);
         if let Some(inside) = checked.refused_part {
             return Err(inside);
         }
-        if let Some(program) = checked.refused_extension {
+        let other_name = name_in_type(part).filter(|_| !is_unopened).unwrap_or_default();
+        if let Some(program) = checked.refused_extension.or(refused_extension(&other_name, &content, self.allowed)) {
             return Err(format!("a file \".{}\"", program.extension));
         }
         if !checked.content_allowed && checked.detected != OCTET_STREAM {
             return Err(checked.detected.to_owned());
         }
-        if is_unopened || checked.detected == EMAIL_TYPE {
+        if is_unopened || is_declared_email || checked.is_email || opens_as_email("", &other_name) {
             self.open_later(content, place)?;
         }
         Ok(())
@@ -135,26 +135,34 @@ fn hidden_parts(part: MessagePart<'_>) -> Vec<&[u8]> {
     pieces.filter(|piece| !piece.is_empty()).collect()
 }
 
-/// Whether mail clients show a part as the text of its email. Some programs give such a text a file name. For
-/// those, this follows the algorithm of RFC 8621, section 4.1.4.
+/// Some mail clients take this name, even if the disposition has another.
+fn name_in_type(part: &MessagePart<'_>) -> Option<String> {
+    part.content_type()?.attribute("name").map(with_decoded_words)
+}
+
+fn declared_type(part: &MessagePart<'_>) -> Option<MediaType> {
+    let declared = part.content_type()?;
+    MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok()
+}
+
+/// Whether mail clients show a part as the text of its email. Some programs give their HTML a file name, which the
+/// settings may not allow for a file. For those, this follows the algorithm of RFC 8621, section 4.1.4.
 fn is_body(part: &MessagePart<'_>) -> bool {
-    if part.attachment_name().is_none() {
-        return part.is_text();
-    }
-    let is_plain = part.content_type().is_none() || part.is_content_type("text", "plain");
-    if !part.is_text() || !(is_plain || matches!(part.kind(), PartKind::Html)) {
+    if !part.is_text() || part.content_disposition().is_some_and(|disposition| disposition.is_attachment()) {
         return false;
     }
+    let is_html = matches!(part.kind(), PartKind::Html);
     let is_in = |subtype| part.parent().is_some_and(|parent| parent.is_content_type("multipart", subtype));
-    if is_in("alternative") {
-        return true;
-    }
-    let is_attachment = part.content_disposition().is_some_and(|disposition| disposition.is_attachment());
+    let Some(name) = part.attachment_name() else {
+        let is_other_format = |declared: MediaType| is_in("alternative") && !is_executable(declared.essence());
+        return is_html || part.is_content_type("text", "plain") || declared_type(part).is_none_or(is_other_format);
+    };
     let is_first =
         part.parent().and_then(|parent| parent.children().next()).is_none_or(|first| first.id() == part.id());
-    let has_name_in_type = part.content_type().is_some_and(|declared| declared.has_attribute("name"));
-    let is_resource_or_file = is_in("related") || has_name_in_type;
-    !is_attachment && (is_first || !is_resource_or_file)
+    let is_resource_or_file = is_in("related") || name_in_type(part).is_some();
+    let mut names = iter::once(with_decoded_words(name)).chain(name_in_type(part));
+    let is_harmless = is_html && !names.any(|name| is_program_name(&name) || opens_as_email("", &name));
+    is_harmless && (is_in("alternative") || is_first || !is_resource_or_file)
 }
 
 /// Decodes the encoded words that were split over the sections of a file name, which the parser leaves as they are.

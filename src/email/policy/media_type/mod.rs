@@ -26,7 +26,7 @@ use self::{
     office::{DOCX, PPTX, XLSB, XLSM, XLSX},
     text::read,
 };
-use crate::message::{EMAIL_TYPE, MediaType};
+use crate::message::{EMAIL_TYPE, MediaType, opens_as_email};
 
 /// Types that can contain a program, besides those in [`PROGRAM_EXTENSIONS`]. A wildcard does not cover them: they must
 /// be named.
@@ -438,6 +438,8 @@ pub(super) struct MediaTypeCheck<'a> {
     pub(super) content_allowed: bool,
     /// The type that the settings must name for the content to pass.
     pub(super) needed: &'a str,
+    /// Whether a mail client may open the file as an email.
+    pub(super) is_email: bool,
     /// For an attached email or a ZIP archive, a description of its first part that may not be sent.
     pub(super) refused_part: Option<String>,
     /// The registered name of the declared type, unless that is generic.
@@ -458,7 +460,7 @@ pub(super) fn check<'a>(
     allowed: &AllowedTypes,
 ) -> MediaTypeCheck<'a> {
     let mut checked = check_without_opening(content, filename, declared, allowed);
-    if checked.detected == EMAIL_TYPE && !allowed.all {
+    if checked.is_email && !allowed.all {
         checked.refused_part = first_refused_part(content, allowed);
     }
     checked
@@ -488,8 +490,10 @@ fn check_without_opening<'a>(
         && TEXT_DATA_TYPES.split(' ').any(|essence| declared == Some(essence));
     let is_archive_to_search =
         sniffed == Detected::Known(archive::ZIP) && allowed.all_but_programs && !allowed.lists(detected);
+    let is_declared_email = opens_as_email(declared_type.unwrap_or_default(), filename);
     MediaTypeCheck {
         detected,
+        is_email: detected == EMAIL_TYPE || (is_declared_email && !is_archive_to_search),
         content_allowed: allowed.covers(detected),
         needed,
         refused_part: if is_archive_to_search { first_program_in_archive(content, allowed) } else { None },

@@ -265,7 +265,7 @@ impl MessageStatus {
 /// An idempotency key, and the request it was used for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IdempotencyKey {
-    /// The key, up to 255 bytes. Unique within a client.
+    /// The key, which is unique within a client.
     pub key: String,
     /// Identifies the request: the version of the fingerprint's format, and a hash of the parsed request.
     pub fingerprint: Vec<u8>,
