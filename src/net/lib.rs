@@ -18,5 +18,5 @@ mod unauthenticated;
 pub use self::http::{HttpHandler, HttpLimits, serve_http};
 pub use listener::{AcceptedConnection, OpenConnections, Protocol, bind, listen};
 pub use memory::{AnswerMemory, Growth, MemoryBudget, MemoryFull, ReservedMemory, http2_windows};
-pub use tls::{Tls, begins_with_tls, certificate_fault, is_plain_text_error};
+pub use tls::{Tls, begins_with_tls, handshake_fault, is_plain_text_error};
 pub use unauthenticated::{UnauthenticatedConnection, UnauthenticatedConnections, UnfinishedHeaders};

@@ -12,8 +12,8 @@ use postrider_primitives::{
     sha256,
 };
 use rustls::{
-    InvalidMessage, ServerConfig,
-    server::{NoServerSessionStorage, WebPkiClientVerifier},
+    AlertDescription as Alert, InvalidMessage, ServerConfig,
+    server::{Acceptor, NoServerSessionStorage, WebPkiClientVerifier},
     sign::SingleCertAndKey,
 };
 use rustls_pki_types::CertificateDer;
@@ -24,10 +24,14 @@ use tokio::{
     task::spawn_blocking,
     time::sleep,
 };
-use tokio_rustls::{TlsAcceptor, server::TlsStream};
+use tokio_rustls::{LazyConfigAcceptor, server::TlsStream};
 use webpki::EndEntityCert;
 
 use super::certificate_expiry::Expiry;
+
+#[derive(Debug, thiserror::Error)]
+#[error("the connection ended within the handshake")]
+struct HungUp;
 
 pub struct Tls {
     settings: ServerTls,
@@ -64,7 +68,12 @@ impl Tls {
         stream: S,
     ) -> io::Result<(TlsStream<S>, Option<Vec<String>>)> {
         let current = self.current.borrow().config.clone();
-        let stream = TlsAcceptor::from(current).accept(stream).await?;
+        // A probe that only connects ends before its hello, so the errors of the two steps differ in meaning.
+        let hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+        let stream = hello.into_stream(current).await.map_err(|error| match error.kind() {
+            io::ErrorKind::InvalidData => error,
+            kind => io::Error::new(kind, HungUp),
+        })?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let names = certificate.map(certificate_names);
         Ok((stream, names))
@@ -115,15 +124,32 @@ pub fn is_plain_text_error(error: &io::Error) -> bool {
     matches!(cause, Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)))
 }
 
-/// If [`Tls::accept`] has failed because of the client's certificate, what is wrong with that.
-pub fn certificate_fault(error: &io::Error) -> Option<String> {
-    match error.get_ref()?.downcast_ref()? {
-        rustls::Error::InvalidCertificate(
-            rustls::CertificateError::InvalidPurpose | rustls::CertificateError::InvalidPurposeContext { .. },
-        ) => Some("its extended key usage lacks clientAuth".to_owned()),
-        fault @ rustls::Error::InvalidCertificate(_) => Some(fault.to_string()),
-        _ => None,
+/// Why [`Tls::accept`] has failed, if the client has begun a handshake.
+pub fn handshake_fault(error: &io::Error) -> Option<&'static str> {
+    use rustls::{CertificateError as Refusal, Error};
+    if error.get_ref()?.is::<HungUp>() {
+        return Some("it hung up, perhaps because it does not trust our certificate");
     }
+    Some(match error.get_ref()?.downcast_ref()? {
+        Error::InvalidMessage(InvalidMessage::InvalidContentType) => return None,
+        Error::InvalidCertificate(Refusal::InvalidPurpose | Refusal::InvalidPurposeContext { .. }) => {
+            "its certificate lacks clientAuth"
+        }
+        Error::InvalidCertificate(_) | Error::NoCertificatesPresented => "its certificate is missing or invalid",
+        Error::PeerIncompatible(_) | Error::AlertReceived(Alert::ProtocolVersion) => {
+            "no cipher or TLS version in common"
+        }
+        Error::AlertReceived(
+            Alert::BadCertificate
+            | Alert::CertificateExpired
+            | Alert::CertificateRevoked
+            | Alert::CertificateUnknown
+            | Alert::DecryptError
+            | Alert::UnknownCA
+            | Alert::UnsupportedCertificate,
+        ) => "it does not trust our certificate",
+        _ => "another error of TLS",
+    })
 }
 
 /// Reports the expiry of the certificates in use. If a renewed certificate cannot be loaded, the previous one stays in

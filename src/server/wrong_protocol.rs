@@ -1,14 +1,14 @@
-//! Logs clients that use the wrong protocol or a wrong certificate for a port. Such a client gets no answer that it can
-//! read: it sees only an error of its TLS library, or a timeout.
+//! Logs clients that use the wrong protocol for a port, or whose TLS handshake fails. Such a client gets no answer that
+//! it can read: it sees only an error of its TLS library, or a timeout.
 
-use std::{io, net::SocketAddr, time::Duration};
+use std::{collections::HashMap, io, net::SocketAddr, time::Duration};
 
 use parking_lot::Mutex;
-use postrider_net::{certificate_fault, is_plain_text_error};
+use postrider_net::{handshake_fault, is_plain_text_error};
 use postrider_primitives::named_enum;
 use tokio::time::Instant;
 
-/// How often a port logs such a client above the level debug. Scanners look the same, and must not fill the log.
+/// How often a port logs each cause above the level debug. Scanners look the same, and must not fill the log.
 const LOG_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 named_enum! {
@@ -36,43 +36,47 @@ impl Received {
 pub(crate) struct WrongProtocolLog {
     /// The port's protocol, and how it uses TLS.
     expected: &'static str,
-    protocol_logged_at: Mutex<Option<Instant>>,
-    /// It has a limit of its own, so that scanners do not hide it.
-    certificate_logged_at: Mutex<Option<Instant>>,
+    /// Each cause has a limit of its own, so that scanners do not hide the others.
+    logged_at: Mutex<HashMap<&'static str, Instant>>,
 }
 
 impl WrongProtocolLog {
     pub(crate) fn new(expected: &'static str) -> Self {
-        Self { expected, protocol_logged_at: Mutex::default(), certificate_logged_at: Mutex::default() }
+        Self { expected, logged_at: Mutex::default() }
     }
 
     pub(crate) fn record(&self, from: SocketAddr, received: Received) {
         let expected = self.expected;
         let received = received.as_str();
-        if takes_turn(&self.protocol_logged_at) {
+        if self.takes_turn(received) {
             tracing::info!(%from, expected, received, "a client uses the wrong protocol for its port");
         } else {
             tracing::debug!(%from, expected, received, "a client uses the wrong protocol for its port");
         }
     }
 
-    /// Logs a failed handshake if the client's certificate is its cause.
-    pub(crate) fn record_certificate(&self, from: SocketAddr, error: &io::Error) {
-        let Some(cause) = certificate_fault(error) else { return };
-        if takes_turn(&self.certificate_logged_at) {
-            tracing::info!(%from, cause, "the certificate of a client was refused");
-        } else {
-            tracing::debug!(%from, cause, "the certificate of a client was refused");
+    /// Logs a failed handshake, unless the client has not begun one.
+    pub(crate) fn record_handshake(&self, from: SocketAddr, error: &io::Error) {
+        if let Some(cause) = handshake_fault(error) {
+            self.record_tls_fault(from, cause, error);
         }
     }
-}
 
-/// Whether a line may be logged above the level debug. If so, it notes the time.
-fn takes_turn(logged_at: &Mutex<Option<Instant>>) -> bool {
-    let mut logged_at = logged_at.lock();
-    let is_due = logged_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL);
-    if is_due {
-        *logged_at = Some(Instant::now());
+    pub(crate) fn record_tls_fault(&self, from: SocketAddr, cause: &'static str, error: &io::Error) {
+        if self.takes_turn(cause) {
+            tracing::info!(%from, cause, %error, "the TLS handshake of a client has failed");
+        } else {
+            tracing::debug!(%from, cause, %error, "the TLS handshake of a client has failed");
+        }
     }
-    is_due
+
+    /// Whether this cause may be logged above the level debug. If so, it notes the time.
+    fn takes_turn(&self, cause: &'static str) -> bool {
+        let mut logged_at = self.logged_at.lock();
+        let is_due = logged_at.get(cause).is_none_or(|at| at.elapsed() >= LOG_INTERVAL);
+        if is_due {
+            logged_at.insert(cause, Instant::now());
+        }
+        is_due
+    }
 }

@@ -1,6 +1,6 @@
 //! A client that uses the wrong protocol or certificate for a port leaves one line in the log, which says what is wrong.
 
-use std::{fs, net::SocketAddr, sync::Arc};
+use std::{fs, net::SocketAddr, process::Stdio, sync::Arc};
 
 use postrider_test_support::{
     caller::until,
@@ -13,7 +13,11 @@ use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::{io::AsyncWriteExt as _, net::TcpStream};
+use tokio::{
+    io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
+    net::TcpStream,
+    process::Command,
+};
 use tokio_rustls::TlsConnector;
 
 /// The beginning of a TLS ClientHello.
@@ -143,5 +147,50 @@ async fn a_client_certificate_without_client_auth_is_logged_once_with_its_cause(
     until("all are logged", || async { process.log().matches("lacks clientAuth").count() == 4 }).await;
     let log = process.log();
     assert_eq!(log.lines().filter(|line| line.contains("lacks clientAuth") && line.contains("INFO")).count(), 2);
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn a_client_that_distrusts_our_certificate_or_shares_no_cipher_is_logged_on_each_port() {
+    let (database, folder) = (Database::new().await, TempDir::new().unwrap());
+    let process = Process::start(&database, &with_tls(plain("10m"), &folder)).await;
+    for (options, cause) in [
+        ("-verify_return_error", "it does not trust our certificate"),
+        ("-tls1_2 -cipher AES128-SHA", "no cipher or TLS version in common"),
+    ] {
+        for (port, starttls) in [(API, ""), (SMTP, "-starttls smtp"), (SMTPS, "")] {
+            let line = format!("s_client -connect {} {options} {starttls}", address_of(&process, port).await);
+            for _ in 0..2 {
+                let output = Command::new("openssl").args(line.split_whitespace()).stdin(Stdio::null()).output().await;
+                assert!(!output.unwrap().status.success(), "{line}");
+            }
+        }
+        until(cause, || async { process.log().matches(cause).count() == 6 }).await;
+        let log = process.log();
+        let is_shown = |line: &&str| line.contains(cause) && line.contains("INFO") && line.contains("127.0.0.1:");
+        assert_eq!(log.lines().filter(is_shown).count(), 3, "{log}");
+    }
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn an_smtp_client_that_hangs_up_after_the_handshake_is_logged() {
+    let (database, folder) = (Database::new().await, TempDir::new().unwrap());
+    let process = Process::start(&database, &with_tls(plain("10m"), &folder)).await;
+    for (port, starttls) in [(SMTP, "-starttls smtp"), (SMTPS, "")] {
+        let line = format!("s_client -connect {} -tls1_2 {starttls}", address_of(&process, port).await);
+        Command::new("openssl").args(line.split_whitespace()).stdin(Stdio::null()).output().await.unwrap();
+    }
+    let line = format!("s_client -connect {} -quiet -crlf", address_of(&process, SMTPS).await);
+    let mut ordinary = Command::new("openssl");
+    ordinary.args(line.split(' ')).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut ordinary = ordinary.kill_on_drop(true).spawn().unwrap();
+    ordinary.stdin.as_mut().unwrap().write_all(b"NOOP\n").await.unwrap();
+    let mut replies = BufReader::new(ordinary.stdout.take().unwrap()).lines();
+    while !replies.next_line().await.unwrap().unwrap().starts_with("250") {}
+    drop(ordinary);
+
+    process.wrote("an SMTP session ended without QUIT").await;
+    until("both are logged", || async { process.log().matches("it hung up after the handshake").count() == 2 }).await;
     process.finish().await;
 }

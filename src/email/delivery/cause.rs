@@ -52,6 +52,9 @@ impl HealthCause {
     pub const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
     /// These four can mean that the setting `tls` does not fit the port of an SMTP server.
     pub const NO_TLS: Self = Self::new("answers without TLS");
+    pub const TLS_MISMATCH: Self = Self::new("no cipher or TLS version in common");
+    /// The server has given the one alert that stands for both causes.
+    pub const TLS_HANDSHAKE_REFUSED: Self = Self::new("no cipher or TLS version in common, or no client certificate");
     pub const NO_STARTTLS: Self = Self::new("offers no STARTTLS");
     pub const NO_GREETING: Self = Self::new("no greeting");
     pub const LOGIN_OR_TLS_REQUIRED: Self = Self::new("server requires a login or TLS");

@@ -232,6 +232,12 @@ impl RequestFailure {
             return Self::Broken { code: "tls", detail, cause: Some(HealthCause::NO_TLS) };
         }
 
+        if let Some(error) = error_chain(error).find_map(<dyn Error>::downcast_ref::<rustls::Error>)
+            && let Some(cause) = tls::mismatch(error)
+        {
+            return Self::Broken { code: "tls", detail: tls::describe(error), cause: Some(cause) };
+        }
+
         let (code, cause) = match step {
             FailedStep::Resolve => ("dns", Some(HealthCause::new("host name not found"))),
             FailedStep::Exchange => ("connection_lost", Some(HealthCause::new("connection lost"))),

@@ -4,7 +4,10 @@ use std::{fmt::Display, time::Duration};
 
 use postrider_config::{self as config, Pem};
 use postrider_email::delivery::HealthCause;
-use rustls::{CertificateError, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
+use rustls::{
+    AlertDescription as Alert, CertificateError, ClientConfig, ConfigBuilder, client::WantsClientCert,
+    pki_types::UnixTime,
+};
 use time::{Date, OffsetDateTime};
 
 use super::SettingsError;
@@ -59,10 +62,20 @@ pub fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     })
 }
 
+/// The cause of a failed handshake, if the server may have only old ciphers or versions, such as RSA key exchange, CBC
+/// or TLS 1.0.
+pub fn mismatch(error: &rustls::Error) -> Option<HealthCause> {
+    match error {
+        rustls::Error::AlertReceived(Alert::HandshakeFailure) => Some(HealthCause::TLS_HANDSHAKE_REFUSED),
+        rustls::Error::AlertReceived(Alert::ProtocolVersion | Alert::InsufficientSecurity)
+        | rustls::Error::PeerIncompatible(_) => Some(HealthCause::TLS_MISMATCH),
+        _ => None,
+    }
+}
+
 /// Whether the server has refused our certificate or requires one. It says so only after the handshake (RFC 8446,
 /// section 4.4.2.4). Older servers send the alert `HandshakeFailure` instead, so that alert counts too.
 pub fn refuses_our_certificate(error: &rustls::Error) -> bool {
-    use rustls::AlertDescription as Alert;
     matches!(
         error,
         rustls::Error::AlertReceived(
@@ -95,6 +108,7 @@ pub fn describe(error: &rustls::Error) -> String {
         rustls::Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithmContext { .. }) => {
             "invalid peer certificate: it is signed with an algorithm that is not supported, such as SHA-1".to_owned()
         }
+        _ if let Some(cause) = mismatch(error) => format!("{cause} ({error})"),
         _ => config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string()),
     }
 }

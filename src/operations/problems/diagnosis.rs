@@ -175,6 +175,13 @@ impl Diagnosis {
             Self::new("has a TLS certificate that is not valid yet", "Check the clock of Postrider's machine.")
         } else if unusable.contains(cause) {
             Self::new(format!("is failing ({cause})"), "Ask whoever runs the provider to renew its TLS certificate.")
+        } else if [HealthCause::TLS_MISMATCH, HealthCause::TLS_HANDSHAKE_REFUSED].contains(cause) {
+            let mut action =
+                "Ask whoever runs the provider to offer TLS 1.3, or 1.2 with ECDHE and AES-GCM.".to_owned();
+            if *cause == HealthCause::TLS_HANDSHAKE_REFUSED {
+                action += &format!(" If it wants a client certificate, set `providers.{name}.certificate_file`.");
+            }
+            Self::new(format!("is failing ({cause})"), action)
         } else if *cause == HealthCause::NO_TLS {
             Self::new(
                 "answers without TLS on this port",

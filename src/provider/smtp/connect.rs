@@ -247,6 +247,9 @@ impl Tls {
             Err(_) => return Err(SmtpFailure::lost(Stage::Tls, ConnectionLoss::Timeout)),
         };
         Err(match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+            Some(reason) if let cause @ Some(_) = tls::mismatch(reason) => {
+                SmtpFailure::local(Stage::Tls, LocalRefusal::UnacceptableTls { detail: tls::describe(reason), cause })
+            }
             None | Some(rustls::Error::AlertReceived(_)) => {
                 SmtpFailure::lost(Stage::Tls, ConnectionLoss::from_io(&error))
             }

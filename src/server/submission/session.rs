@@ -64,6 +64,8 @@ pub(super) struct Session {
     /// The longest wait for a command.
     command_timeout: Duration,
     identity: Identity,
+    /// Whether the client has sent no command since its TLS handshake.
+    is_silent_after_handshake: bool,
     is_logged_in: bool,
     failed_logins: u8,
     transaction: Option<Transaction>,
@@ -110,6 +112,7 @@ impl Session {
             timer: Timer::new(),
             command_timeout: server.call_timeout.min(server.idle_timeout),
             identity: Identity::new(None),
+            is_silent_after_handshake: false,
             is_logged_in: false,
             failed_logins: 0,
             transaction: None,
@@ -198,6 +201,11 @@ impl Session {
         let may_have_input = matches!(end, SessionEnd::Stopping);
         match end {
             SessionEnd::Replied => {}
+            // With TLS 1.2, Node.js looks at our certificate only after the handshake.
+            SessionEnd::Broken(error) if self.is_silent_after_handshake => {
+                let cause = "it hung up after the handshake: a probe, or it does not trust our certificate";
+                self.connection.wrong_protocol.record_tls_fault(self.connection.address, cause, &error);
+            }
             // The health probes of load balancers end this way every few seconds, so this is logged only at debug
             // level.
             SessionEnd::Broken(error) => {
@@ -293,6 +301,7 @@ impl Session {
                 return self.refuse_and_end(&ErrorReply::invalid("500 5.5.2", error));
             }
         };
+        self.is_silent_after_handshake = false;
         let Command { verb, arguments } = Command::parse(&line);
         match verb {
             Verb::Auth => self.stage = Stage::Login,
@@ -388,11 +397,12 @@ impl Session {
         let accepted = self.timer.for_client(self.server.handshake_timeout, accepted);
         let accepted = until_stop(&self.connection.stop, accepted).await;
         if let Err(SessionEnd::Broken(error)) = &accepted {
-            self.connection.wrong_protocol.record_certificate(self.connection.address, error);
+            self.connection.wrong_protocol.record_handshake(self.connection.address, error);
         }
         let (transport, names) = accepted?;
         self.stream = SmtpStream::new(Box::new(transport), Syntax::Lenient);
         self.connection.encryption = Encryption::Tls;
+        self.is_silent_after_handshake = true;
         self.identity = Identity::new(names);
         self.is_logged_in = false;
         if self.identity.is_known(&self.server.clients.get()) {

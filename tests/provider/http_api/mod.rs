@@ -10,6 +10,7 @@ mod mailgun;
 mod mailgun_limit;
 mod mappings;
 mod nginx;
+mod old_tls;
 mod own_sender;
 mod plain_text;
 mod postmark;

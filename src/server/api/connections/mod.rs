@@ -104,7 +104,7 @@ impl<S: SharedService> Protocol for ApiPort<S> {
                     if let Some(received) = Received::from_handshake_error(&error) {
                         handshake.wrong_protocol.record(address, received);
                     }
-                    handshake.wrong_protocol.record_certificate(address, &error);
+                    handshake.wrong_protocol.record_handshake(address, &error);
                     tracing::debug!(%address, %error, "a connection was closed: the handshake failed");
                 }
                 None => tracing::debug!(%address, "an unauthenticated connection was closed to make room for others"),
