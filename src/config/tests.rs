@@ -171,3 +171,14 @@ fn the_template_with_every_line_turned_on_lacks_only_its_files() {
     assert_eq!(errors.lines().len(), text.matches("/nonexistent/").count(), "{errors}");
     assert!(errors.lines().iter().all(|line| line.contains("cannot be read")), "{errors}");
 }
+
+#[test]
+fn a_header_for_a_relay_is_one_line_whose_name_begins_with_x() {
+    let text = "database.url = 'postgres://localhost/a'\n[providers.relay]\nkind = 'smtp'\nhost = 'smtp.example.com'";
+    let with = |headers| load(text, &[("POSTRIDER_PROVIDERS__RELAY__HEADERS", headers)]);
+    assert!(with("X-PM-Message-Stream: receipts, x-a:b").is_ok());
+    for headers in ["X-A", "X-A: ", "Bcc: a@example.com", "X-A B: c", "X-A: é", r#"["X-A: b\r\nBcc: c"]"#] {
+        let error = with(headers).expect_err(headers).to_string();
+        assert!(error.contains("providers.relay.headers") && error.contains("X-Name: value"), "{error}");
+    }
+}

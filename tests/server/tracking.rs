@@ -2,7 +2,9 @@
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
 use postrider_email::policy::tracking::headers_for_relay;
-use postrider_proto::v1::{Header, ResendMessageRequest, Status, operator_service_client::OperatorServiceClient};
+use postrider_proto::v1::{
+    Header, ResendMessageRequest, SendEmailRequest, Status, operator_service_client::OperatorServiceClient,
+};
 use postrider_test_support::{app::TestApp, caller::email_to, setup::Setup, smtp_client::SmtpClient};
 
 const SENDGRID_OFF: &str =
@@ -85,4 +87,21 @@ fn the_relay_of_a_known_vendor_gets_only_its_own_headers() {
     assert_eq!(headers_for_relay("smtp.postmarkapp.com", &["X-SMTPAPI".into()].into()), postmark);
     assert_eq!(headers_for_relay("SMTP.PostmarkApp.com.", &[].into()), postmark);
     assert_eq!(headers_for_relay("smtp.postmarkapp.com.example", &[].into()), "");
+}
+
+#[tokio::test]
+async fn a_relay_gets_the_headers_of_its_settings_and_they_do_not_track_a_sensitive_email() {
+    let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
+    let lines = vec!["X-SES-CONFIGURATION-SET: events", "X-MC-Track: clicks"];
+    let app = TestApp::start(&Setup::new().smtp("relay", relay.address()).set("providers.relay.headers", lines)).await;
+    for (sensitive, tracking) in [(false, "clicks"), (true, "none")] {
+        let mut request = SendEmailRequest { sensitive, ..email_to(&format!("{sensitive}@example.net")) };
+        let own = Header { name: "X-SES-CONFIGURATION-SET".into(), value: "other".into() };
+        request.email.as_mut().unwrap().headers.push(own);
+        let id = app.send(request).await;
+        app.wait_for(&id, Status::SuccessSent).await;
+        assert_eq!(values(&relay, &id, "X-SES-CONFIGURATION-SET"), ["events"]);
+        assert_eq!(values(&relay, &id, "X-MC-Track"), [tracking]);
+    }
+    app.finish().await;
 }

@@ -44,6 +44,8 @@ section! {
         connection_age: Duration = 10 * MINUTE => within(millis(10)..=DAY),
         /// The maximum number of messages on one connection. Without it, Exim gets 10 and other servers 100.
         messages_per_connection: Option<u32> => optional_within(1..=1_000_000),
+        /// Header lines for the relay, such as `X-SES-CONFIGURATION-SET: events`. Each email gets them.
+        headers: Vec<String> = Vec::new() => any,
         /// CA certificates (PEM) to trust in addition to the public CAs and the system's trust store.
         ca_file: Option<Pem> => optional_pem,
         /// The client certificate chain (PEM), for servers that use mutual TLS.
@@ -170,6 +172,9 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut SettingsProb
         let error_text = "expected a host name or an address in square brackets";
         problems.require(is_hello_name(name), &[&path_of("hello_name")], name, error_text);
     }
+    let error_text = "expected lines like \"X-Name: value\", of at most 998 printable ASCII characters";
+    let are_valid = smtp.headers.iter().all(|line| is_relay_header(line));
+    problems.require(are_valid, &[&path_of("headers")], &smtp.headers, error_text);
     check_credentials(path, smtp, problems);
     check_pem(&path_of("ca_file"), smtp.ca_file.as_ref(), read_ca_certificates, problems);
     check_identity(path, smtp.certificate_file.as_ref(), smtp.key_file.as_ref(), problems);
@@ -261,6 +266,13 @@ fn check_dkim(path: &str, dkim: &Dkim, problems: &mut SettingsProblems) {
 
 fn is_header_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && !matches!(byte, b':' | b';'))
+}
+
+/// Vendors' headers begin with `X-`. Any other name could contradict a header of the email.
+fn is_relay_header(line: &str) -> bool {
+    let Some((name, value)) = line.split_once(':') else { return false };
+    let is_one_line = line.len() <= 998 && line.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+    is_one_line && is_header_name(name) && name.to_ascii_uppercase().starts_with("X-") && !value.trim().is_empty()
 }
 
 fn is_hello_name(name: &str) -> bool {

@@ -76,6 +76,19 @@ pub fn headers_for_relay(host: &str, opt_outs: &BTreeSet<String>) -> String {
     lines
 }
 
+/// Adds a header line from a relay's settings to `lines`, the result of [`headers_for_relay`]. A header that is about
+/// tracking gets the value that turns all of it off.
+pub fn add_untracked(lines: &mut String, line: &str) {
+    let name = line.split(':').next().unwrap_or_default();
+    let line = match HEADERS.iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name)) {
+        Some((_, known, off)) => format!("{known}: {off}\r\n"),
+        None => format!("{line}\r\n"),
+    };
+    if !lines.contains(&line) {
+        *lines += &line;
+    }
+}
+
 fn is_any_off(json: &str, pointers: [&str; 2]) -> bool {
     let json: Value = serde_json::from_str(json).unwrap_or_default();
     let mut options = pointers.iter().filter_map(|pointer| json.pointer(pointer));

@@ -28,7 +28,7 @@ pub(super) struct MessageData {
     pub(super) size: usize,
     /// Whether the content has non-ASCII bytes.
     pub(super) has_eight_bit: bool,
-    /// The DKIM-Signature headers, and those that turn tracking off. The latter are not signed: a relay may remove them.
+    /// The DKIM-Signature headers, and those for the relay. The latter are not signed, since it may remove them.
     added_headers: String,
     /// The dot-stuffed content. All lines end with CRLF.
     content: Bytes,
@@ -40,8 +40,14 @@ pub(super) struct MessageData {
 }
 
 impl MessageData {
-    /// Renders the message or takes its original, and signs it with the keys for its sender.
-    pub(super) fn new(request: &SendRequest, keys: &Keys, host: &str) -> Result<Self, LocalRefusal> {
+    /// Renders the message or takes its original, and signs it with the keys for its sender. `headers` are the lines
+    /// from the settings of the relay at `host`.
+    pub(super) fn new(
+        request: &SendRequest,
+        keys: &Keys,
+        host: &str,
+        headers: &[String],
+    ) -> Result<Self, LocalRefusal> {
         let message = &request.message;
         let content = request.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
         // Sign with a fixed time, so that each attempt sends the same bytes.
@@ -49,6 +55,9 @@ impl MessageData {
         let mut added_headers = signatures.map_err(|_| LocalRefusal::UnsafeContent)?;
         if message.is_untracked() {
             added_headers += &tracking::headers_for_relay(host, &message.tracking_opt_outs);
+            headers.iter().for_each(|line| tracking::add_untracked(&mut added_headers, line));
+        } else {
+            added_headers.extend(headers.iter().flat_map(|line| [line, "\r\n"]));
         }
         Self::from_parts(message.clone(), added_headers, content)
     }

@@ -73,6 +73,8 @@ pub struct SmtpProvider {
     capabilities: Capabilities,
     server: SmtpServer,
     keys: Keys,
+    /// The header lines that each email gets.
+    headers: Vec<String>,
     verp: Option<Verp>,
     /// Whether a mapping reads the relay's events. Those of a relay that gives no IDs can only name the Message-ID.
     has_webhook: bool,
@@ -92,6 +94,7 @@ impl SmtpProvider {
             capabilities: Capabilities { originals: Some(Requirement::Utf8Headers), ..Capabilities::unlimited() },
             server: SmtpServer::new(&name, settings)?,
             keys: Keys::read(&settings.dkim)?,
+            headers: settings.headers.clone(),
             verp: None,
             has_webhook: settings.mapping.is_some(),
             pool: SessionPool::new(settings.idle, settings.connection_age, settings.messages_per_connection),
@@ -166,7 +169,8 @@ impl SmtpProvider {
         }
         let repairs =
             request.choose_form(capabilities).await.map_err(|error| classify_local(LocalRefusal::Conversion(error)))?;
-        let mut message = MessageData::new(request, &self.keys, &self.server.host).map_err(classify_local)?;
+        let mut message =
+            MessageData::new(request, &self.keys, &self.server.host, &self.headers).map_err(classify_local)?;
         message.repairs = repairs;
         if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&request.message)) {
             message.from = sender;

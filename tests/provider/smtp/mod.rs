@@ -52,6 +52,7 @@ pub fn settings(server: SocketAddr) -> config::SmtpProvider {
         idle: Some(Duration::from_secs(60)),
         connection_age: Duration::from_secs(600),
         messages_per_connection: Some(100),
+        headers: Vec::new(),
         mapping: None,
         ca_file: None,
         certificate_file: None,
