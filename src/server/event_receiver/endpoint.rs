@@ -9,7 +9,7 @@ use http::{
     header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
 };
 use parking_lot::Mutex;
-use postrider_config::{Changes, Reloadable, Settings};
+use postrider_config::{Changes, ProviderKind, Reloadable, Settings};
 use postrider_email::delivery::{DeliveryEventKind, IncomingEvent, ProviderName};
 use postrider_monitoring::telemetry;
 use postrider_net::UnauthenticatedConnection;
@@ -61,6 +61,8 @@ pub struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
 struct ProviderEndpoint {
     name: ProviderName,
     source: Box<dyn EventSource>,
+    /// The other providers at the same vendor. If one has the same account, its events may come here too.
+    same_vendor: Vec<ProviderName>,
     quota_cooldown: Duration,
     /// When each result was last logged.
     warned_at: Mutex<HashMap<&'static str, Instant>>,
@@ -71,7 +73,9 @@ impl EventSources {
     pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
+            let same_vendor = providers_at_same_vendor(settings, name, &provider.kind);
             if let Some(endpoint) = self.0.get(name)
+                && endpoint.same_vendor == same_vendor
                 && !changes.affect_table(&format!("providers.{name}"))
             {
                 providers.insert(name.clone(), endpoint.clone());
@@ -80,6 +84,7 @@ impl EventSources {
                 let endpoint = ProviderEndpoint {
                     name: ProviderName::new(name),
                     source,
+                    same_vendor,
                     quota_cooldown,
                     warned_at: Mutex::default(),
                 };
@@ -204,7 +209,7 @@ impl EventEndpoints {
         }
         let count = events.len();
         if count > 0 {
-            self.recorder.record(events).await?;
+            self.recorder.record(events, &provider.same_vendor).await?;
         }
         if let Some(at) = batch.quota_used_up_at
             && self.event_log.start_quota_cooldown(&provider.name, at, provider.quota_cooldown).await?
@@ -216,6 +221,15 @@ impl EventEndpoints {
         }
         Ok(count + usize::from(batch.reactivated_at.is_some()))
     }
+}
+
+/// Only the kind of an email API names a vendor. The IDs of two relays or gateways can be equal by chance.
+fn providers_at_same_vendor(settings: &Settings, name: &str, kind: &ProviderKind) -> Vec<ProviderName> {
+    if !matches!(kind, ProviderKind::Api(_)) {
+        return Vec::new();
+    }
+    let others = settings.providers.iter().filter(|(other, it)| *other != name && it.kind.as_str() == kind.as_str());
+    others.map(|(other, _)| ProviderName::new(other)).collect()
 }
 
 /// Verifies an event that was parsed from an email, such as a bounce. `recipients` are the addresses of the event's

@@ -1,9 +1,13 @@
-//! Finds messages by the id that a provider gave them, for events that lack our id.
+//! Finds messages by the id that a provider gave them, for events that lack our id. That id also shows which of two
+//! providers with one account has sent the email.
 //! `outbox/indexes.rs` has the index for that.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, iter, time::Duration};
 
-use postrider_email::{delivery::IncomingEvent, message::MessageId};
+use postrider_email::{
+    delivery::{IncomingEvent, ProviderName},
+    message::MessageId,
+};
 use postrider_primitives::boxed;
 use uuid::Uuid;
 
@@ -18,18 +22,29 @@ const RECENT_EVENT_AGE: Duration = Duration::from_secs(10);
 pub(super) const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(1);
 
 impl EventLog {
-    /// Fills in our message id for events that lack it, if their message is found. Runs no statement if all have it.
-    pub(super) async fn add_message_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
+    /// Fills in our message id for events that lack it, if their message is found. An event goes to one of `others` if
+    /// that provider got its id. Runs no statement if all events have our id, and there are no others.
+    pub(super) async fn match_provider_ids(
+        &self,
+        events: &mut [IncomingEvent],
+        others: &[ProviderName],
+    ) -> Result<(), StoreError> {
+        let mut open = Vec::from_iter(events);
+        open.retain(|incoming| {
+            provider_id(incoming).is_some() && (incoming.message_id.is_none() || !others.is_empty())
+        });
         // Most events are about recent messages, and a lookup in all days opens the partition of each.
         let now = self.database.clock.now();
         let recent_ids = ids_sent_since(now, now);
-        self.look_up_provider_ids(events, recent_ids).await?;
+        self.look_up_provider_ids(&mut open, others, recent_ids).await?;
         let recent_since = now - RECENT_EVENT_AGE;
-        if events.iter().any(|incoming| id_to_look_up(incoming).is_some() && incoming.event.at > recent_since) {
+        if open.iter().any(|incoming| incoming.event.at > recent_since) {
             tokio::time::sleep(SECOND_LOOKUP_DELAY).await;
-            self.look_up_provider_ids(events, recent_ids).await?;
+            self.look_up_provider_ids(&mut open, others, recent_ids).await?;
         }
-        self.look_up_provider_ids(events, (Uuid::nil(), recent_ids.0)).await
+        let lowest = open.iter().map(|incoming| incoming.message_id.map_or(Uuid::nil(), MessageId::as_uuid)).min();
+        let Some(lowest) = lowest.filter(|id| *id < recent_ids.0) else { return Ok(()) };
+        self.look_up_provider_ids(&mut open, others, (lowest, recent_ids.0)).await
     }
 
     /// Whether one of the words is our ID, or the provider's, of a recent email whose event is still awaited from it.
@@ -51,17 +66,21 @@ impl EventLog {
         }
         let providers = Vec::from_iter(events.iter().map(|incoming| incoming.event.provider.as_str()));
         let ids = Vec::from_iter(events.iter().map(|incoming| incoming.message_id.map(MessageId::as_uuid)));
-        let provider_ids = Vec::from_iter(events.into_iter().map(id_to_look_up));
+        let provider_ids = Vec::from_iter(
+            events.iter().map(|incoming| provider_id(incoming).filter(|_| incoming.message_id.is_none())),
+        );
         let statement = sqlx::query_file!("events/unmatched.sql", &providers as _, &ids as _, &provider_ids as _);
         statement.execute(&self.database.general_pool).await.map(drop)
     }
 
+    /// Completes the events whose message is in this range, and takes them out of `open`.
     async fn look_up_provider_ids(
         &self,
-        events: &mut [IncomingEvent],
+        open: &mut Vec<&mut IncomingEvent>,
+        others: &[ProviderName],
         (min_id, max_id): (Uuid, Uuid),
     ) -> Result<(), StoreError> {
-        let wanted: Vec<&str> = events.iter().filter_map(id_to_look_up).collect();
+        let wanted: Vec<&str> = open.iter().filter_map(|incoming| provider_id(incoming)).collect();
         if wanted.is_empty() {
             return Ok(());
         }
@@ -92,18 +111,22 @@ impl EventLog {
         let rows = database.fetch_all_with_retries("record_events", statement).await?;
         let found: HashMap<(&str, &str), _> =
             rows.iter().map(|row| ((&*row.provider, &*row.provider_message_id), row.message_id)).collect();
-        for incoming in events {
-            let Some(id) = id_to_look_up(incoming) else { continue };
-            let message_id = found.get(&(incoming.event.provider.as_str(), id)).copied();
-            incoming.message_id = message_id.and_then(|message_id| MessageId::from_uuid(message_id).ok());
-        }
+        open.retain_mut(|incoming| {
+            let sender = iter::once(&incoming.event.provider).chain(others).find_map(|provider| {
+                let id = MessageId::from_uuid(*found.get(&(provider.as_str(), provider_id(incoming)?))?).ok()?;
+                incoming.message_id.is_none_or(|named| named == id).then(|| (provider.clone(), id))
+            });
+            let Some((provider, id)) = sender else { return true };
+            incoming.event.provider = provider;
+            incoming.message_id = Some(id);
+            false
+        });
         Ok(())
     }
 }
 
-/// Returns the provider's message id if the event lacks our id. An id that contains a NUL is skipped, because Postgres
-/// cannot store it and so no message has it.
-fn id_to_look_up(incoming: &IncomingEvent) -> Option<&str> {
-    let id = incoming.provider_message_id.as_deref()?;
-    (incoming.message_id.is_none() && !id.is_empty() && !id.contains('\0')).then_some(id)
+/// The provider's message id. One that contains a NUL is skipped, because Postgres cannot store it and so no message
+/// has it.
+fn provider_id(incoming: &IncomingEvent) -> Option<&str> {
+    incoming.provider_message_id.as_deref().filter(|id| !id.is_empty() && !id.contains('\0'))
 }

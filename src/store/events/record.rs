@@ -60,9 +60,10 @@ impl EventRecorder {
     }
 
     /// Stores events, and returns when they are committed. After an error some may be stored, but a retry is safe.
+    /// `others` are the providers that may share an account with the one that has posted them.
     #[boxed]
-    pub async fn record(&self, mut events: Vec<IncomingEvent>) -> Result<(), StoreError> {
-        self.log.add_message_ids(&mut events).await?;
+    pub async fn record(&self, mut events: Vec<IncomingEvent>, others: &[ProviderName]) -> Result<(), StoreError> {
+        self.log.match_provider_ids(&mut events, others).await?;
         self.log.keep_back_refused(&mut events).await?;
         if events.is_empty() {
             return Ok(());

@@ -185,7 +185,7 @@ async fn a_test_email_that_its_own_recipient_bounces_or_delays_does_not_count_ag
             DeliveryEvent { kind: DeliveryEventKind::parse(kind).unwrap(), bounce, code, ..delivery("gateway") };
         let incoming = IncomingEvent { message_id: Some(id.parse().unwrap()), ..incoming(event) };
         let recorder = EventRecorder::new(app.database.store.events.clone(), &config::Suppression::default());
-        recorder.record(vec![incoming]).await.unwrap();
+        recorder.record(vec![incoming], &[]).await.unwrap();
         app.database.execute("update test_email set awaited_until = now()").await;
         assert_eq!(provider(&app, "gateway").await.condition(), Working, "{kind} {reason}");
     }
@@ -231,7 +231,7 @@ async fn an_event_finds_its_test_email_by_the_id_of_the_provider_too() {
     for (provider, delivered) in [("another", 0), ("gateway", 1)] {
         let incoming =
             IncomingEvent { provider_message_id: provider_message_id.clone(), ..incoming(delivery(provider)) };
-        recorder.record(vec![incoming]).await.unwrap();
+        recorder.record(vec![incoming], &[]).await.unwrap();
         assert_eq!(app.database.count("test_email where delivered").await, delivered, "{provider}");
     }
     app.finish().await;

@@ -64,7 +64,7 @@ fn event(id: &str, recipient: &str, kind: DeliveryEventKind, second: u64) -> Inc
 
 async fn record(database: &Database, events: impl IntoIterator<Item = IncomingEvent>) {
     let recorder = EventRecorder::new(database.store.events.clone(), &config::Suppression::default());
-    recorder.record(events.into_iter().collect()).await.unwrap();
+    recorder.record(events.into_iter().collect(), &[]).await.unwrap();
 }
 
 /// For each recipient the kind of its latest event, or a dash.

@@ -118,7 +118,7 @@ async fn a_reader_that_is_killed_misses_nothing_of_20_writers_with_slow_commits(
     let write = async |writer: usize| {
         let recorder = EventRecorder::new(database.another_process().await.events, &Suppression::default());
         for event in delays(id, writer * 10..writer * 10 + 10) {
-            recorder.record(vec![event]).await.expect("recorded");
+            recorder.record(vec![event], &[]).await.expect("recorded");
         }
     };
     let reading = async {
@@ -278,7 +278,7 @@ async fn a_stream_stays_open_while_the_database_is_down() {
     assert_eq!(reason(follow(service.url(), "default").await), "DATABASE_UNAVAILABLE");
     server.restart(Mode::Immediate).await.unwrap();
     let recorder = EventRecorder::new(database.store.events.clone(), &Suppression::default());
-    until("the event is stored", || async { recorder.record(delays(&id, 0..1)).await.is_ok() }).await;
+    until("the event is stored", || async { recorder.record(delays(&id, 0..1), &[]).await.is_ok() }).await;
     assert_eq!(next_codes(&mut stream).await, ["0"]);
     service.kill().await;
 }

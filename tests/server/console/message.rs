@@ -49,7 +49,7 @@ async fn bounce(system: &System, id: &str) {
         is_about_other_address: false,
     };
     let recorder = EventRecorder::new(system.app.database.store.events.clone(), &config::Suppression::default());
-    recorder.record(vec![incoming]).await.unwrap();
+    recorder.record(vec![incoming], &[]).await.unwrap();
 }
 
 #[tokio::test]

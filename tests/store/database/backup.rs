@@ -129,7 +129,7 @@ async fn report(server: &Postgres, id: &str, code: &str) {
         is_about_other_address: false,
     };
     let recorder = EventRecorder::new(store_on(server).await.events, &config::Suppression::default());
-    recorder.record(vec![event]).await.unwrap();
+    recorder.record(vec![event], &[]).await.unwrap();
 }
 
 async fn events(process: &Process, options: &[&str]) -> CommandOutput {

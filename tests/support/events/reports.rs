@@ -55,7 +55,10 @@ pub fn delays(message_id: &str, numbers: Range<usize>) -> Vec<IncomingEvent> {
 }
 
 pub async fn record(database: &Database, events: Vec<IncomingEvent>) {
-    EventRecorder::new(database.store.events.clone(), &Suppression::default()).record(events).await.expect("recorded");
+    EventRecorder::new(database.store.events.clone(), &Suppression::default())
+        .record(events, &[])
+        .await
+        .expect("recorded");
 }
 
 /// An event of a provider about a message, and about one address if that is not empty.

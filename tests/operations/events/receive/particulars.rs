@@ -438,3 +438,25 @@ async fn a_bounce_at_resend_suppresses_nobody_if_its_reply_may_be_about_a_copy()
     assert!(!account.is_suppressed("gone@example.net").await && !account.is_suppressed("anna@example.net").await);
     account.app.finish().await;
 }
+
+#[tokio::test]
+async fn an_event_counts_for_the_provider_that_has_sent_the_email_through_the_same_account() {
+    for kind in [Kind::Ses, Kind::Postmark] {
+        let api = HttpPeer::start(&[(kind.format().acceptance)("first")]).await;
+        let name = format!("{kind:?}").to_lowercase();
+        let mut account = Account::start_with(kind, |mut setup| {
+            if kind == Kind::Ses {
+                setup = setup
+                    .set("providers.other.region", "eu-central-1")
+                    .set("providers.other.access_key_id", "AKIDEXAMPLE");
+            }
+            setup.api("other", &name, &api.base()).set("chains.default", vec!["other", "mail"])
+        })
+        .await;
+        account.api = api;
+        let sent = account.send(&["ada@example.net"]).await;
+        account.report(&[account.event(&sent, Fact::Delivered)]).await;
+        assert_eq!(account.history(&sent.id).await[0].provider, "other", "{kind:?}");
+        account.app.finish().await;
+    }
+}

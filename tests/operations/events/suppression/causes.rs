@@ -34,7 +34,7 @@ fn event(id: &str, recipient: Option<&str>, bounce: Option<BounceReason>) -> Inc
 /// Records events as another process does.
 async fn report(app: &TestApp, complaints: ComplaintScope, events: Vec<IncomingEvent>) {
     let settings = Suppression { complaints, ..Suppression::default() };
-    EventRecorder::new(app.database.store.events.clone(), &settings).record(events).await.unwrap();
+    EventRecorder::new(app.database.store.events.clone(), &settings).record(events, &[]).await.unwrap();
 }
 
 #[tokio::test]

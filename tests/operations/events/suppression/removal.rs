@@ -130,7 +130,7 @@ async fn report(app: &TestApp, id: &str, kind: DeliveryEventKind, minutes: i64) 
         provider_message_id: None,
         is_about_other_address: false,
     };
-    EventRecorder::new(app.database.store.events.clone(), &settings).record(vec![incoming]).await.unwrap();
+    EventRecorder::new(app.database.store.events.clone(), &settings).record(vec![incoming], &[]).await.unwrap();
 }
 
 #[tokio::test]
