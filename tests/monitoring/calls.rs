@@ -37,7 +37,7 @@ async fn ended(received: &Received, method: &str, code: &str) -> Span {
     let find = || received.spans().into_iter().find(|span| span.name == name && has_code(span));
     until(&format!("{method} ends with {code}"), || async { find().is_some() }).await;
     let span = find().unwrap();
-    assert_eq!(attribute(&span.attributes, "rpc.response.status_code").as_deref(), Some(code));
+    assert_eq!(attribute(&span.attributes, "rpc.response.status_code"), None);
     span
 }
 

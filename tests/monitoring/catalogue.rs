@@ -26,8 +26,9 @@ fn rows(text: &str) -> BTreeMap<String, BTreeSet<String>> {
     rows.collect()
 }
 
-/// The name under which providers get a message's id, and the schema of the SQL function.
-const NO_METRICS: [&str; 2] = ["postrider_id", "postrider_intake"];
+/// The name under which providers get a message's id, the schema of the SQL function, and a former name that an upgrade
+/// step mentions.
+const NO_METRICS: [&str; 3] = ["postrider_id", "postrider_intake", "process_open_file_descriptor_count"];
 
 /// The names in a text that look like those of metrics. A name that ends in `_` stands for all that begin so.
 fn mentioned(text: &str) -> BTreeSet<&str> {
@@ -117,7 +118,7 @@ async fn metrics_match_what_happened() {
         let labels = [("provider", provider), ("outcome", outcome)];
         assert_eq!(value("postrider_provider_attempt_duration_seconds_count", &labels), count, "{labels:?}");
     }
-    let send = [("rpc_method", "postrider.v1.EmailService/SendEmail"), ("rpc_response_status_code", "OK")];
+    let send = [("rpc_method", "postrider.v1.EmailService/SendEmail"), ("rpc_status_code", "OK")];
     assert_eq!(value("rpc_server_call_duration_seconds_count", &send), 5.0);
     assert_eq!(value("postrider_intake_accepted_total", &[("client", "default")]), 4.0);
     assert_eq!(value("postrider_delivery_bounces_total", &[("client", "default")]), 1.0);

@@ -142,8 +142,7 @@ fn generate_context() -> TraceContext {
 /// name, `package.Service/Method`.
 ///
 /// The fields `messaging.message.id` and `postrider.correlation_id` are recorded during the call, and `rpc.status_code`
-/// at its end. `rpc.response.status_code` is the former name of that in OpenTelemetry's semantic conventions.
-/// `otel.status_code` and `error.type` are recorded only for server errors.
+/// at its end. `otel.status_code` and `error.type` are recorded only for server errors.
 pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> Span {
     let span = tracing::info_span!(
         "call",
@@ -153,7 +152,6 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
         rpc.system.name = system,
         rpc.method = method,
         rpc.status_code = field::Empty,
-        rpc.response.status_code = field::Empty,
         error.type = field::Empty,
         messaging.message.id = field::Empty,
         postrider.correlation_id = field::Empty,
@@ -195,7 +193,7 @@ pub fn round_span(message: &Message, chain: &str) -> Span {
         otel.kind = "consumer",
         otel.status_code = field::Empty,
         error.type = field::Empty,
-        messaging.system = "postrider",
+        messaging.system.name = "postrider",
         messaging.operation.type = "process",
         messaging.operation.name = "dispatch",
         messaging.destination.name = chain,

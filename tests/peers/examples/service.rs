@@ -91,7 +91,7 @@ impl Service {
         drop(postrider_config::crypto_provider().install_default());
         let response = reqwest::get(format!("http://{web}/metrics")).await.expect("a response");
         let metrics = Metrics(response.text().await.expect("a text"));
-        codes.map(|code| metrics.value("rpc_server_call_duration_seconds_count", &[("rpc_response_status_code", code)]))
+        codes.map(|code| metrics.value("rpc_server_call_duration_seconds_count", &[("rpc_status_code", code)]))
     }
 
     pub(super) async fn stop(self) {

@@ -179,7 +179,7 @@ async fn calls_are_measured_under_their_protocol() {
     let metrics = WebPort::of(&process).await.metrics().await;
     for (system, code) in [("connectrpc", "OK"), ("connectrpc", "INVALID_ARGUMENT"), ("grpc", "OK")] {
         let method = ("rpc_method", "postrider.v1.EmailService/SendEmail");
-        let labels = [method, ("rpc_system_name", system), ("rpc_response_status_code", code)];
+        let labels = [method, ("rpc_system_name", system), ("rpc_status_code", code)];
         assert_eq!(metrics.value("rpc_server_call_duration_seconds_count", &labels), 1.0);
     }
     assert!(!process.log().contains("ada@example.net"));

@@ -53,7 +53,7 @@ impl CallTimer {
         let attributes = [
             KeyValue::new("rpc.system.name", self.system),
             self.method.clone(),
-            KeyValue::new("rpc.response.status_code", code),
+            KeyValue::new("rpc.status_code", code),
             KeyValue::new("error.type", code),
         ];
         // The last attribute, `error.type`, is recorded only for server errors.

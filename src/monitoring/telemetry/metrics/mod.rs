@@ -132,7 +132,7 @@ pub(super) fn observe_process() {
     gauge("process.uptime", "How long the process has run.", "s", move || Some(started_at.elapsed().as_secs()));
     gauge("process.memory.usage", "Memory in use.", "By", resident_bytes);
     let description = "Files and connections that are open.";
-    gauge("process.open_file_descriptor.count", description, "{file_descriptor}", open_files);
+    gauge("process.unix.file_descriptor.count", description, "{file_descriptor}", open_files);
     let runtime = tokio::runtime::Handle::try_current().ok();
     let tasks = move || Some(runtime.as_ref()?.metrics().num_alive_tasks() as u64);
     gauge("postrider.runtime.tasks", "Tasks of the runtime that have not ended.", "{task}", tasks);

@@ -85,7 +85,7 @@ impl Drop for CallSpan {
         // An exported span ends at the time when it was last left.
         let _entered = self.span.enter();
         let code = code_name(self.status.as_ref().map_or(Code::Cancelled, Status::code));
-        self.span.record("rpc.status_code", code).record("rpc.response.status_code", code);
+        self.span.record("rpc.status_code", code);
         if self.status.as_ref().is_some_and(is_server_error) {
             self.span.record("otel.status_code", "ERROR").record("error.type", code);
         }
