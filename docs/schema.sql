@@ -360,17 +360,6 @@ $$;
 
 COMMENT ON FUNCTION postrider.day_of(id uuid) IS 'The day in UTC on which a message ID was made.';
 
-CREATE FUNCTION postrider.end_restored_lease() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-begin
-    new.due_at := now();
-    return new;
-end
-$$;
-
-COMMENT ON FUNCTION postrider.end_restored_lease() IS 'A trigger that ends the lease of a restored message when it is canceled.';
-
 CREATE FUNCTION postrider.enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint) RETURNS void
     LANGUAGE plpgsql
     SET plan_cache_mode TO 'force_generic_plan'
@@ -451,7 +440,7 @@ begin
 end
 $$;
 
-COMMENT ON FUNCTION postrider.erase_metadata() IS 'A trigger that erases the metadata of a message together with its tags.';
+COMMENT ON FUNCTION postrider.erase_metadata() IS 'A trigger that erases the metadata of a message with its tags. Only 0.17.0 needs it.';
 
 CREATE FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) RETURNS TABLE(status postrider.status, finished_at timestamp with time zone, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -993,7 +982,7 @@ begin
 end
 $$;
 
-COMMENT ON FUNCTION postrider.set_paused_since() IS 'A trigger that records when a lane was paused.';
+COMMENT ON FUNCTION postrider.set_paused_since() IS 'A trigger that records when a lane was paused. Only 0.17.0 needs it.';
 
 CREATE FUNCTION postrider.set_provider_times() RETURNS trigger
     LANGUAGE plpgsql
@@ -1541,15 +1530,12 @@ CREATE TABLE postrider.dispatcher (
     providers text[],
     reload_error text,
     reload_failed_at timestamp with time zone,
-    content_version smallint,
     problems jsonb,
     plan_limits jsonb
 )
 WITH (vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.dispatcher IS 'The running processes of every role, with their last heartbeat and their problems.';
-
-COMMENT ON COLUMN postrider.dispatcher.content_version IS 'Unused. Only 0.16.0 writes it.';
 
 CREATE TABLE postrider.ended_demotion (
     provider text NOT NULL,
@@ -2436,8 +2422,6 @@ CREATE INDEX test_email_by_provider ON postrider.test_email USING btree (provide
 CREATE INDEX unreported_oldest ON postrider.unreported USING btree (provider, sent_at);
 
 CREATE INDEX webhook_queue_due ON postrider.webhook_queue USING btree (client, due_at, "position") WHERE (due_at IS NOT NULL);
-
-CREATE TRIGGER end_restored_lease BEFORE UPDATE OF cancel_requested ON postrider.pending FOR EACH ROW WHEN ((new.cancel_requested AND (new.status = 'IN_PROCESS'::postrider.status) AND (new.obstacle = 'RESTORED'::text))) EXECUTE FUNCTION postrider.end_restored_lease();
 
 CREATE TRIGGER erase_metadata BEFORE UPDATE OF tags ON postrider.message FOR EACH ROW WHEN ((new.tags = '{}'::text[])) EXECUTE FUNCTION postrider.erase_metadata();
 

@@ -132,9 +132,7 @@ impl FilterArgs {
     pub(super) async fn connect(&self, service: &ConnectionOptions) -> Result<OperatorClient, CommandError> {
         let filter = self.read()?;
         let mut client = service.connect_as_operator().await?;
-        if filter != MessageFilter::default() {
-            require_version(needed_version(&filter), service, &mut client).await?;
-        }
+        require_support(&filter, service, &mut client).await?;
         Ok(client)
     }
 
@@ -188,18 +186,17 @@ impl FilterArgs {
     }
 }
 
-/// A condition that the previous release lacks needs this one.
-pub(super) fn needed_version(filter: &MessageFilter) -> &'static str {
-    let has_due_time = filter.due_after.is_some() || filter.due_before.is_some();
-    if filter.copies || filter.priority != 0 || has_due_time { version::NUMBER } else { version::PREVIOUS }
-}
-
-/// Fails unless every running process has at least this version. A process ignores the fields that it does not know.
-pub(super) async fn require_version(
-    needed: &str,
+/// Fails if a process of the previous release runs, and the filter has a condition that it would ignore.
+async fn require_support(
+    filter: &MessageFilter,
     service: &ConnectionOptions,
     client: &mut OperatorClient,
 ) -> Result<(), CommandError> {
+    let has_due_time = filter.due_after.is_some() || filter.due_before.is_some();
+    if !filter.copies && filter.priority == 0 && !has_due_time {
+        return Ok(());
+    }
+    let needed = version::NUMBER;
     let running = match client.get_overview(service.request(GetOverviewRequest::default())).await {
         Ok(overview) => overview.into_inner().versions,
         // Only the scope `list` can select messages but not ask this. It reaches only its own.

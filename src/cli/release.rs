@@ -10,7 +10,6 @@ use super::{
     CommandError, ExitStatus,
     bulk::BulkOptions,
     connection::OperatorClient,
-    filter::{needed_version, require_version},
     output,
     selection::{Changed, SelectedMessages},
 };
@@ -47,10 +46,7 @@ impl Release {
         if let Some(filter) = selected.filter() {
             filter.held = true;
         }
-        let mut client = service.connect_as_operator().await?;
-        // An older release than the previous one would release every held email.
-        let needed = needed_version(&self.options.filter.read()?);
-        require_version(needed, service, &mut client).await?;
+        let mut client = self.options.filter.connect(service).await?;
         if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 let answer = self.call(client, selection, true).await?;

@@ -100,12 +100,13 @@ impl Outbox {
         let statement = || {
             sqlx::query!(
                 r#"
-                insert into lane (chain, priority, client, paused)
-                select $1, $2::text::priority, $3, $4
+                insert into lane (chain, priority, client, paused, paused_since)
+                select $1, $2::text::priority, $3, $4, case when $4 then now() end
                 where exists (select from lane where chain = $1)
                     or exists (select from dispatcher where $1 = any (chains))
                 on conflict (chain, priority, client) do update
-                set paused = excluded.paused
+                set paused = excluded.paused,
+                    paused_since = case when $4 and lane.paused then lane.paused_since else excluded.paused_since end
                 "#,
                 chain,
                 priority.as_str(),

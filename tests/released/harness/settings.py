@@ -16,7 +16,7 @@ DURATION = r"(\d+)(day|month|year|ms|s|m|h)(?:s(?![a-z]))?"
 # Each file of settings, and the file that records what `check-config --show` prints for it.
 IN_FORCE = {"settings.toml": "settings-in-force.toml", "minimal.toml": "minimal-in-force.toml"}
 
-# The defaults that have changed since 0.16.0, with their present values. docs/upgrade.md names each.
+# The defaults that have changed since the latest release, with their present values. docs/upgrade.md names each.
 CHANGED_DEFAULTS: dict[str, object] = {}
 
 

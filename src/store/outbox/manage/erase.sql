@@ -39,8 +39,9 @@ erased as (
             from unnest(message.recipients) with ordinality as each (recipient, ordinal)
             order by each.ordinal
         ),
-        -- The caller chooses these values, so they may identify the person. A trigger on `tags` clears `metadata`.
+        -- The caller chooses these values, so they may identify the person.
         tags = '{}',
+        metadata = '',
         tracestate = '',
         correlation_id = case
             when message.correlation_id ~ $6 then message.id::text

@@ -1,1 +1,0 @@
-def response: {id: .body.id};
